@@ -1,5 +1,5 @@
 # expect: T120 sites.west.external.edge.gateway 6:146
-# A network where an address is wanted.
+# A network where an address is expected.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T016 links.0 8:5
-# A list that holds itself.
+# A list that contains itself.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T016 sites.east.title 5:23
-# A mapping that holds itself.
+# A mapping that contains itself.
 cloud: smalltown
 sites:
   east: &east {title: *east, role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

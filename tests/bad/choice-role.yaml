@@ -1,5 +1,5 @@
 # expect: T112 sites.west.role 6:16
-# A role that is not one.
+# An unknown site role.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T201 links.0.between.1 8:22
-# A link to a site that is not there.
+# A link to an undefined site.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T204 templates.small.openings.0.source 17:102
-# An opening to an unknown zone.
+# An ingress rule with an unknown source zone.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

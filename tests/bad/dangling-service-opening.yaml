@@ -1,5 +1,5 @@
 # expect: T213 services.records.openings.0.source 19:63
-# A service open to an unknown zone.
+# A service's ingress rule with an unknown source zone.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T216 services.records.uses.0 19:105
-# A service that stands on one nobody defines.
+# A service that depends on an undefined service.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T121 accepted.0.until 28:89
-# A day with its parts the other way round.
+# A date that is not in year-month-day order.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

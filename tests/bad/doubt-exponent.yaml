@@ -1,5 +1,5 @@
 # expect: T014 links.0.bandwidth_mbps 8:74
-# A number with an exponent, text to some.
+# A number with an exponent, which some parsers read as text.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T014 sites.east.city 5:30
-# A merge mark as a value.
+# A YAML merge key as a value.
 cloud: smalltown
 sites:
   east: {role: active, city: <<, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T014 sites.east.city 5:30
-# A Norwegian city: no.
+# A city named `no`, which YAML 1.1 reads as false.
 cloud: smalltown
 sites:
   east: {role: active, city: no, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T014 templates.small.floating 17:65
-# A switch written as yes.
+# A boolean written as yes.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T353 drills.weekly.carrier 26:45
-# A drill of a carrier without a line.
+# A drill of a carrier that has no link.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

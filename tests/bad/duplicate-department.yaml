@@ -1,5 +1,5 @@
 # expect: T012 departments.health 25:3
-# A department said twice.
+# A department defined twice.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T012 sites.east.role 5:118
-# A role said twice.
+# A role defined twice.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}, role: dr}

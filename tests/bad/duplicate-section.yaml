@@ -1,5 +1,5 @@
 # expect: T012 zones 14:1
-# A section said twice; the second would hide the first.
+# A section defined twice; the second would hide the first.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T312 zones.edge.cidr 11:16
-# An edge zone without room for eight site blocks.
+# An edge zone too small for eight site blocks.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T317 zones.edge 11:3
-# An edge zone without addresses that one site says nothing about.
+# An edge zone without a cidr, and a site that declares no range for it.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

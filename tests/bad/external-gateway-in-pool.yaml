@@ -1,5 +1,5 @@
 # expect: T362 sites.west.external.edge.pool 6:160
-# The provider's router is among the addresses that are given out.
+# The provider's router is inside the allocation pool.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

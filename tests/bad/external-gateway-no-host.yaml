@@ -1,5 +1,5 @@
 # expect: T362 sites.west.external.edge.gateway 6:146
-# The address of the range itself is no router's.
+# The gateway is the network address of the range.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

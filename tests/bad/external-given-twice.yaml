@@ -1,5 +1,5 @@
 # expect: T366 sites.west.external.edge 6:107
-# Two sites give out the same floating addresses.
+# Two sites allocate the same floating addresses.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}, external: {edge: {cidr: 198.51.100.0/24}}}

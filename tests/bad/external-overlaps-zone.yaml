@@ -1,5 +1,5 @@
 # expect: T311 sites.west.external.edge.cidr 6:120
-# A provider's range that a zone of servers has already.
+# A provider's range that overlaps a tenant zone.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T314 sites.west.external.edge.cidr 6:120
-# A provider's range that no server can have.
+# A provider's range of reserved addresses.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

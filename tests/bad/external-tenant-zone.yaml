@@ -1,5 +1,5 @@
 # expect: T361 sites.west.external.extranet 6:107
-# An external network for a zone of servers.
+# An external network for a tenant zone.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T367 templates.small.openings.0.source 17:102
-# An opening to an edge zone whose range at one site nobody wrote down.
+# An ingress rule from an edge zone whose range at one site is not declared.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T217 sites.west.external.egde 6:107
-# An external network for a zone that nobody defined.
+# An external network for an undefined zone.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T323 images.debian-12.file 15:21
-# An image that would publish the machine's own files.
+# An image path that points outside the topology's folder.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T013 departments.~ 25:3
-# Nothing as a name.
+# Null as a name.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T013 tiers.true 14:3
-# A truth value as a name.
+# A boolean as a name.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T119 links.0.latency_ms 8:55
-# A latency without end.
+# An infinite latency.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T316 management 1:1
-# A zone over the network that operators come from unless another is written.
+# A zone that overlaps the default management network.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T316 sites.west.access.management 6:160
-# Operators are let in from addresses that servers get.
+# A management network that overlaps the floating IP pool.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

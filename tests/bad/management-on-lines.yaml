@@ -1,5 +1,5 @@
 # expect: T316 management 12:13
-# Operators who come from the addresses of the lines between sites.
+# A management network that overlaps the addresses of the links between sites.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T342 services.records.uses 20:3
-# Two etcd services, and a database that does not say on which it stands.
+# Two etcd services, and a database that does not say which one it uses.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T341 services.entrance 20:3
-# An entrance that leads nowhere.
+# A DNS service without an app to route to.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T341 services.certificates 20:3
-# An app without a database, beside an entrance that leads to it.
+# An app without a database, and a DNS service that routes to it.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T341 services.certificates 23:3
-# An app that nobody finds.
+# An app without a DNS service.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T303 sites 4:1
-# Every site waits, none serves.
+# Only DR sites and no active site.
 cloud: smalltown
 sites:
   east: {role: dr, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T108 sites.east.power_off.command 5:139; T113 sites.east.power_off.query 5:157
-# One text is for a shell, and nobody reads it with one; nothing at all asks nobody.
+# A power-off command written as one shell string, and an empty command.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}, power_off: {command: "/opt/power off", query: []}}

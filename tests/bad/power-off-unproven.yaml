@@ -1,5 +1,5 @@
 # expect: T304 sites.east.power_off.command.0 5:140; T304 sites.east.power_off.query.0 5:162; T304 sites.east.power_off.query 5:154; T304 sites.east.power_off.limit 5:183
-# A program that another machine may not have, no other command to prove it, and no time to wait for it.
+# A power-off command without an absolute path, with a query identical to it, and with too long a time limit.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}, power_off: {command: [ipmi, "off"], query: [ipmi, "off"], limit: 5m}}

@@ -1,5 +1,5 @@
 # expect: T009 sites.east.city 5:30
-# A tag of somebody's own.
+# A custom tag.
 cloud: smalltown
 sites:
   east: {role: active, city: !vault home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

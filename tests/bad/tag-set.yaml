@@ -1,5 +1,5 @@
 # expect: T009 sites.east.power 5:60
-# A set is no list.
+# A YAML set where a list is expected.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: !!set {grid-a}, capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

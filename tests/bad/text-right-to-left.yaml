@@ -1,5 +1,5 @@
 # expect: T002 - 22:28
-# A right-to-left mark makes the text read otherwise than it is.
+# A right-to-left mark makes the text display differently from its content.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T303 rules.min_active_sites 25:27
-# Rules that the sites cannot keep.
+# Rules that the sites cannot satisfy.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

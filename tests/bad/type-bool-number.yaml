@@ -1,5 +1,5 @@
 # expect: T106 templates.small.floating 17:65
-# A number for a switch.
+# A number for a boolean.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

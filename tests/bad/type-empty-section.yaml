@@ -1,5 +1,5 @@
 # expect: T107 departments.health.quota 23:11
-# A section that must be there, with nothing below it.
+# A required section that is empty.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

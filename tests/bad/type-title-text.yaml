@@ -1,5 +1,5 @@
 # expect: T107 departments.health.title 22:12
-# A title that is mere text.
+# A title that is plain text.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T103 services.records.placement.west 19:78
-# A truth value for a number.
+# A boolean for a number.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

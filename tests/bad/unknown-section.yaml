@@ -1,5 +1,5 @@
 # expect: T101 template 16:1
-# A misspelt section; nothing else is said about what it would define.
+# A misspelt section; references into it are not reported as well.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

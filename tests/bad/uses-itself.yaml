@@ -1,5 +1,5 @@
 # expect: T343 services.records.uses.0 19:105
-# A service that stands on itself.
+# A service that depends on itself.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T003 - 23:4
-# A key that stands between two levels.
+# A key indented between two levels.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,3 +1,3 @@
 # expect: T006 - 1:1
-# Mere text at the top.
+# Plain text at the top.
 smalltown

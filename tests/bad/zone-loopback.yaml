@@ -1,5 +1,5 @@
 # expect: T314 zones.extranet.cidr 10:20
-# A zone that never leaves the machine.
+# A zone of loopback addresses.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,5 +1,5 @@
 # expect: T317 zones.extranet 10:3
-# A zone of servers without addresses.
+# A tenant zone without addresses.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}

@@ -1,4 +1,4 @@
-"""The shipped topology of Quanzhou with changes made to it, by path: what the review of a topology is tried on."""
+"""Writes modified copies of the Quanzhou topology, on which the design review is tested."""
 
 from __future__ import annotations
 
@@ -12,39 +12,39 @@ import yaml
 
 from tests.topology.town import BAD, ROOT
 
-FLAGSHIP: dict[str, Any] = yaml.safe_load((ROOT / "topology" / "quanzhou.yaml").read_text(encoding="utf-8"))
+QUANZHOU_DATA: dict[str, Any] = yaml.safe_load((ROOT / "topology" / "quanzhou.yaml").read_text(encoding="utf-8"))
 
 
-def rows(name: str) -> list[dict[str, Any]]:
-    """Return the rows of a table in tests/bad/changes."""
+def load_cases(name: str) -> list[dict[str, Any]]:
+    """Return the test cases of a file in tests/bad/changes."""
     table: list[dict[str, Any]] = yaml.safe_load((BAD / "changes" / f"{name}.yaml").read_text(encoding="utf-8"))
     return table
 
 
 def flagship(folder: Path, changes: dict[str, Any]) -> Path:
-    """Write the changed topology and its images into a folder: None takes a value out, `+` appends to a list."""
-    data = copy.deepcopy(FLAGSHIP)
-    # From the end, so that what is taken out of a list moves nothing that is still to be changed.
-    for path, value in sorted(changes.items(), key=lambda change: _order(*change)):
-        _change(data, path.split("."), value)
+    """Write the modified topology and its images into a folder. None deletes a value; `+` appends to a list."""
+    data = copy.deepcopy(QUANZHOU_DATA)
+    # List items are deleted from the end, so that the indexes of the remaining changes stay valid.
+    for path, value in sorted(changes.items(), key=lambda change: _sort_key(*change)):
+        _apply_change(data, path.split("."), value)
     shutil.copytree(ROOT / "topology" / "images", folder / "images", dirs_exist_ok=True)
     target = folder / "quanzhou.yaml"
     target.write_text(json.dumps(data, ensure_ascii=False, indent=1), encoding="utf-8")
     return target
 
 
-def _order(path: str, value: Any) -> tuple[bool, list[str]]:
-    """Order changes: values first, then what is taken out, the last of a list first."""
+def _sort_key(path: str, value: Any) -> tuple[bool, list[str]]:
+    """Sort assignments before deletions, and higher list indexes first."""
     return value is None, [str(100 - int(part)) if part.isdigit() else part for part in path.split(".")]
 
 
-def _change(at: Any, way: list[str], value: Any) -> None:
-    *parents, last = way
+def _apply_change(node: Any, keys: list[str], value: Any) -> None:
+    *parents, last = keys
     for part in parents:
-        at = at[int(part)] if isinstance(at, list) else at.setdefault(part, {})
+        node = node[int(part)] if isinstance(node, list) else node.setdefault(part, {})
     if last == "+":
-        at.append(value)
+        node.append(value)
     elif value is None:
-        del at[int(last) if isinstance(at, list) else last]
+        del node[int(last) if isinstance(node, list) else last]
     else:
-        at[int(last) if isinstance(at, list) else last] = value
+        node[int(last) if isinstance(node, list) else last] = value

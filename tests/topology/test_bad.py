@@ -1,4 +1,4 @@
-"""Every wrong topology in tests/bad is found wrong: for the reason, at the path, in the place its first line states."""
+"""Each invalid topology in tests/bad yields the findings that its first line lists, with path and position."""
 
 from __future__ import annotations
 
@@ -20,34 +20,34 @@ from topology.review.acceptance import ACCEPTANCE_RULES
 from topology.review.run import REVIEW_RULES
 
 FILES = sorted(BAD.glob("*.yaml"))
-STATED = re.compile(r"(T\d{3}) (.+?) (\d+:\d+)(?:; |$)")
-# JSON Schema knows patterns but not host bits, and JSON has no NaN.
+EXPECTED_FINDING = re.compile(r"(T\d{3}) (.+?) (\d+:\d+)(?:; |$)")
+# JSON Schema cannot check host bits, and JSON has no NaN.
 BEYOND_SCHEMA = {"network-host-bits", "latency-nan"}
 
 
-def stated(path: Path) -> list[tuple[str, str, str]]:
-    """Return (id, dotted path or -, line:column) of each finding that the first line states."""
+def read_expected_findings(path: Path) -> list[tuple[str, str, str]]:
+    """Return (id, dotted path or -, line:column) for each finding that the first line lists."""
     first = path.read_bytes().split(b"\n", 1)[0].decode()
     assert first.startswith("# expect: "), path
-    return sorted(STATED.findall(first.removeprefix("# expect: ")))
+    return sorted(EXPECTED_FINDING.findall(first.removeprefix("# expect: ")))
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_bad_topology_is_refused_as_its_first_line_states(path: Path) -> None:
-    """The findings are those stated, and no others."""
+def test_bad_topology_yields_the_listed_findings(path: Path) -> None:
+    """There are no findings besides those in the first line."""
     findings = read(path).findings
 
-    found = sorted((f.id, f.path or "-", f"{f.place.line}:{f.place.column}") for f in findings)
+    actual = sorted((f.id, f.path or "-", f"{f.place.line}:{f.place.column}") for f in findings)
 
-    assert found == stated(path)
+    assert actual == read_expected_findings(path)
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_bad_topology_gives_no_cloud_and_says_what_to_do(path: Path) -> None:
-    """A file with an error never passes, and each finding speaks both languages on printable lines."""
+def test_bad_topology_is_rejected_with_bilingual_findings(path: Path) -> None:
+    """An error prevents loading, and each finding has a printable message and fix in both languages."""
     reading = read(path)
 
-    refused = any(RULES[number].severity is Severity.ERROR for number, _, _ in stated(path))
+    refused = any(RULES[rule_id].severity is Severity.ERROR for rule_id, _, _ in read_expected_findings(path))
     assert (reading.cloud is None) == refused
     for finding in reading.findings:
         texts = (*finding.message, *finding.fix, finding.path)
@@ -57,30 +57,30 @@ def test_bad_topology_gives_no_cloud_and_says_what_to_do(path: Path) -> None:
 
 
 def test_bad_topologies_cover_every_rule() -> None:
-    """Each id is hit by at least one file, but for those of folders (test_parts.py), ledgers and the review."""
-    hit = {number for path in FILES for number, _, _ in stated(path)}
-    later = {
+    """Each rule is triggered by a file, except the folder, ledger and review rules, which have their own tests."""
+    triggered = {rule_id for path in FILES for rule_id, _, _ in read_expected_findings(path)}
+    tested_elsewhere = {
         rule.id
         for rule in (
             MULTIPLE_CLOUDS,
             SYMLINKED_FOLDER,
             *LEDGER_RULES,
             *ACCEPTANCE_RULES,
-            *(row.rule for row in REVIEW_RULES),
+            *(review.rule for review in REVIEW_RULES),
         )
     }
 
-    assert hit == set(RULES) - later
+    assert triggered == set(RULES) - tested_elsewhere
 
 
-def test_bad_topologies_are_many() -> None:
-    """The floor is 60 files."""
+def test_bad_topologies_number_at_least_sixty() -> None:
+    """The parametrized tests would pass trivially if the files were not found."""
     assert len(FILES) >= 60
 
 
 @pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
 def test_shipped_topology_has_no_findings(path: Path) -> None:
-    """The negative control: what is right passes."""
+    """Valid topologies pass, as a control for the tests above."""
     reading = read(path)
 
     assert reading.findings == ()
@@ -88,15 +88,17 @@ def test_shipped_topology_has_no_findings(path: Path) -> None:
 
 
 def test_town_has_no_findings(tmp_path: Path) -> None:
-    """The town that the tests make wrong is right."""
+    """The base topology that other tests modify is valid."""
     assert read(town(tmp_path)).findings == ()
 
 
 @pytest.mark.parametrize(
-    "path", [p for p in FILES if all(number.startswith("T1") for number, _, _ in stated(p))], ids=lambda path: path.stem
+    "path",
+    [p for p in FILES if all(rule_id.startswith("T1") for rule_id, _, _ in read_expected_findings(p))],
+    ids=lambda path: path.stem,
 )
-def test_bad_shape_is_refused_by_the_json_schema_too(path: Path) -> None:
-    """An editor with the schema sees what the loader sees, as far as JSON Schema can say it."""
+def test_schema_error_is_also_rejected_by_json_schema(path: Path) -> None:
+    """An editor reports the same errors as the loader, as far as JSON Schema can express them."""
     validator = jsonschema.Draft202012Validator(json_schema())
 
     valid = validator.is_valid(yaml.safe_load(path.read_bytes()))

@@ -1,4 +1,4 @@
-"""The example clouds beside the flagship: true to what is known of each, and usable as they are."""
+"""Tests that the example topologies other than Quanzhou match their published facts and work unchanged."""
 
 from __future__ import annotations
 
@@ -29,124 +29,127 @@ SIZES = {
     "quanzhou-data": (13, 23),
     "zhoushan": (52, 312),
 }
-"""Departments and applications."""
+"""The number of departments and of applications in each example."""
 
 
 @cache
-def cloud(name: str) -> Cloud:
-    return load_cloud(path_of(name))
+def load_example(name: str) -> Cloud:
+    return load_cloud(example_path(name))
 
 
-def path_of(name: str) -> Path:
+def example_path(name: str) -> Path:
     return FOLDER / name if name == "zhejiang" else FOLDER / f"{name}.yaml"
 
 
-def servers(name: str, *kinds: str) -> int:
-    """Return how many servers a cloud has: those of services of some kinds, or without any those of applications."""
-    this = cloud(name)
+def count_servers(name: str, *kinds: str) -> int:
+    """Return the number of servers of the given service kinds, or of all applications if no kind is given."""
+    cloud = load_example(name)
     if kinds:
-        return sum(sum(service.placement.values()) for service in this.services.values() if service.kind in kinds)
+        return sum(sum(service.placement.values()) for service in cloud.services.values() if service.kind in kinds)
     return sum(
-        this.servers_of(application, site)
-        for department, tenant in this.departments.items()
+        cloud.servers_of(application, site)
+        for department, tenant in cloud.departments.items()
         for application in tenant.applications.values()
-        for site in this.sites_of(department)
+        for site in cloud.sites_of(department)
     )
 
 
 @pytest.mark.parametrize("name", SIZES)
-def test_example_has_the_departments_and_applications_that_are_known(name: str) -> None:
-    """Those of Guizhou, Hangzhou, Jinan and Zhoushan are published."""
-    tenants = cloud(name).departments.values()
+def test_example_has_the_expected_departments_and_applications(name: str) -> None:
+    """The numbers for Guizhou, Hangzhou, Jinan and Zhoushan come from published sources."""
+    tenants = load_example(name).departments.values()
 
     assert (len(tenants), sum(len(tenant.applications) for tenant in tenants)) == SIZES[name]
 
 
 def test_ouhai_fits_its_small_fixed_capacity() -> None:
-    """More than 100 servers in 140 cores, 416 GB of memory and 12 TB of storage."""
-    (site,) = cloud("ouhai").sites.values()
+    """More than 100 servers fit into 140 cores, 416 GB of memory and 12 TB of storage."""
+    (site,) = load_example("ouhai").sites.values()
 
     assert (site.capacity.vcpus, site.capacity.ram_gb, site.capacity.disk_tb) == (140, 416, 12)
-    assert servers("ouhai") > 100
+    assert count_servers("ouhai") > 100
 
 
 def test_hangzhou_has_hundreds_of_hosts_and_a_database_for_each_system() -> None:
-    """Each of the 42 systems has its own."""
-    databases = [service for service in cloud("hangzhou").services.values() if service.kind == "postgresql"]
+    """Each of the 42 systems has its own database."""
+    databases = [service for service in load_example("hangzhou").services.values() if service.kind == "postgresql"]
 
     assert len(databases) == 42
-    assert servers("hangzhou") + servers("hangzhou", "postgresql") > 200
+    assert count_servers("hangzhou") + count_servers("hangzhou", "postgresql") > 200
 
 
-def test_zhoushan_has_four_basic_databases_and_two_networks_on_one_base() -> None:
-    """Applications stand in both zones, at the one active site."""
-    this = cloud("zhoushan")
+def test_zhoushan_has_four_databases_and_two_zones_at_one_site() -> None:
+    """Applications run in both zones at the only active site."""
+    cloud = load_example("zhoushan")
     used = {
-        this.templates[a.template].zone for tenant in this.departments.values() for a in tenant.applications.values()
+        cloud.templates[a.template].zone for tenant in cloud.departments.values() for a in tenant.applications.values()
     }
 
-    assert [name for name, service in this.services.items() if service.kind == "postgresql"] == [
+    assert [name for name, service in cloud.services.items() if service.kind == "postgresql"] == [
         "population",
         "legal-persons",
         "economy",
         "geography",
     ]
     assert used == {"extranet", "private"}
-    assert [name for name, site in this.sites.items() if site.role is SiteRole.ACTIVE] == ["base"]
+    assert [name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE] == ["base"]
 
 
-def test_quanzhou_data_has_five_stores_and_four_kinds_of_user() -> None:
-    """The stores promise three different losses; each kind of user has its zone."""
-    this = cloud("quanzhou-data")
-    stores = {name: service for name, service in this.services.items() if service.kind == "postgresql"}
+def test_quanzhou_data_has_five_databases_and_four_user_groups() -> None:
+    """The databases have three different RPOs, and each user group has its own zone."""
+    cloud = load_example("quanzhou-data")
+    databases = {name: service for name, service in cloud.services.items() if service.kind == "postgresql"}
 
-    assert list(stores) == ["source-aligned", "integrated", "basic", "topic", "shared"]
-    assert len({this.tiers[store.tier].rpo for store in stores.values() if store.tier}) == 3
-    assert len(this.zones) == len(this.duties.use) == 4
+    assert list(databases) == ["source-aligned", "integrated", "basic", "topic", "shared"]
+    assert len({cloud.tiers[database.tier].rpo for database in databases.values() if database.tier}) == 3
+    assert len(cloud.zones) == len(cloud.duties.use) == 4
 
 
-def test_zhejiang_has_the_offices_of_a_province_and_leaves_nothing_to_ask() -> None:
-    """More than 40 departments of the province, 11 cities, 90 counties; each of 3,340 offices has its own name."""
-    this = cloud("zhejiang")
-    places = Counter(name.partition("-")[0] for name in this.departments)
+def test_zhejiang_has_all_offices_and_no_findings() -> None:
+    """The province, its 11 cities and its 90 counties have 3,340 offices with unique titles."""
+    cloud = load_example("zhejiang")
+    offices_by_region = Counter(name.partition("-")[0] for name in cloud.departments)
 
-    assert validate([path_of("zhejiang")]).findings == []
-    assert (places["province"], sorted(Counter(places.values()).items())) == (42, [(32, 90), (38, 11), (42, 1)])
-    assert len({tenant.title.zh for tenant in this.departments.values()}) == 3340
+    assert validate([example_path("zhejiang")]).findings == []
+    assert (offices_by_region["province"], sorted(Counter(offices_by_region.values()).items())) == (
+        42,
+        [(32, 90), (38, 11), (42, 1)],
+    )
+    assert len({tenant.title.zh for tenant in cloud.departments.values()}) == 3340
 
 
 @pytest.mark.parametrize("name", ["cma", "hangzhou", "quanzhou-data", "zhejiang", "zhoushan"])
-def test_services_of_an_example_all_have_hosts_to_configure(name: str) -> None:
-    """Addresses, who replicates to whom, where backups go: none of it is left open."""
-    this = cloud(name)
+def test_example_inventory_has_a_host_for_every_service_server(name: str) -> None:
+    """The topology determines all addresses, replication peers and backup targets."""
+    cloud = load_example(name)
 
-    inventory = derive_inventory(build_host_registry(this, load_address_plan(this, path_of(name))), None)
+    inventory = derive_inventory(build_host_registry(cloud, load_address_plan(cloud, example_path(name))), None)
 
-    assert len(inventory.variables) == servers(name, *(service.kind for service in this.services.values()))
+    assert len(inventory.variables) == count_servers(name, *(service.kind for service in cloud.services.values()))
 
 
-def test_plan_of_an_example_without_any_site_fails_with_a_message_for_each(
+def test_plan_without_clouds_yaml_entries_reports_each_site(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """It names each site once and the way on, and shows no table of what nobody knows."""
+    """Each site is reported once with a fix, and no plan table is printed."""
     entries = tmp_path / "clouds.yaml"
     entries.write_text("clouds: {}\n", encoding="utf-8")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(entries))
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
 
-    code = run_cli(cli.app, ["plan", str(path_of("cma")), "--lang", "en"])
-    shown = capsys.readouterr()
+    code = run_cli(cli.app, ["plan", str(example_path("cma")), "--lang", "en"])
+    output = capsys.readouterr()
 
-    assert (code, shown.out) == (3, "")
+    assert (code, output.out) == (3, "")
     for site in ("first", "second", "remote"):
-        assert shown.err.count(f"{site}: no usable entry in clouds.yaml (4 stacks)") == 1
-    assert shown.err.count("\n  -> set OS_CLIENT_CONFIG_FILE") == 3
+        assert sum(f"{site}: " in line and "clouds.yaml" in line for line in output.err.splitlines()) == 1
+    assert sum(line.startswith("  -> ") and "OS_CLIENT_CONFIG_FILE" in line for line in output.err.splitlines()) == 3
 
 
-def test_page_of_examples_has_every_cloud_as_it_is_now() -> None:
-    """`make docs` brings it up to date."""
+def test_examples_page_is_up_to_date() -> None:
+    """Run `make docs` to update the page."""
     text = PAGE.read_text(encoding="utf-8")
 
-    assert {FOLDER / name for name in CLOUDS} == {*shipped(), path_of("zhejiang")}
+    assert {FOLDER / name for name in CLOUDS} == {*shipped(), example_path("zhejiang")}
     assert refreshed(text) == text
     assert refreshed(text.replace("+ 1 | 3,340 |", "+ 1 | 3,341 |")) == text

@@ -1,4 +1,4 @@
-"""Loading: a cloud, or findings with places; never a crash."""
+"""Tests that loading returns a cloud or findings with source positions, and never crashes."""
 
 from __future__ import annotations
 
@@ -16,23 +16,23 @@ from govcloud.errors import InputInvalid, TopologyInvalid
 from tests.topology.town import TOWN, city, town
 from topology.load import Reading, load_cloud, read
 
-GOOD: dict[str, Any] = yaml.safe_load(TOWN)
-STRANGE = st.sampled_from(
+VALID_DATA: dict[str, Any] = yaml.safe_load(TOWN)
+ODD_VALUES = st.sampled_from(
     [None, True, 0, -1, 10**17, 0.5, float("nan"), "", "x", "no", "{{ x }}", "\x00", "\u202e", [], {}, [1], {"x": 1}]
 ) | st.text(max_size=5)
 
 
-def paths(node: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
+def list_paths(node: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
     """Return the path of every value below `node`."""
     entries = node.items() if isinstance(node, dict) else enumerate(node) if isinstance(node, list) else ()
-    return [found for key, value in entries for found in ((*path, key), *paths(value, (*path, key)))]
+    return [found for key, value in entries for found in ((*path, key), *list_paths(value, (*path, key)))]
 
 
-ALL_PATHS = paths(GOOD)
+ALL_PATHS = list_paths(VALID_DATA)
 
 
 def mutate(data: Any, path: tuple[Any, ...], kind: str, value: Any) -> None:
-    """Delete, replace or rename what stands at `path`; nothing where an earlier change removed it."""
+    """Delete, replace or rename the entry at `path`, unless an earlier change removed it."""
     try:
         for part in path[:-1]:
             data = data[part]
@@ -58,8 +58,8 @@ def read_text(text: str | bytes) -> Reading:
         return read(path)
 
 
-def check_sound(reading: Reading) -> None:
-    """A reading is a cloud without errors, or errors that each have a place."""
+def assert_valid_reading(reading: Reading) -> None:
+    """Assert that a reading has either a cloud or printable findings with source positions."""
     assert (reading.cloud is None) == bool(reading.findings)
     for finding in reading.findings:
         assert finding.place.line >= 1
@@ -70,14 +70,16 @@ def check_sound(reading: Reading) -> None:
 
 @pytest.mark.slow
 @settings(max_examples=80)
-@given(st.lists(st.tuples(st.sampled_from(ALL_PATHS), st.sampled_from(["delete", "rename", "brace", "set"]), STRANGE)))
-def test_town_with_any_changes_gives_a_cloud_or_findings(changes: list[tuple[Any, ...]]) -> None:
-    """Deleted keys, other types, other names and braces never crash the loader."""
-    data = copy.deepcopy(GOOD)
+@given(
+    st.lists(st.tuples(st.sampled_from(ALL_PATHS), st.sampled_from(["delete", "rename", "brace", "set"]), ODD_VALUES))
+)
+def test_mutated_data_yields_a_cloud_or_findings(changes: list[tuple[Any, ...]]) -> None:
+    """Deleted keys, wrong types, renamed keys and template braces never crash the loader."""
+    data = copy.deepcopy(VALID_DATA)
     for change in changes:
         mutate(data, *change)
 
-    check_sound(read_text(yaml.safe_dump(data, allow_unicode=True, sort_keys=False)))
+    assert_valid_reading(read_text(yaml.safe_dump(data, allow_unicode=True, sort_keys=False)))
 
 
 @pytest.mark.slow
@@ -87,23 +89,23 @@ def test_town_with_any_changes_gives_a_cloud_or_findings(changes: list[tuple[Any
     st.integers(0, 20),
     st.text(max_size=4) | st.sampled_from(["*quota", "&a", "- ", "\t"]),
 )
-def test_town_with_any_cut_in_its_text_gives_a_cloud_or_findings(start: int, length: int, text: str) -> None:
-    """Text cut out and put in anywhere never crashes the loader."""
-    check_sound(read_text(TOWN[:start] + text + TOWN[start + length :]))
+def test_mutated_text_yields_a_cloud_or_findings(start: int, length: int, text: str) -> None:
+    """Removing or inserting text at any position never crashes the loader."""
+    assert_valid_reading(read_text(TOWN[:start] + text + TOWN[start + length :]))
 
 
 @pytest.mark.slow
 @given(st.sampled_from([p for p in ALL_PATHS if "title" not in p]))
 def test_braces_outside_titles_are_always_refused(path: tuple[Any, ...]) -> None:
-    """No field but a title lets a template through."""
-    data = copy.deepcopy(GOOD)
+    """Only titles may contain Jinja template syntax."""
+    data = copy.deepcopy(VALID_DATA)
     mutate(data, path, "brace", None)
 
     assert "T015" in {f.id for f in read_text(yaml.safe_dump(data, allow_unicode=True)).findings}
 
 
 def test_load_cloud_of_good_topology_returns_the_cloud(tmp_path: Path) -> None:
-    """Values arrive typed, in the order of the file."""
+    """Values are typed and keep the order of the file."""
     cloud = load_cloud(town(tmp_path))
 
     assert cloud.name == "smalltown"
@@ -114,7 +116,7 @@ def test_load_cloud_of_good_topology_returns_the_cloud(tmp_path: Path) -> None:
 
 
 def test_load_cloud_of_bad_topology_raises_every_error_at_once(tmp_path: Path) -> None:
-    """Text, schema, reference and check errors come in one run, in the order of the file."""
+    """YAML, schema, reference and check errors are reported in one run, in file order."""
     path = town(
         tmp_path,
         ("city: home", "city: no"),
@@ -140,15 +142,16 @@ def test_load_cloud_of_bad_topology_raises_every_error_at_once(tmp_path: Path) -
 
 
 def test_load_cloud_of_missing_file_raises_input_invalid(tmp_path: Path) -> None:
-    """What cannot be read at all has no findings."""
+    """An unreadable file is an input error, not a finding."""
     with pytest.raises(InputInvalid) as caught:
         load_cloud(tmp_path / "none.yaml")
 
     assert not isinstance(caught.value, TopologyInvalid)
+    assert caught.value.code == "topology-unreadable"
 
 
 def test_read_of_good_topology_gives_files_and_digest(tmp_path: Path) -> None:
-    """The digest is that of the contents: it changes with a comment too."""
+    """The digest covers the file contents, including comments."""
     first = read(town(tmp_path))
     second = read(town(tmp_path, ("cloud: smalltown", "cloud: smalltown # a comment")))
 
@@ -157,8 +160,8 @@ def test_read_of_good_topology_gives_files_and_digest(tmp_path: Path) -> None:
     assert first.digest != second.digest
 
 
-def test_read_keeps_the_places_of_a_good_topology(tmp_path: Path) -> None:
-    """Later checks can name the line of any value."""
+def test_read_keeps_the_positions_of_a_valid_topology(tmp_path: Path) -> None:
+    """Later checks can report the line of any value."""
     places = read(town(tmp_path)).places
 
     assert str(places.value(("links", 0, "between", 1))).endswith("town.yaml:7:22")
@@ -166,7 +169,7 @@ def test_read_keeps_the_places_of_a_good_topology(tmp_path: Path) -> None:
 
 
 def test_cloud_written_as_json_loads_as_the_same_cloud(tmp_path: Path) -> None:
-    """Durations and networks are written as the language writes them."""
+    """Durations and networks are serialized in topology syntax."""
     cloud = load_cloud(town(tmp_path))
     path = tmp_path / "again.yaml"
     path.write_text(cloud.model_dump_json(exclude_none=True))
@@ -176,7 +179,7 @@ def test_cloud_written_as_json_loads_as_the_same_cloud(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_large_topology_loads_without_findings(tmp_path: Path) -> None:
-    """Five hundred departments in one file are no special case."""
+    """A file with 500 departments loads."""
     path = tmp_path / "city.yaml"
     path.write_text(city(500), encoding="utf-8")
 

@@ -1,4 +1,4 @@
-"""Tests of the flagship topology: true to Quanzhou, and small enough for what it declares."""
+"""Tests that the Quanzhou topology matches the real deployment and fits its own quotas and capacity."""
 
 from __future__ import annotations
 
@@ -28,55 +28,59 @@ def quanzhou() -> Cloud:
     return READING.cloud
 
 
-def placed(cloud: Cloud) -> Iterator[tuple[str, str, Counter[str]]]:
-    """Yield (department, site, what one application or service takes there), with the names of the quota's fields."""
+def iter_usage(cloud: Cloud) -> Iterator[tuple[str, str, Counter[str]]]:
+    """Yield (department, site, resource usage by quota field) for each application and service."""
     for department, tenant in cloud.departments.items():
         for site in cloud.sites_of(department):
             for application in tenant.applications.values():
                 template = cloud.templates[application.template]
                 count = cloud.servers_of(application, site)
-                needs = weigh(count, template.flavor, template.volume_gb)
+                needs = compute_usage(count, template.flavor, template.volume_gb)
                 yield department, site, needs + Counter(floating_addresses=count * template.floating)
     for service in cloud.services.values():
         for site, count in service.placement.items():
-            yield service.department, site, weigh(count, service.flavor, service.volume_gb)
+            yield service.department, site, compute_usage(count, service.flavor, service.volume_gb)
 
 
-def weigh(count: int, flavor: FlavorSize, volume_gb: int) -> Counter[str]:
-    """Return the needs of some servers; disk_gb counts system disks too, which some clouds boot from volumes."""
+def compute_usage(count: int, flavor: FlavorSize, volume_gb: int) -> Counter[str]:
+    """Return the usage of `count` servers. disk_gb includes root disks, which some clouds boot from volumes."""
     disk_gb = flavor.disk_gb + volume_gb
     needs = {"servers": 1, "vcpus": flavor.vcpus, "ram_gb": flavor.ram_gb, "disk_gb": disk_gb, "volumes": volume_gb > 0}
     return Counter({name: count * need for name, need in needs.items()})
 
 
-def over_quota(cloud: Cloud) -> list[tuple[str, str, str]]:
-    taken: dict[tuple[str, str], Counter[str]] = {}
-    for department, site, needs in placed(cloud):
-        taken[department, site] = taken.get((department, site), Counter()) + needs
+def find_exceeded_quotas(cloud: Cloud) -> list[tuple[str, str, str]]:
+    usage: dict[tuple[str, str], Counter[str]] = {}
+    for department, site, needs in iter_usage(cloud):
+        usage[department, site] = usage.get((department, site), Counter()) + needs
     return [
         (department, site, name)
-        for (department, site), needs in taken.items()
+        for (department, site), needs in usage.items()
         for name, need in needs.items()
         if need > getattr(cloud.departments[department].quota, name)
     ]
 
 
-def over_capacity(cloud: Cloud) -> list[tuple[str, str]]:
-    found = []
+def find_exceeded_capacity(cloud: Cloud) -> list[tuple[str, str]]:
+    exceeded = []
     for name, site in cloud.sites.items():
-        needs = sum((needs for _, at, needs in placed(cloud) if at == name), Counter[str]())
-        room = {"vcpus": site.capacity.vcpus, "ram_gb": site.capacity.ram_gb, "disk_gb": site.capacity.disk_tb * 1024}
-        found += [(name, field) for field, most in room.items() if needs[field] > most]
-    return found
+        needs = sum((needs for _, at, needs in iter_usage(cloud) if at == name), Counter[str]())
+        capacity = {
+            "vcpus": site.capacity.vcpus,
+            "ram_gb": site.capacity.ram_gb,
+            "disk_gb": site.capacity.disk_tb * 1024,
+        }
+        exceeded += [(name, field) for field, limit in capacity.items() if needs[field] > limit]
+    return exceeded
 
 
 def test_quanzhou_when_read_has_no_finding() -> None:
-    """The flagship is the example to learn from: not even a note."""
+    """The main example has no findings, not even notes."""
     assert READING.findings == ()
 
 
-def test_quanzhou_is_two_cities_and_three_centres(cloud: Cloud) -> None:
-    """Donghai and Anxi are active in Quanzhou, Changle waits in Fuzhou."""
+def test_quanzhou_has_three_sites_in_two_cities(cloud: Cloud) -> None:
+    """Donghai and Anxi are active sites in Quanzhou, and Changle is the DR site in Fuzhou."""
     assert {name: (site.role, site.city) for name, site in cloud.sites.items()} == {
         "donghai": (SiteRole.ACTIVE, "quanzhou"),
         "anxi": (SiteRole.ACTIVE, "quanzhou"),
@@ -85,8 +89,8 @@ def test_quanzhou_is_two_cities_and_three_centres(cloud: Cloud) -> None:
     assert not set.intersection(*(set(site.power) for site in cloud.sites.values()))
 
 
-def test_quanzhou_direct_lines_share_neither_carrier_nor_duct(cloud: Cloud) -> None:
-    """The two government-direct lines inside the city do not fail together."""
+def test_quanzhou_direct_links_share_neither_carrier_nor_duct(cloud: Cloud) -> None:
+    """The two government-direct links within the city cannot fail together."""
     one, other = (link for link in cloud.links if link.kind == "government-direct")
 
     assert set(one.between) == set(other.between) == {"donghai", "anxi"}
@@ -94,8 +98,8 @@ def test_quanzhou_direct_lines_share_neither_carrier_nor_duct(cloud: Cloud) -> N
     assert one.duct != other.duct
 
 
-def test_quanzhou_both_active_sites_feed_the_dr_site(cloud: Cloud) -> None:
-    """Changle has a leased line of its own from each active site, slower than the lines inside the city."""
+def test_quanzhou_both_active_sites_link_to_the_dr_site(cloud: Cloud) -> None:
+    """Changle has a leased link from each active site, with more latency than the links within the city."""
     leased = [link for link in cloud.links if link.kind == "leased"]
     direct = max(link.latency_ms for link in cloud.links if link.kind == "government-direct")
 
@@ -104,8 +108,8 @@ def test_quanzhou_both_active_sites_feed_the_dr_site(cloud: Cloud) -> None:
     assert len({link.duct for link in cloud.links}) == len(cloud.links)
 
 
-def test_quanzhou_departments_live_at_all_sites(cloud: Cloud) -> None:
-    """More than forty departments, each at all three sites."""
+def test_quanzhou_departments_use_all_sites(cloud: Cloud) -> None:
+    """Each of at least 40 departments is deployed at all three sites."""
     assert len(cloud.departments) >= 40
     assert {cloud.sites_of(department) for department in cloud.departments} == {("donghai", "anxi", "changle")}
 
@@ -122,7 +126,7 @@ def test_quanzhou_departments_are_named_in_both_languages(cloud: Cloud) -> None:
 
 
 def test_quanzhou_critical_applications_run_at_every_site(cloud: Cloud) -> None:
-    """What may lose nothing is at both active sites, and has a server waiting at the DR site."""
+    """Applications of the critical tier have servers at both active sites and at the DR site."""
     critical = [a for d in cloud.departments.values() for a in d.applications.values() if a.tier == "critical"]
 
     assert len(critical) >= 5
@@ -130,30 +134,30 @@ def test_quanzhou_critical_applications_run_at_every_site(cloud: Cloud) -> None:
 
 
 def test_quanzhou_every_application_runs_at_both_active_sites(cloud: Cloud) -> None:
-    """Same-city dual-active means that nothing lives in one centre alone."""
+    """In an active-active design no application depends on a single site."""
     for tenant in cloud.departments.values():
         for application in tenant.applications.values():
             assert cloud.servers_of(application, "donghai") == cloud.servers_of(application, "anxi") >= 1
 
 
-def test_quanzhou_services_stand_at_all_sites(cloud: Cloud) -> None:
-    """Each kind of service is there, with one server at each site; the database is synchronous in the city."""
+def test_quanzhou_services_run_at_all_sites(cloud: Cloud) -> None:
+    """Each service has one server per site, and the database replicates synchronously within the city."""
     assert {service.kind for service in cloud.services.values()} == set(get_args(ServiceKind)) - {"monitoring"}
     assert all(service.placement == dict.fromkeys(cloud.sites, 1) for service in cloud.services.values())
     database = cloud.services["citizen-db"]
     assert (database.sync, database.tier, cloud.tiers["critical"].rpo) == ("city", "critical", 0)
 
 
-def test_quanzhou_tiers_promise_less_step_by_step(cloud: Cloud) -> None:
-    """Each tier allows a longer outage and more loss than the one before, at a lower level claimed."""
+def test_quanzhou_tiers_have_decreasing_objectives(cloud: Cloud) -> None:
+    """Each tier has a longer RTO and RPO and a lower GB/T 20988 level than the previous one."""
     for stricter, looser in pairwise(cloud.tiers.values()):
         assert stricter.rto < looser.rto
         assert stricter.rpo < looser.rpo
         assert stricter.gbt20988 > looser.gbt20988
 
 
-def test_quanzhou_duties_are_held_apart(cloud: Cloud) -> None:
-    """Supervising, operating and using are held by different parties."""
+def test_quanzhou_duties_are_separated(cloud: Cloud) -> None:
+    """Different parties supervise, operate and use the cloud."""
     duties = [set(cloud.duties.supervise), set(cloud.duties.operate), set(cloud.duties.use)]
 
     assert all(duties)
@@ -162,27 +166,27 @@ def test_quanzhou_duties_are_held_apart(cloud: Cloud) -> None:
 
 def test_quanzhou_fits_its_quotas(cloud: Cloud) -> None:
     """What each department places at each site is within its quota."""
-    assert over_quota(cloud) == []
+    assert find_exceeded_quotas(cloud) == []
 
 
 def test_quanzhou_fits_its_capacity(cloud: Cloud) -> None:
     """What is placed at each site is within the site's capacity."""
-    assert over_capacity(cloud) == []
+    assert find_exceeded_capacity(cloud) == []
 
 
 @pytest.mark.parametrize("field", ["servers", "vcpus", "ram_gb", "disk_gb", "volumes", "floating_addresses"])
-def test_quanzhou_with_tiny_quota_is_seen(cloud: Cloud, field: str) -> None:
-    """The quota test can fail: one unit for everyone is too little of anything."""
+def test_quota_check_detects_a_tiny_quota(cloud: Cloud, field: str) -> None:
+    """A quota of 1 is exceeded, which shows that the quota test can fail."""
     tiny = {
         name: tenant.model_copy(update={"quota": tenant.quota.model_copy(update={field: 1})})
         for name, tenant in cloud.departments.items()
     }
 
-    assert {name for _, _, name in over_quota(cloud.model_copy(update={"departments": tiny}))} == {field}
+    assert {name for _, _, name in find_exceeded_quotas(cloud.model_copy(update={"departments": tiny}))} == {field}
 
 
-def test_quanzhou_with_tiny_sites_is_seen(cloud: Cloud) -> None:
-    """The capacity test can fail: a site of one unit holds nothing."""
+def test_capacity_check_detects_tiny_sites(cloud: Cloud) -> None:
+    """A capacity of 1 is exceeded, which shows that the capacity test can fail."""
     tiny = {
         name: site.model_copy(
             update={"capacity": site.capacity.model_copy(update={"vcpus": 1, "ram_gb": 1, "disk_tb": 1})}
@@ -190,12 +194,12 @@ def test_quanzhou_with_tiny_sites_is_seen(cloud: Cloud) -> None:
         for name, site in cloud.sites.items()
     }
 
-    assert len(over_capacity(cloud.model_copy(update={"sites": tiny}))) == 9
+    assert len(find_exceeded_capacity(cloud.model_copy(update={"sites": tiny}))) == 9
 
 
 def test_quanzhou_stays_small_enough_for_a_lab(cloud: Cloud) -> None:
-    """The whole city is built on two cores in minutes, so its size is watched."""
-    total = sum((needs for _, _, needs in placed(cloud)), Counter[str]())
+    """The lab must be able to build the whole cloud on two cores within minutes."""
+    total = sum((needs for _, _, needs in iter_usage(cloud)), Counter[str]())
 
     assert 120 <= total["servers"] <= 150
     assert 35 <= total["volumes"] <= 50
@@ -203,7 +207,7 @@ def test_quanzhou_stays_small_enough_for_a_lab(cloud: Cloud) -> None:
 
 
 def test_quanzhou_uses_all_it_declares(cloud: Cloud) -> None:
-    """No template, tier, tenant zone or image is there for show."""
+    """No template, tier, tenant zone or image is unused."""
     applications = [a for tenant in cloud.departments.values() for a in tenant.applications.values()]
 
     assert {a.template for a in applications} == set(cloud.templates)
@@ -221,8 +225,8 @@ def test_quanzhou_ledger_is_up_to_date(cloud: Cloud) -> None:
     assert planned.ledger.sites == {"donghai": 0, "anxi": 1, "changle": 2}
 
 
-def test_quanzhou_images_are_recipes_beside_it(cloud: Cloud) -> None:
-    """Each image file is there and names a Debian suite and its packages, each once."""
+def test_quanzhou_image_recipes_exist(cloud: Cloud) -> None:
+    """Each image file names a Debian suite and a list of packages without duplicates."""
     for image in cloud.images.values():
         recipe = yaml.safe_load((FILE.parent / image.file).read_text(encoding="utf-8"))
         assert recipe["suite"] == "bookworm"
@@ -231,7 +235,7 @@ def test_quanzhou_images_are_recipes_beside_it(cloud: Cloud) -> None:
 
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="systemd-analyze is not on this machine")
 def test_quanzhou_drill_schedules_are_calendar_expressions(cloud: Cloud) -> None:
-    """Systemd understands when each drill is due."""
+    """`systemd-analyze calendar` accepts every drill schedule."""
     schedules = [drill.schedule for drill in cloud.drills.values() if drill.schedule]
     run = subprocess.run(
         ["systemd-analyze", "calendar", *schedules], capture_output=True, text=True, timeout=20, check=False

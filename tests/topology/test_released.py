@@ -1,4 +1,4 @@
-"""What the first release accepted, and built, is still accepted."""
+"""Tests that topologies which the first release accepted and built are still accepted."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.topology.town import town
 from topology.load import load_cloud
 from topology.validate import validate
 
-BARE = """\
+MINIMAL_TOPOLOGY = """\
 cloud: smalltown
 sites:
   east: {role: active, city: here, openstack: small-east, capacity: {vcpus: 64, ram_gb: 256, disk_tb: 10}}
@@ -25,25 +25,25 @@ departments:
 """
 
 
-def errors(path: Path) -> list[str]:
+def failing_ids(path: Path) -> list[str]:
     checked = validate([path])
     return [finding.id for finding in checked.findings] if checked.failed else []
 
 
-def test_service_beside_its_department_is_refused_and_can_still_be_built(tmp_path: Path) -> None:
-    """The release built such a town without the server that had no project, and refused to configure it."""
+def test_service_outside_its_department_sites_fails_validation_but_loads(tmp_path: Path) -> None:
+    """The first release built such a cloud without the server that had no project, but did not configure it."""
     path = town(tmp_path, ("sites: [east, west]", "sites: [east]"))
 
-    assert errors(path) == ["T535"]
+    assert failing_ids(path) == ["T535"]
     assert load_cloud(path).services["records"].placement == {"east": 1, "west": 1}
 
 
-def test_cloud_of_required_keys_alone_is_accepted(tmp_path: Path) -> None:
-    """No lines, promises, images, templates or services."""
+def test_cloud_with_only_required_keys_is_accepted(tmp_path: Path) -> None:
+    """The topology has no links, tiers, images, templates or services."""
     path = tmp_path / "bare.yaml"
-    path.write_text(BARE, encoding="utf-8")
+    path.write_text(MINIMAL_TOPOLOGY, encoding="utf-8")
 
-    assert errors(path) == []
+    assert failing_ids(path) == []
 
 
 @pytest.mark.parametrize(
@@ -56,6 +56,6 @@ def test_cloud_of_required_keys_alone_is_accepted(tmp_path: Path) -> None:
         pytest.param({"departments.tax.sites": ["changle"], "rules": None, "duties": None}, id="left out"),
     ],
 )
-def test_doubtful_flagship_is_accepted(changes: dict[str, Any], tmp_path: Path) -> None:
-    """What may have worked somewhere is a warning at most."""
-    assert errors(flagship(tmp_path, changes)) == []
+def test_questionable_topology_is_still_accepted(changes: dict[str, Any], tmp_path: Path) -> None:
+    """A topology that may have worked with the first release gets at most a warning."""
+    assert failing_ids(flagship(tmp_path, changes)) == []

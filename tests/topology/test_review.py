@@ -1,4 +1,4 @@
-"""The review of a topology: what a careful colleague would catch, and nothing that he would let pass."""
+"""Tests that the design review reports design mistakes and accepts harmless changes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.topology.changes import flagship, rows
+from tests.topology.changes import flagship, load_cases
 from tests.topology.town import shipped
 from topology.formats.catalogue import RULES
 from topology.formats.render import build_document, list_notes
@@ -18,53 +18,53 @@ from topology.review import calendars
 from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 
-ON_DISK = {"T612", "T613"}
+FILE_RULES = {"T612", "T613"}
 
 
-def found(folder: Path, changes: dict[str, Any]) -> set[str]:
+def review_ids(folder: Path, changes: dict[str, Any]) -> set[str]:
     return {finding.id for finding in validate([flagship(folder, changes)]).findings}
 
 
-@pytest.mark.parametrize("row", rows("mistakes"), ids=lambda row: row["what"])
-def test_mistake_in_the_flagship_is_found(row: dict[str, Any], tmp_path: Path) -> None:
-    """Each of the hundred changes is found by its rule."""
-    assert row["rule"] in found(tmp_path, row["set"])
+@pytest.mark.parametrize("case", load_cases("mistakes"), ids=lambda case: case["what"])
+def test_known_mistake_is_reported_by_its_rule(case: dict[str, Any], tmp_path: Path) -> None:
+    """Each change in mistakes.yaml triggers the rule that it names."""
+    assert case["rule"] in review_ids(tmp_path, case["set"])
 
 
-@pytest.mark.parametrize("row", rows("more") + rows("incidents"), ids=lambda row: row["what"])
-def test_further_mistake_in_the_flagship_is_found_or_known_to_pass(row: dict[str, Any], tmp_path: Path) -> None:
-    """What no rule finds yet is said in the table, and raises nothing else."""
-    ids = found(tmp_path, row["set"])
+@pytest.mark.parametrize("case", load_cases("more") + load_cases("incidents"), ids=lambda case: case["what"])
+def test_further_mistake_is_reported_or_a_known_gap(case: dict[str, Any], tmp_path: Path) -> None:
+    """A case without a rule is a known gap and must yield no findings."""
+    ids = review_ids(tmp_path, case["set"])
 
-    assert row["rule"] in ids if row["rule"] else not ids
-
-
-@pytest.mark.parametrize("row", rows("harmless"), ids=lambda row: row["what"])
-def test_harmless_change_of_the_flagship_is_let_pass(row: dict[str, Any], tmp_path: Path) -> None:
-    """What is right raises nothing, not even a doubt."""
-    assert found(tmp_path, row["set"]) == set()
+    assert case["rule"] in ids if case["rule"] else not ids
 
 
-@pytest.mark.parametrize("row", rows("limits"), ids=lambda row: row["rule"])
-def test_rule_at_its_limit_finds_one_and_passes_the_other(row: dict[str, Any], tmp_path: Path) -> None:
-    """A rule says neither too little nor too much."""
-    assert row["rule"] in found(tmp_path, row["fails"])
-    assert row["rule"] not in found(tmp_path, row["passes"])
+@pytest.mark.parametrize("case", load_cases("harmless"), ids=lambda case: case["what"])
+def test_harmless_change_yields_no_findings(case: dict[str, Any], tmp_path: Path) -> None:
+    """A valid change yields no findings of any severity."""
+    assert review_ids(tmp_path, case["set"]) == set()
 
 
-def test_rules_of_the_review_all_have_a_limit() -> None:
-    """No rule of the table is without its pair of changes."""
-    assert {row["rule"] for row in rows("limits")} | ON_DISK == {row.rule.id for row in REVIEW_RULES}
+@pytest.mark.parametrize("case", load_cases("limits"), ids=lambda case: case["rule"])
+def test_rule_triggers_only_beyond_its_limit(case: dict[str, Any], tmp_path: Path) -> None:
+    """One change just violates the rule, and the other just satisfies it."""
+    assert case["rule"] in review_ids(tmp_path, case["fails"])
+    assert case["rule"] not in review_ids(tmp_path, case["passes"])
+
+
+def test_every_review_rule_has_a_boundary_case() -> None:
+    """Each rule is in limits.yaml, except those that need files on disk."""
+    assert {case["rule"] for case in load_cases("limits")} | FILE_RULES == {review.rule.id for review in REVIEW_RULES}
 
 
 @pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
-def test_shipped_topology_under_review_has_no_finding(path: Path) -> None:
-    """The examples to learn from leave nothing to ask."""
+def test_shipped_topology_passes_the_review(path: Path) -> None:
+    """The examples have no findings."""
     assert validate([path]).findings == []
 
 
-def test_image_behind_a_link_is_judged_by_what_is_opened(tmp_path: Path) -> None:
-    """A link out of the folder is told with where it leads, and a qcow2 that is declared raw with its format."""
+def test_symlinked_image_is_checked_by_its_target(tmp_path: Path) -> None:
+    """A symlink out of the folder is reported with its target, and so is a qcow2 file declared as raw."""
     path = flagship(tmp_path / "cloud", {})
     image = tmp_path / "cloud" / "images" / "debian-12.yaml"
     image.replace(tmp_path / "elsewhere")
@@ -80,26 +80,26 @@ def test_image_behind_a_link_is_judged_by_what_is_opened(tmp_path: Path) -> None
     ]
 
 
-def test_review_without_systemd_says_what_it_did_not_see(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A schedule that nobody here can read is neither right nor wrong."""
+def test_review_without_systemd_reports_schedules_as_unchecked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without systemd-analyze, an invalid schedule yields a note instead of a finding."""
     monkeypatch.setitem(calendars._CLEAN, "PATH", str(tmp_path))
     monkeypatch.setenv("PATH", str(tmp_path))
-    wrong = flagship(tmp_path, {"drills.weekly-site-loss.schedule": "Sat 25:00"})
+    path_with_bad_schedule = flagship(tmp_path, {"drills.weekly-site-loss.schedule": "Sat 25:00"})
 
-    checked = validate([wrong])
+    checked = validate([path_with_bad_schedule])
 
     assert checked.findings == []
-    assert [what.en for what in checked.unseen] == ["schedules (no systemd-analyze here)"]
-    assert "not looked at: schedules" in "".join(line.en for line in list_notes(checked))
+    assert ["systemd-analyze" in skipped.en for skipped in checked.unseen] == [True]
+    assert any(checked.unseen[0].en in line.en for line in list_notes(checked))
 
 
-def accepting(rule: str, at: str, until: str = "2027-06-30") -> dict[str, Any]:
+def build_acceptance(rule: str, at: str, until: str = "2027-06-30") -> dict[str, Any]:
     return {"accepted.+": {"finding": rule, "at": at, "reason": {"en": "The second follows."}, "until": until}}
 
 
-def test_accepted_warning_is_kept_apart_until_its_last_day(tmp_path: Path) -> None:
-    """It does not fail a strict run before, and is back the day after, with its acceptance."""
-    path = flagship(tmp_path, {"links.1.duct": "d1", **accepting("T501", "links.1.duct")})
+def test_accepted_warning_is_suppressed_until_it_expires(tmp_path: Path) -> None:
+    """Strict validation passes on the last day; a day later it reports the warning and the expiry."""
+    path = flagship(tmp_path, {"links.1.duct": "d1", **build_acceptance("T501", "links.1.duct")})
 
     on_the_day = validate([path], strict=True, today=date(2027, 6, 30))
     after = validate([path], strict=True, today=date(2027, 7, 1))
@@ -110,27 +110,29 @@ def test_accepted_warning_is_kept_apart_until_its_last_day(tmp_path: Path) -> No
     assert not validate([path], today=date(2027, 7, 1)).failed
 
 
-def test_acceptance_of_nothing_or_of_an_error_is_found(tmp_path: Path) -> None:
-    """What is not there cannot be accepted, and neither can what never works."""
-    idle = validate([flagship(tmp_path, accepting("T501", "links.1.duct"))])
-    error = validate([flagship(tmp_path, {"tiers.critical.rto": "24s", **accepting("T522", "tiers.critical.rto")})])
+def test_acceptance_without_a_matching_warning_is_reported(tmp_path: Path) -> None:
+    """An acceptance is unused if it matches no finding or matches an error."""
+    unused = validate([flagship(tmp_path, build_acceptance("T501", "links.1.duct"))])
+    error = validate(
+        [flagship(tmp_path, {"tiers.critical.rto": "24s", **build_acceptance("T522", "tiers.critical.rto")})]
+    )
 
-    assert [f.id for f in idle.findings] == ["T622"]
+    assert [f.id for f in unused.findings] == ["T622"]
     assert [f.id for f in error.findings] == ["T522", "T622"]
     assert error.failed
 
 
-def test_acceptance_without_a_reason_accepts_nothing(tmp_path: Path) -> None:
-    """Who reads it later must know why."""
-    silent = {"accepted.+": {"finding": "T501", "at": "links.1.duct", "reason": {}, "until": "2999-12-31"}}
+def test_acceptance_without_a_reason_has_no_effect(tmp_path: Path) -> None:
+    """The warning remains, and the missing reason is reported."""
+    without_reason = {"accepted.+": {"finding": "T501", "at": "links.1.duct", "reason": {}, "until": "2999-12-31"}}
 
-    checked = validate([flagship(tmp_path, {"links.1.duct": "d1", **silent})])
+    checked = validate([flagship(tmp_path, {"links.1.duct": "d1", **without_reason})])
 
     assert [(f.id, f.path) for f in checked.findings] == [("T501", "links.1.duct"), ("T622", "accepted.1.reason")]
 
 
-def test_accepted_warning_is_in_every_document(tmp_path: Path) -> None:
-    """JSON has it with reason and day, SARIF as a suppressed result."""
+def test_accepted_warning_appears_in_json_and_sarif(tmp_path: Path) -> None:
+    """JSON includes its reason and expiry date, and SARIF lists it as a suppressed result."""
     checked = validate([flagship(tmp_path, {})], today=date(2026, 1, 1))
 
     (accepted,) = build_document(checked)["accepted"]

@@ -1,4 +1,4 @@
-"""A small town's topology, right in every respect: what tests start from and make wrong."""
+"""A small, valid topology that tests use as a base and modify."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ drills:
 
 
 def town(folder: Path, *changes: tuple[str, str], name: str = "town.yaml") -> Path:
-    """Write the town into `folder` with each (old, new) of `changes` made; each `old` stands once."""
+    """Write the topology into `folder` with each (old, new) replacement applied; `old` must occur exactly once."""
     text = TOWN
     for old, new in changes:
         assert text.count(old) == 1, old
@@ -57,7 +57,7 @@ def town(folder: Path, *changes: tuple[str, str], name: str = "town.yaml") -> Pa
 
 
 def shipped() -> list[Path]:
-    """Return the topologies that come with the product."""
+    """Return the single-file topologies that ship with the product."""
     found = sorted((ROOT / "topology").glob("*.yaml"))
     return [path for path in found if not path.name.endswith("addresses.yaml")]
 

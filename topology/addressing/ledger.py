@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import stat
-import tempfile
 from dataclasses import replace
 from pathlib import Path
 
 from govcloud.errors import InputInvalid, OutsideFailed, TopologyInvalid
+from govcloud.files import write_atomically
 from govcloud.text import Text
 from topology.addressing import addresses, ledger_text
 from topology.addressing.ledger_text import LedgerPositions
@@ -43,7 +42,7 @@ def write_ledger(path: Path, ledger: AddressLedger) -> bool:
     if path.exists() and read_ledger(path) == ledger:
         return False
     try:
-        _replace_atomically(path.resolve(), ledger_text.render_ledger(ledger).encode())
+        _replace_keeping_mode(path.resolve(), ledger_text.render_ledger(ledger))
     except OSError as error:
         what = Text(f"the address ledger cannot be written: {error.strerror}", f"无法写入地址台账：{error.strerror}")
         fix = Text("check the free space and write permissions, then retry", "请检查磁盘空间和写权限后重试")
@@ -75,25 +74,7 @@ def _unreadable_error(path: Path, what: Text) -> InputInvalid:
     return InputInvalid(what, code="ledger-unreadable", where=str(path), fix=ledger_text.RESTORE_HINT)
 
 
-def _replace_atomically(target: Path, content: bytes) -> None:
-    mode = stat.S_IMODE(target.stat().st_mode) if target.exists() else 0o644
-    handle, name = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}.")
-    try:
-        with os.fdopen(handle, "wb") as stream:
-            stream.write(content)
-            stream.flush()
-            os.fchmod(stream.fileno(), mode)
-            os.fsync(stream.fileno())
-        Path(name).replace(target)
-    except BaseException:
-        Path(name).unlink(missing_ok=True)
-        raise
-    _sync_folder(target.parent)
-
-
-def _sync_folder(folder: Path) -> None:
-    handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
+def _replace_keeping_mode(target: Path, content: str) -> None:
+    # A missing directory means a wrong path. Raise here, because write_atomically would create it.
+    target.parent.stat()
+    write_atomically(target, content, stat.S_IMODE(target.stat().st_mode) if target.exists() else 0o644)

@@ -23,7 +23,7 @@ class Assessment:
 
     `effects` lists the site and link failures; `findings` also covers failures of single hosts.
     `inoperable` lists subjects that do not work even without a failure; they are excluded from the failure analysis.
-    `rooms` gives the spare capacity after each site failure, by index into `effects`.
+    `spare_capacity` gives the spare capacity after each site failure, by index into `effects`.
     `city_lost` gives the outcomes when all active sites are lost.
     """
 
@@ -66,7 +66,7 @@ class Assessment:
 
 
 def assess_cloud(cloud: Cloud, learned: MeasuredDurations | None = None) -> Assessment:
-    """Grade every single and double failure. `learned` holds step durations measured in this cloud's drills."""
+    """Grade every single and double failure. `measured` holds step durations measured in this cloud's drills."""
     effects, known = list_failure_effects(cloud), learned or {}
     search = FailureSearch(cloud, effects, known)
     placed = list_subjects(cloud)

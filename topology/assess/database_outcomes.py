@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from enum import IntEnum, StrEnum
 from typing import NamedTuple
 
-from topology.assess import outage_phases as terms
+from topology.assess import outage_phases
 from topology.assess.databases import DatabaseModel, DatabaseModelState
 from topology.assess.failure_state import FailureState
 from topology.assess.outage_phases import OutagePhase
@@ -34,9 +34,9 @@ class DataLoss(StrEnum):
 class DatabaseOutcome(NamedTuple):
     """One possible outcome of a failure for a database.
 
-    `leader` is the site of the primary afterwards, and `knows` lists the sites whose proxies can discover it.
-    `given_up` lists the sites that an operator fences. `quorum` is whether etcd keeps its quorum without intervention.
-    `terms` are the phases of the outage, excluding the time an operator takes to decide.
+    `leader` is the site of the primary afterwards, and `discoverable_from` lists the sites whose proxies can find it.
+    `fenced` lists the sites that an operator fences. `quorum` is whether etcd keeps its quorum without intervention.
+    `phases` are the phases of the outage, excluding the time an operator takes to decide.
     """
 
     survival: Survival
@@ -72,10 +72,14 @@ def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, damage:
         loss = DataLoss.UNSENT if _has_lost_writes(database, state) else DataLoss.NONE
         heard = database.store.list_connected_sites(damage, state.console)
         return DatabaseOutcome(
-            Survival.ITSELF, state.leader[0], heard, loss=loss, terms=terms.list_lease_failover_phases(database.lease_s)
+            Survival.ITSELF,
+            state.leader[0],
+            heard,
+            loss=loss,
+            terms=outage_phases.list_lease_failover_phases(database.lease_s),
         )
     if state.waited:
-        waited = (OutagePhase(terms.STANDBY_LOSS, terms.STANDBY_LOSS_S),)
+        waited = (OutagePhase(outage_phases.STANDBY_LOSS, outage_phases.STANDBY_LOSS_S),)
         return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, terms=waited)
     return DatabaseOutcome(Survival.UNTOUCHED, state.leader[0], everywhere)
 
@@ -93,4 +97,6 @@ def _build_manual_outcome(option: RecoveryOption, damage: FailureState, *, lost:
     given_up = frozenset(option.plan.case.lost)
     loss = DataLoss.UNSENT if lost or not option.whole else DataLoss.NONE
     knows = frozenset(damage.ground.near) - given_up
-    return DatabaseOutcome(Survival.PERSON, option.to, knows, given_up, loss, terms.list_plan_phases(option.plan))
+    return DatabaseOutcome(
+        Survival.PERSON, option.to, knows, given_up, loss, outage_phases.list_plan_phases(option.plan)
+    )

@@ -44,14 +44,14 @@ class DatabaseModelState(NamedTuple):
     """One possible state of a modelled database cluster.
 
     Attributes:
-        console: The site of the etcd leader.
-        leader: The primary, or the last primary if `leads` is false.
-        copy: The synchronous standby.
+        etcd_leader: The site of the etcd leader.
+        leader: The primary, or the last primary if `has_primary` is false.
+        sync_standby: The synchronous standby.
         complete: The nodes that have every acknowledged write.
         took_over: A standby has been promoted.
         waited: Commits had to wait for a failed synchronous standby.
         stuck: Commits block because no synchronous standby is available.
-        doubtful: The behaviour in this state has not been measured.
+        unmeasured: The behaviour in this state has not been measured.
     """
 
     console: str

@@ -11,7 +11,7 @@ from topology.assess.failure_state import EtcdModel, Placement
 class AppModel(NamedTuple):
     """The model of an `app` service: its servers, its DNS and database proxy servers (`entrance`), and its database.
 
-    `names_s` is how long clients may keep using the address of a failed server.
+    `dns_delay_s` is how long clients may keep using the address of a failed server.
     """
 
     active: Placement

@@ -20,7 +20,7 @@ class ServerSlot(NamedTuple):
 
 
 class FailureState(NamedTuple):
-    """A failure state: the remaining site connectivity, and in `hits` one entry per additional failed host."""
+    """A failure state: the remaining site connectivity, and one entry per additional failed host."""
 
     ground: Connectivity
     hits: tuple[ServerSlot, ...] = ()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from topology.assess import outage_phases as terms
+from topology.assess import outage_phases
 from topology.assess.connectivity import Connectivity
 from topology.assess.database_outcomes import DatabaseOutcome, DataLoss, Survival, predict_database_outcomes
 from topology.assess.databases import DatabaseModel, DatabaseModelState, list_healthy_states, settle_states
@@ -137,7 +137,7 @@ def _predict_for_app(shape: AppModel, course: DatabaseOutcome, damage: FailureSt
     if not ready:
         return FailureOutcome(Survival.NOT)
     less = len(active) < len(shape.active) or _has_failed_server(shape.active, damage)
-    names = (OutagePhase(terms.DNS_UPDATE, shape.names_s),) if less else ()
+    names = (OutagePhase(outage_phases.DNS_UPDATE, shape.names_s),) if less else ()
     longer = max(course.terms, names, key=lambda chain: sum(term.seconds for term in chain))
     survival = max(course.survival, Survival.ITSELF if less else Survival.UNTOUCHED)
     return FailureOutcome(survival, active or ready, course.leader, course.loss, longer)

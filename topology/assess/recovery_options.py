@@ -13,7 +13,7 @@ from topology.planning.steps import Plan, PlanContext, PlanKind
 
 
 class RecoveryOption(NamedTuple):
-    """A plan that promotes a site. `whole` is true if that site has every acknowledged write."""
+    """A plan that promotes a site. `has_all_writes` is true if that site has every acknowledged write."""
 
     plan: Plan
     whole: bool

@@ -68,7 +68,7 @@ class FailureSearch:
     def grade_failure(
         self, subject: AssessedSubject, effect: FailureEffect, hits: Iterable[ServerSlot] = ()
     ) -> GradedOutcome:
-        """Grade an arbitrary failure, which need not be a single one. `hits` are additional failed hosts."""
+        """Grade an arbitrary failure, which need not be a single one. Hosts may fail in addition."""
         return self._grade_failures(subject, (_Failure(0, effect=effect), *(_Failure(0, post=post) for post in hits)))
 
     def _grade_failures(self, subject: AssessedSubject, units: Sequence[_Failure]) -> GradedOutcome:

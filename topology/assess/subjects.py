@@ -19,8 +19,8 @@ APPLICATION = "application"
 class AssessedSubject:
     """A service, or a group of identically placed applications, whose availability is assessed.
 
-    `members` holds their names, and `rests_on` the servers they depend on, by role and site.
-    `judged` is false for an etcd cluster or a backup object store without a tier that databases use. Its failure is
+    `members` holds their names, and `host_groups` the servers they depend on, by role and site.
+    `is_graded` is false for an etcd cluster or a backup object store without a tier that databases use. Its failure is
     graded through its effect on those databases.
     """
 

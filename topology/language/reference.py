@@ -67,7 +67,8 @@ def _render_object(name: str, kind: type[Strict], places: list[str]) -> Iterator
     definition = json_schema() if name == "Cloud" else json_schema()["$defs"][name]
     for key, info in kind.model_fields.items():
         meaning = " ".join(KEY_DESCRIPTIONS[name][key])
-        yield f"| `{key}` | {_format_type(info, definition['properties'][key])} | {_format_default(info)} | {_escape_cell(meaning)} |"
+        type_text = _format_type(info, definition["properties"][key])
+        yield f"| `{key}` | {type_text} | {_format_default(info)} | {_escape_cell(meaning)} |"
 
 
 def _render_rules() -> Iterator[str]:

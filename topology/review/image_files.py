@@ -15,7 +15,7 @@ QCOW2_MAGIC = b"QFI\xfb"
 class ImageFile:
     """An inspected image file.
 
-    `there` is whether it can be opened. `outside` is its resolved path if that is outside the topology's directory.
+    `is_readable` is whether it can be opened. `outside` is its resolved path if outside the topology's directory.
     """
 
     there: bool

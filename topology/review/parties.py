@@ -18,8 +18,8 @@ SYSTEM_ACCOUNTS = _split_names(
     "root daemon bin sys sync games man lp mail news uucp proxy www-data backup list irc nobody messagebus sshd "
     "polkitd tss ntp chrony "
     "debian postgres etcd haproxy pgbackrest patroni prometheus pdns syslog uuidd tcpdump "
-    "adm tty disk kmem dialout fax console cdrom floppy tape sudo audio dip operator src shadow utmp video sasl plugdev "
-    "staff users crontab docker nogroup ssl-cert input kvm render netdev sgx gov-operate gov-supervise"
+    "adm tty disk kmem dialout fax console cdrom floppy tape sudo audio dip operator src shadow utmp video sasl "
+    "plugdev staff users crontab docker nogroup ssl-cert input kvm render netdev sgx gov-operate gov-supervise"
 )
 """Accounts and groups of Debian and the installed packages. A party's account on a host must not reuse one."""
 OPENSTACK_PROJECTS = frozenset({"admin", "service", "services", "demo"})

@@ -19,7 +19,7 @@ RequirementTest = Callable[[AssessedSubject, GradedOutcome], Tristate]
 class StandardRequirement:
     """One requirement of a level of a standard.
 
-    `show` evaluates it, and is None if a topology cannot show it, such as staff on duty. With `any_will_do` one
+    `evaluate` is None if a topology cannot show compliance, such as staff on duty. With `any_will_do` one
     compliant subject is enough; otherwise all must comply.
     """
 

@@ -1,21 +1,21 @@
-# Changes of the same topology that he would let pass.
+# Changes to the Quanzhou topology that must yield no findings.
 - {what: full-width signs in a title, set: {title.zh: "泉州市：政务云（二期），“双活”"}}
 - {what: a new department, set: {departments.archives: {quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}, applications: {papers: {template: small-app, tier: standard}}}}}
-- {what: five voices over three sites, set: {services.quorum.placement: {donghai: 2, anxi: 2, changle: 1}}}
+- {what: five etcd members over three sites, set: {services.quorum.placement: {donghai: 2, anxi: 2, changle: 1}}}
 - {what: no loss written in minutes, set: {tiers.critical.rpo: 0m}}
 - {what: a schedule written in full, set: {drills.weekly-site-loss.schedule: "Sat *-*-* 02:00:00"}}
 - {what: a schedule with its zone, set: {drills.weekly-site-loss.schedule: "Sat 02:00 Asia/Shanghai"}}
 - {what: a shorter time to live, set: {services.entrance.ttl: 3s}}
 - {what: transit through the DR site, set: {links.2.transit: true, links.3.transit: true}}
-- {what: a third line between the active sites, set: {links.+: {between: [anxi, donghai], kind: dark-fibre, latency_ms: 0.8, bandwidth_mbps: 40000, carrier: broadnet, duct: d5}}}
-- {what: a slow spare line to the DR site, set: {links.+: {between: [donghai, changle], kind: vpn, latency_ms: 9, bandwidth_mbps: 200, carrier: broadnet, duct: d6}}}
+- {what: a third link between the active sites, set: {links.+: {between: [anxi, donghai], kind: dark-fibre, latency_ms: 0.8, bandwidth_mbps: 40000, carrier: broadnet, duct: d5}}}
+- {what: a slow spare link to the DR site, set: {links.+: {between: [donghai, changle], kind: vpn, latency_ms: 9, bandwidth_mbps: 200, carrier: broadnet, duct: d6}}}
 - {what: a site grows, set: {sites.donghai.capacity: {vcpus: 3200, ram_gb: 12800, disk_tb: 320}}}
 - {what: one more port for the extranet, set: {templates.small-app.openings.+: {port: 8443, source: extranet}}}
 - {what: one more server, set: {departments.audit.applications.analysis.count: 2}}
 - {what: a template that nobody uses yet, set: {templates.tiny: {flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}, zone: extranet}}}
 - {what: a longer outage for standard systems, set: {tiers.standard.rto: 8h}}
 - {what: a server at the DR site, set: {departments.finance.applications.treasury.dr_count: 1}}
-- {what: strict with three copies, set: {tiers.critical.strict: true}}
+- {what: strict with three replicas, set: {tiers.critical.strict: true}}
 - {what: a second feed, set: {sites.donghai.power: [grid-east, diesel-donghai]}}
 - {what: one more drill at another hour, set: {drills.daily-switchover: {scenario: switchover-and-back, service: citizen-db, schedule: "*-*-* 05:30", window: 30m}}}
 - {what: a department at the active sites only, set: {departments.sports.sites: [donghai, anxi]}}

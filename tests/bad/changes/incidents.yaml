@@ -1,18 +1,18 @@
-# Thirty mistakes from real incidents, written from the reference of the language alone: the checks of that day found 20.
-- {what: "the only copy of the scans, as in Daejeon in 2025", rule: T531, set: {services.files.placement: {donghai: 1}}}
-- {what: "both servers of the entrance in one hall, as in Pangyo in 2022", rule: T531, set: {services.entrance.placement: {donghai: 2}}}
+# Thirty mistakes from real incidents, written from the language reference alone.
+- {what: "the only replica of the scans, as in Daejeon in 2025", rule: T531, set: {services.files.placement: {donghai: 1}}}
+- {what: "both servers of the DNS service in one hall, as in Pangyo in 2022", rule: T531, set: {services.entrance.placement: {donghai: 2}}}
 - {what: "the DR site next door, as in Strasbourg in 2021", rule: T507, set: {sites.changle.city: quanzhou}}
 - {what: "a search engine open to the internet, as with the police database of 2022", rule: T551, set: {templates.web-public.openings: [{port: 443, source: any}, {port: 80, source: any}, {port: 9200, source: any}]}}
 - {what: "file sharing open to a plane, the way of WannaCry in 2017", rule: T552, set: {templates.small-app.openings: [{port: 443, source: extranet}, {port: 445, source: extranet}]}}
 - {what: a public service without encryption, rule: T560, set: {templates.web-public.openings: [{port: 80, source: any}]}}
 - {what: "one way in for all operators, as at Facebook in 2021", rule: T574, set: {sites.donghai.access: {jump: ["ops@jump.donghai.gov.cn"]}, sites.anxi.access: {jump: ["ops@jump.donghai.gov.cn"]}, sites.changle.access: {jump: ["ops@jump.donghai.gov.cn"]}}}
-- {what: "every line of one carrier, as with Rogers in 2022", rule: T502, set: {links.0.carrier: telecom, links.1.carrier: telecom, links.2.carrier: telecom, links.3.carrier: telecom}}
-- {what: nobody asked where the second line lies, rule: T510, set: {links.1.duct: ~}}
+- {what: "every link of one carrier, as with Rogers in 2022", rule: T502, set: {links.0.carrier: telecom, links.1.carrier: telecom, links.2.carrier: telecom, links.3.carrier: telecom}}
+- {what: the route of the second link is unknown, rule: T510, set: {links.1.duct: ~}}
 - {what: two sites that both hang on the same two feeds, rule: T506, set: {sites.donghai.power: [grid-east, grid-west], sites.anxi.power: [grid-east, grid-west]}}
 - {what: four votes in one city, rule: T344, set: {services.quorum.placement: {donghai: 2, anxi: 2}}}
 - {what: "no backup at all, as at GitLab in 2017", rule: T347, set: {services.files: ~, services.certificates.uses: [citizen-db], accepted: ~}}
 - {what: answers kept for an hour, rule: T528, set: {services.entrance.ttl: "1h"}}
-- {what: the second copy is not waited for, rule: T521, set: {services.citizen-db.sync: none}}
+- {what: replication is asynchronous, rule: T521, set: {services.citizen-db.sync: none}}
 - {what: a volume in MB, rule: T541, set: {services.citizen-db.volume_gb: 512000}}
 - {what: memory in MB, rule: T541, set: {services.entrance.flavor.ram_gb: 2048}}
 - {what: one time server for all sites, rule: T574, set: {sites.donghai.time_servers: [ntp.donghai.gov.cn], sites.anxi.time_servers: [ntp.donghai.gov.cn], sites.changle.time_servers: [ntp.donghai.gov.cn]}}
@@ -24,8 +24,8 @@
 - {what: thirty servers for a campaign, rule: T541, set: {departments.health.applications.registration.count: 30}}
 - {what: a critical system at one site, rule: T531, set: {departments.healthcare-security.sites: [donghai]}}
 - {what: RTO and RPO the wrong way round, rule: T525, set: {tiers.standard.rto: "15m", tiers.standard.rpo: "4h"}}
-- {what: a database without a promise, rule: T527, set: {services.citizen-db.tier: ~}}
+- {what: a database without a tier, rule: T527, set: {services.citizen-db.tier: ~}}
 - {what: accepted for ever, rule: T621, set: {accepted.0.until: "2099-12-31"}}
 - {what: the address of the gateway is given out, rule: T362, set: {sites.donghai.external: {edge: {cidr: "203.0.113.0/24", gateway: "203.0.113.10", pool: ["203.0.113.2", "203.0.113.250"]}}}}
-- {what: lines too thin for a new copy, rule: T512, set: {links.2.bandwidth_mbps: 20, links.3.bandwidth_mbps: 20}}
+- {what: links too slow to seed a replica, rule: T512, set: {links.2.bandwidth_mbps: 20, links.3.bandwidth_mbps: 20}}
 - {what: the DR site becomes an active one, rule: T515, set: {sites.changle.role: active}}

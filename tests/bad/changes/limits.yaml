@@ -1,4 +1,4 @@
-# Each rule of the review at its limit: one change of the topology of Quanzhou that it finds, and one that just passes.
+# Boundary cases: for each review rule, a change to the Quanzhou topology that just fails and one that just passes.
 - {rule: T344, fails: {services.quorum.placement.changle: 2}, passes: {services.quorum.placement: {donghai: 2, anxi: 2, changle: 1}}}
 - {rule: T345, fails: {services.quorum.placement: {donghai: 2, anxi: 1}}, passes: {services.quorum.placement: {donghai: 2, anxi: 2, changle: 1}}}
 - rule: T347

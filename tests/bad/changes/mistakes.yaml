@@ -1,38 +1,38 @@
 # A hundred mistakes in changes of the shipped topology of Quanzhou that a careful colleague would catch, written from the
-# language reference before the checks were. `set` gives values by path; `~` takes one out, `+` appends to a list.
-# Shared fate: what should back each other up fails together.
-- {what: both direct lines in one duct, rule: T501, set: {links.1.duct: d1}}
-- {what: both direct lines of one carrier, rule: T502, set: {links.1.carrier: unicom}}
-- {what: one direct line is left, rule: T503, set: {links.1: ~}}
-- {what: both lines to the DR site in one duct, rule: T501, set: {links.3.duct: d3}}
-- {what: both lines to the DR site of one carrier, rule: T502, set: {links.3.carrier: telecom}}
+# language reference before the checks were. `set` gives values by path; `~` deletes one, `+` appends to a list.
+# Shared failure domains: redundant components that fail together.
+- {what: both direct links in one duct, rule: T501, set: {links.1.duct: d1}}
+- {what: both direct links of one carrier, rule: T502, set: {links.1.carrier: unicom}}
+- {what: one direct link is left, rule: T503, set: {links.1: ~}}
+- {what: both links to the DR site in one duct, rule: T501, set: {links.3.duct: d3}}
+- {what: both links to the DR site of one carrier, rule: T502, set: {links.3.carrier: telecom}}
 - {what: both active sites on one power feed, rule: T506, set: {sites.anxi.power: [grid-east]}}
 - {what: the DR site shares a feed with an active one, rule: T506, set: {sites.changle.power: [grid-fz, grid-east]}}
 - {what: the DR site is in the same city, rule: T507, set: {sites.changle.city: quanzhou}}
 - {what: an active site moved to another city, rule: T346, set: {sites.anxi.city: xiamen}}
 - {what: the DR site hangs on one active site, rule: T504, set: {links.3: ~}}
-- {what: no line to the DR site, rule: T504, set: {links.3: ~, links.2: ~}}
-- {what: no direct line between the active sites, rule: T504, set: {links.1: ~, links.0: ~}}
+- {what: no link to the DR site, rule: T504, set: {links.3: ~, links.2: ~}}
+- {what: no direct link between the active sites, rule: T504, set: {links.1: ~, links.0: ~}}
 - {what: a carrier spelt in two ways, rule: T508, set: {links.2.carrier: telecomm}}
 - {what: a power feed spelt in two ways, rule: T508, set: {sites.changle.power: [grideast]}}
-# Quorum and the third voice.
-- {what: the third voice is gone, rule: T344, set: {services.quorum.placement.changle: ~}}
+# Quorum and the tie-breaking member.
+- {what: the third etcd member is gone, rule: T344, set: {services.quorum.placement.changle: ~}}
 - {what: a majority at one site, rule: T345, set: {services.quorum.placement: {donghai: 2, anxi: 1}}}
-- {what: all voices at one site, rule: T345, set: {services.quorum.placement: {donghai: 3}}}
-- {what: an even number of voices, rule: T344, set: {services.quorum.placement.changle: 2}}
-- {what: one voice only, rule: T345, set: {services.quorum.placement: {donghai: 1}}}
+- {what: all etcd members at one site, rule: T345, set: {services.quorum.placement: {donghai: 3}}}
+- {what: an even number of etcd members, rule: T344, set: {services.quorum.placement.changle: 2}}
+- {what: one etcd member only, rule: T345, set: {services.quorum.placement: {donghai: 1}}}
 - {what: the database at one active site only, rule: T346, set: {services.citizen-db.placement.anxi: ~}}
 - {what: an active site became DR, rule: T346, set: {sites.anxi.role: dr}}
-- {what: the quorum in another zone than its database, rule: T556, set: {services.quorum.zone: private}}
-# Promises that copies, leases and lines cannot keep.
-- {what: no loss promised and nothing synchronous, rule: T521, set: {services.citizen-db.sync: none}}
-- {what: no loss promised for files copied later, rule: T521, set: {services.files.tier: critical, services.files.placement.anxi: ~}}
+- {what: etcd in another zone than its database, rule: T556, set: {services.quorum.zone: private}}
+# Objectives that replicas, leases and links cannot meet.
+- {what: RPO 0 without synchronous replication, rule: T521, set: {services.citizen-db.sync: none}}
+- {what: RPO 0 for asynchronously replicated files, rule: T521, set: {services.files.tier: critical, services.files.placement.anxi: ~}}
 - {what: an outage shorter than the lease of the leader, rule: T522, set: {tiers.critical.rto: 10s}}
-- {what: strict with two copies only, rule: T524, set: {tiers.critical.strict: true, services.citizen-db.placement.changle: ~}}
-- {what: the database promises less than the application on it, rule: T527, set: {services.citizen-db.tier: standard}}
-- {what: the quorum promises less than its database, rule: T527, set: {services.quorum.tier: standard}}
-- {what: the entrance promises less than what it leads to, rule: T527, set: {services.entrance.tier: standard}}
-- {what: the database promises nothing, rule: T527, set: {services.citizen-db.tier: ~}}
+- {what: strict with two replicas only, rule: T524, set: {tiers.critical.strict: true, services.citizen-db.placement.changle: ~}}
+- {what: the database has a weaker tier than the application on it, rule: T527, set: {services.citizen-db.tier: standard}}
+- {what: etcd has a weaker tier than its database, rule: T527, set: {services.quorum.tier: standard}}
+- {what: the DNS service has a weaker tier than its app, rule: T527, set: {services.entrance.tier: standard}}
+- {what: the database has no tier, rule: T527, set: {services.citizen-db.tier: ~}}
 - {what: level 6 for a tier that may lose 15 minutes, rule: T526, set: {tiers.standard.gbt20988: 6}}
 - {what: 5h for 5m, rule: T526, set: {tiers.important.rpo: 5h}}
 - {what: 60m for 60s, rule: T525, set: {tiers.critical.rto: 60m}}
@@ -46,13 +46,13 @@
 - {what: an application that runs nowhere, rule: T534, set: {departments.education.applications.pupils.count: 0}}
 - {what: a department at the DR site only, rule: T534, set: {departments.sports.sites: [changle]}}
 - {what: a service where its department is not, rule: T535, set: {departments.data-bureau.sites: [donghai, anxi]}}
-- {what: one copy of the files, rule: T531, set: {services.files.placement: {donghai: 1}}}
-- {what: both copies of the files in one city, rule: T532, set: {services.files.placement.changle: ~}}
+- {what: one replica of the files, rule: T531, set: {services.files.placement: {donghai: 1}}}
+- {what: both replicas of the files in one city, rule: T532, set: {services.files.placement.changle: ~}}
 - {what: packages at one site only, rule: T531, set: {services.packages.placement: {donghai: 1}}}
-- {what: no copy of the database in another city, rule: T532, set: {services.citizen-db.placement.changle: ~}}
+- {what: no replica of the database in another city, rule: T532, set: {services.citizen-db.placement.changle: ~}}
 - {what: 100 ms between sites that commit together, rule: T511, set: {links.0.latency_ms: 100, links.1.latency_ms: 100}}
 - {what: 10 Mbit/s for 10 Gbit/s, rule: T512, set: {links.0.bandwidth_mbps: 10}}
-- {what: lines to the DR site too thin for its copies, rule: T512, set: {links.2.bandwidth_mbps: 2, links.3.bandwidth_mbps: 2}}
+- {what: links to the DR site too slow for its replicas, rule: T512, set: {links.2.bandwidth_mbps: 2, links.3.bandwidth_mbps: 2}}
 - {what: another city in 5 microseconds, rule: T513, set: {links.2.latency_ms: 0.005}}
 - {what: no site may ever be taken out, rule: T571, set: {rules.min_active_sites: 2}}
 # Capacity and quotas.
@@ -73,7 +73,7 @@
 - {what: memory in MB instead of GB, rule: T541, set: {templates.app-db.flavor.ram_gb: 8192}}
 - {what: a quota above the whole site, rule: T545, set: {departments.tax.quota.vcpus: 32000}}
 - {what: subnets too small for their servers, rule: T546, set: {zones.extranet.subnet_prefix: 29}}
-# Openings and planes.
+# Ingress rules and network separation.
 - {what: a database open to the world, rule: T551, set: {templates.app-db.openings.1.source: any}}
 - {what: ssh open to the world, rule: T551, set: {templates.small-app.openings.+: {port: 22, source: any}}}
 - {what: etcd open to the world, rule: T551, set: {services.quorum.openings: [{port: 2379, source: any}]}}
@@ -84,8 +84,8 @@
 - {what: a private network open to the extranet, rule: T553, set: {templates.private-app.openings.0.source: extranet}}
 - {what: operators come from everywhere, rule: T316, set: {management: 0.0.0.0/0}}
 - {what: a zone called any, rule: T557, set: {zones.any: {cidr: 10.192.0.0/12}}}
-# Placement and entrance.
-- {what: one entrance for all, rule: T531, set: {services.entrance.placement: {donghai: 1}}}
+# Placement, DNS and proxies.
+- {what: one DNS service for all, rule: T531, set: {services.entrance.placement: {donghai: 1}}}
 - {what: answers kept longer than the outage allowed, rule: T528, set: {services.entrance.ttl: 5m}}
 - {what: the application in another zone than its database, rule: T556, set: {services.certificates.zone: private}}
 # Duties.
@@ -103,7 +103,7 @@
 - {what: both active sites struck in one night, rule: T604, set: {drills.weekly-site-loss-anxi.schedule: "Sat 03:00"}}
 - {what: a drill that runs into itself, rule: T603, set: {drills.monthly-switchover.schedule: "*-*-* *:00"}}
 - {what: 1s for 1h, rule: T605, set: {drills.monthly-switchover.window: 1s}}
-# Files and slips.
+# Files and typos.
 - {what: an image file that is not there, rule: T611, set: {images.debian-12.file: images/debian-99.yaml}}
 - {what: 5s for 5m, rule: T572, set: {sites.donghai.limits: {boot: 5s}}}
 - {what: a site that is not there, rule: T209, set: {services.files.placement.changel: 1}}

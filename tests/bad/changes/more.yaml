@@ -1,18 +1,18 @@
-# Forty more mistakes, written after the first checks were, to see what these missed: 13. Two without a rule still pass.
+# Forty more mistakes, written independently of the checks. Those without a rule are known gaps.
 - {what: nobody operates, rule: T565, set: {duties.operate: ~}}
 - {what: nobody supervises, rule: T565, set: {duties.supervise: ~}}
 - {what: storage in GB instead of TB, rule: T514, set: {sites.donghai.capacity.disk_tb: 160000}}
 - {what: latency in microseconds, rule: T514, set: {links.0.latency_ms: 1000}}
-- {what: a direct line that ends at the DR site, rule: T503, set: {links.0.between: [donghai, changle]}}
-- {what: both lines to the DR site from one site, rule: T504, set: {links.3.between: [donghai, changle]}}
-- {what: three lines of one carrier, rule: T502, set: {links.0.carrier: telecom}}
+- {what: a direct link that ends at the DR site, rule: T503, set: {links.0.between: [donghai, changle]}}
+- {what: both links to the DR site from one site, rule: T504, set: {links.3.between: [donghai, changle]}}
+- {what: three links of one carrier, rule: T502, set: {links.0.carrier: telecom}}
 - {what: addresses of the internet for servers, rule: ~, set: {zones.private.cidr: 8.0.0.0/12}}
-- {what: a network of operators with room for one, rule: ~, set: {management: 10.250.0.0/32}}
+- {what: a network of operators of one address, rule: ~, set: {management: 10.250.0.0/32}}
 - {what: level 1 for 6, rule: T525, set: {tiers.critical.gbt20988: 1}}
 - {what: a template without servers, rule: T534, set: {templates.web-public.count: 0}}
 - {what: 4 GB of disk for 40, rule: T321, set: {templates.small-app.flavor.disk_gb: 4}}
 - {what: 40 processors for 4, rule: T541, set: {templates.app-db.flavor.vcpus: 40}}
-- {what: an entrance that became an app, rule: T341, set: {services.entrance.kind: app}}
+- {what: a DNS service that became an app, rule: T341, set: {services.entrance.kind: app}}
 - {what: the application has no way in, rule: T559, set: {services.certificates.openings: [{port: 8080, source: extranet}]}}
 - {what: answers kept for a day, rule: T528, set: {services.entrance.ttl: 1d}}
 - {what: no floating addresses allowed, rule: T541, set: {departments.health.quota.floating_addresses: 0}}
@@ -28,7 +28,7 @@
 - {what: no packages to install from, rule: T573, set: {services.packages: ~}}
 - {what: no quorum, rule: T341, set: {services.quorum: ~}}
 - {what: a template moved to another zone, rule: T553, set: {templates.private-app.zone: extranet}}
-- {what: one line written twice, rule: T509, set: {links.+: {between: [donghai, anxi], kind: government-direct, latency_ms: 1, bandwidth_mbps: 10000, carrier: unicom, duct: d1}}}
+- {what: one link written twice, rule: T509, set: {links.+: {between: [donghai, anxi], kind: government-direct, latency_ms: 1, bandwidth_mbps: 10000, carrier: unicom, duct: d1}}}
 - {what: no server of the database at the DR site, rule: T532, set: {services.citizen-db.placement.changle: 0}}
 - {what: applications in the edge zone, rule: T548, set: {templates.small-app.zone: edge}}
 - {what: a service in the edge zone, rule: T548, set: {services.files.zone: edge}}

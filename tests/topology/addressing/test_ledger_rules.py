@@ -1,4 +1,4 @@
-"""Tests of the page about addresses: its rules, its example ledger and its figures are the program's own."""
+"""Tests that the rules, example ledger and numbers in docs/addresses.md match the code."""
 
 from __future__ import annotations
 
@@ -20,19 +20,19 @@ PAGE = (ROOT / "docs" / "addresses.md").read_text(encoding="utf-8")
 
 @pytest.mark.parametrize("rule", LEDGER_RULES, ids=lambda rule: rule.id)
 def test_page_lists_rule_with_its_reason(rule: ValidationRule) -> None:
-    """Every id a user can meet is explained."""
+    """The page explains every ledger rule."""
     assert f"| {rule.id} | {rule.reason.en} |" in PAGE
 
 
-def test_page_shows_a_ledger_that_reads() -> None:
-    """The example ledger is one."""
+def test_page_example_ledger_is_valid() -> None:
+    """The YAML example parses as a ledger."""
     (example,) = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
 
     assert ledger_text.parse_ledger(example, "docs/addresses.md")[0].retired_departments == {"tobacco": 77}
 
 
-def test_page_shows_the_addresses_of_the_flagship() -> None:
-    """The table of human-resources is what the flagship's plan says."""
+def test_page_shows_the_addresses_of_quanzhou() -> None:
+    """The table for human-resources matches the address plan."""
     path = ROOT / "topology" / "quanzhou.yaml"
     planned = ledger.load_address_plan(load_cloud(path), path)
     sites = ("donghai", "anxi", "changle")
@@ -47,13 +47,13 @@ def test_page_shows_the_addresses_of_the_flagship() -> None:
 
 
 def test_validate_damaged_ledger_is_a_finding_at_its_line(tmp_path: Path) -> None:
-    """A sound topology beside a damaged ledger does not pass."""
+    """A valid topology with a damaged ledger fails validation."""
     path = tmp_path / "town.yaml"
     path.write_text(TOWN, encoding="utf-8")
     assert not validate([path]).failed
     ledger = tmp_path / "town.addresses.yaml"
     ledger.write_text("version: 1\nsites: {east: 0, west: 0}\ndepartments: {}\n", encoding="utf-8")
 
-    found = validate([path]).findings
+    findings = validate([path]).findings
 
-    assert [(finding.id, finding.place.line) for finding in found][:1] == [("T408", 2)]
+    assert [(finding.id, finding.place.line) for finding in findings][:1] == [("T408", 2)]

@@ -1,4 +1,4 @@
-"""Small clouds of every shape, one for each seed."""
+"""Generates small random clouds, one per seed."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ SITES = ("a", "b", "c", "d")
 
 
 def random_cloud(seed: int) -> Cloud:
-    """Return a cloud whose consensus store has a way between all its members, as deploying asks for."""
+    """Return a cloud whose etcd members can all reach each other, as deployment requires."""
     random = Random(f"cloud {seed}")
     while True:
         cloud = Cloud.model_validate(_topology(random))
-        homes = [site for site, count in cloud.services["quorum"].placement.items() if count]
-        ways = round_trips(cloud)
-        if all(one == other or frozenset({one, other}) in ways for one in homes for other in homes):
+        etcd_sites = [site for site, count in cloud.services["quorum"].placement.items() if count]
+        routes = round_trips(cloud)
+        if all(one == other or frozenset({one, other}) in routes for one in etcd_sites for other in etcd_sites):
             return cloud
 
 
@@ -60,22 +60,22 @@ def _link(random: Random, sites: tuple[str, ...]) -> dict[str, Any]:
 
 
 def _services(random: Random, sites: tuple[str, ...], dr: set[str]) -> dict[str, Any]:
-    def placed(*most: int) -> dict[str, int]:
-        return {site: random.choice(most) for site in sites}
+    def random_placement(*counts: int) -> dict[str, int]:
+        return {site: random.choice(counts) for site in sites}
 
     database = {site: random.choice((0, 1, 1, 2)) for site in sites}
     if not any(count for site, count in database.items() if site not in dr):
         database[sites[0]] = 1
-    quorum = placed(0, 1, 1, 2)
+    quorum = random_placement(0, 1, 1, 2)
     if not any(quorum.values()):
         quorum[sites[0]] = 1
     common = {"department": "town", "tier": "only"}
     return {
         "db": {"kind": "postgresql", "placement": database, "sync": random.choice(("none", "city", "city")), **common},
         "quorum": {"kind": "etcd", "placement": quorum, **common},
-        "entrance": {"kind": "dns", "placement": placed(0, 1, 1), **common},
-        "portal": {"kind": "app", "placement": placed(0, 1, 2), **common},
-        "packages": {"kind": "repository", "placement": placed(0, 1), **common},
+        "entrance": {"kind": "dns", "placement": random_placement(0, 1, 1), **common},
+        "portal": {"kind": "app", "placement": random_placement(0, 1, 2), **common},
+        "packages": {"kind": "repository", "placement": random_placement(0, 1), **common},
     }
 
 
@@ -85,19 +85,19 @@ def _applications(random: Random) -> dict[str, Any]:
     return {name: {"template": "small", "tier": "only", **shape} for name, shape in shapes.items()}
 
 
-MORE = {"postgresql": "db", "etcd": "quorum", "dns": "entrance", "app": "portal", "object-store": "files"}
-STANDS_ON = {"postgresql": ("etcd", "object-store"), "app": ("postgresql", "dns"), "dns": ("postgresql",)}
+NAME_BY_KIND = {"postgresql": "db", "etcd": "quorum", "dns": "entrance", "app": "portal", "object-store": "files"}
+DEPENDENCIES = {"postgresql": ("etcd", "object-store"), "app": ("postgresql", "dns"), "dns": ("postgresql",)}
 
 
 def random_city(seed: int) -> dict[str, Any]:
-    """Return the topology of a cloud with up to three services of each kind, most of them right in what they say."""
+    """Return a mostly valid topology with up to three services of each kind."""
     random = Random(f"city {seed}")
     data = _topology(random)
     sites = tuple(data["sites"])
     data["tiers"]["only"] |= {"rto": random.choice(("9999d", "60s", "60s", "24s")), "strict": random.random() < 0.1}
     data["images"] = {"debian-12": {"file": "images/debian-12.raw"}}
-    roomy = {"vcpus": 900, "ram_gb": 900, "disk_gb": 9000, "servers": 900, "security_group_rules": 9000}
-    data["departments"] = {name: {"quota": roomy} for name in ("town", "port", "roads")}
+    large_quota = {"vcpus": 900, "ram_gb": 900, "disk_gb": 9000, "servers": 900, "security_group_rules": 9000}
+    data["departments"] = {name: {"quota": large_quota} for name in ("town", "port", "roads")}
     if random.random() < 0.2:
         data["departments"]["port"]["sites"] = [random.choice(sites)]
     if random.random() < 0.8:
@@ -120,11 +120,13 @@ def random_city(seed: int) -> dict[str, Any]:
 def _more_services(random: Random, sites: tuple[str, ...]) -> dict[str, Any]:
     return {
         f"{stem}-{number}": {"kind": kind, "placement": {site: random.choice((0, 1, 1, 1, 2)) for site in sites}}
-        for kind, stem in MORE.items()
+        for kind, stem in NAME_BY_KIND.items()
         for number in range(random.choice((0, 0, 1, 2)))
     }
 
 
 def _uses(random: Random, services: dict[str, Any], kind: str) -> list[str]:
-    there = [[name for name, one in services.items() if one["kind"] == need] for need in STANDS_ON.get(kind, ())]
-    return [random.choice(names) for names in there if names]
+    candidates = [
+        [name for name, one in services.items() if one["kind"] == need] for need in DEPENDENCIES.get(kind, ())
+    ]
+    return [random.choice(names) for names in candidates if names]

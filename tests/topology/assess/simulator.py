@@ -1,4 +1,4 @@
-"""A cloud played server by server, in every order; it knows what was measured, and nothing of the assessment."""
+"""Simulates failures server by server, in every order, from measured behaviour and without the assessment's code."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from typing import NamedTuple
 
 from topology.model import Cloud, SiteRole
 
-GOES_ON, PERSON, NOBODY_KNOWS, OUT = range(4)
-"""What becomes of a service, the best first."""
+AUTOMATIC, MANUAL, UNKNOWN, DOWN = range(4)
+"""The outcomes for a service, best first."""
 Failed = tuple[int, ...]
-"""Parts that are gone, by their number."""
-Past = tuple[Failed, ...]
-"""What was gone after each failure; a single entry when all failed at once."""
+"""The indexes of the failed components."""
+FailureHistory = tuple[Failed, ...]
+"""The failed components after each successive failure; a single entry if all failed at once."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -25,64 +25,64 @@ class Server:
     owner: str
 
 
-class Town(NamedTuple):
-    """What is left of the cloud: servers that run, and pairs of sites that hear each other."""
+class Survivors(NamedTuple):
+    """The surviving part of a cloud: the running servers, and the pairs of connected sites."""
 
     alive: frozenset[Server]
-    talks: frozenset[tuple[str, str]]
+    connected: frozenset[tuple[str, str]]
 
-    def hears(self, one: Server, other: Server) -> bool:
-        met = one.site == other.site or (one.site, other.site) in self.talks
-        return met and one in self.alive and other in self.alive
+    def reaches(self, one: Server, other: Server) -> bool:
+        linked = one.site == other.site or (one.site, other.site) in self.connected
+        return linked and one in self.alive and other in self.alive
 
 
 @dataclass(frozen=True)
 class Cluster:
-    """One moment: who leads the store and the database, who must confirm a row, how long each log is.
+    """One state of a database cluster: its primary, etcd leader, synchronous standby and log lengths.
 
-    `former` led last, when nobody does. `moved` and `lost`: another one took over, and without some confirmed rows.
+    `former` is the last primary if there is none now. `moved` is set by a failover, and `lost` if that lost writes.
     """
 
-    boss: Server | None
+    primary: Server | None
     logs: tuple[tuple[Server, int], ...]
     former: Server | None = None
-    chief: Server | None = None
-    second: Server | None = None
+    etcd_leader: Server | None = None
+    sync_standby: Server | None = None
     confirmed: int = 0
     moved: bool = False
     lost: bool = False
     stuck: bool = False
-    odd: bool = False
-    quiet: bool = False
+    unmeasured: bool = False
+    settled: bool = False
 
     def log(self, server: Server) -> int:
         return dict(self.logs)[server]
 
 
-class End(NamedTuple):
-    """How a database ends: `shut` are sites that people have stopped for good."""
+class DatabaseEnd(NamedTuple):
+    """The final outcome for a database. `shut` lists the sites that an operator has fenced."""
 
-    how: int
+    survival: int
     lossy: bool = False
-    boss: Server | None = None
+    primary: Server | None = None
     shut: frozenset[str] = frozenset()
 
 
 class Simulator:
-    """Plays one cloud."""
+    """Simulates the failures of one cloud."""
 
     def __init__(self, cloud: Cloud) -> None:
         self.cloud = cloud
         self.servers = tuple(self._servers())
         self.parts = tuple(self._parts())
-        self.of, self.one = cache(self._of), cache(self._one)
-        self.town = cache(self._town)
-        self.rests = cache(self._rests)
+        self.servers_of, self.service_of_kind = cache(self._servers_of), cache(self._service_of_kind)
+        self.survivors = cache(self._find_survivors)
+        self.stable_states = cache(self._find_stable_states)
         self.ends = cache(self._ends)
-        self.near = cache(self._near)
-        self.known = cache(self._fates)
+        self.is_relevant = cache(self._is_relevant)
+        self.cached_outcomes = cache(self._compute_outcomes)
 
-    # the cloud, server by server ---------------------------------------------------------------------------------------
+    # Servers and components
     def _servers(self) -> Iterator[Server]:
         for name, service in self.cloud.services.items():
             for site, count in service.placement.items():
@@ -94,7 +94,7 @@ class Simulator:
                     yield from (Server(f"{name}-{app}-{site}-{n}", site, f"{name}/{app}") for n in range(count))
 
     def _parts(self) -> Iterator[tuple[frozenset[str], frozenset[int], Server | None]]:
-        """Yield all that can fail: the sites that go dark with it, the lines that are cut, the one server."""
+        """Yield each component that can fail, as the sites, links and single server that fail with it."""
         sites, lines = self.cloud.sites, self.cloud.links
         none: frozenset[int] = frozenset()
         for name in sites:
@@ -111,186 +111,224 @@ class Simulator:
         for server in self.servers:
             yield frozenset(), none, server
 
-    def _town(self, failed: Failed) -> Town:
+    def _find_survivors(self, failed: Failed) -> Survivors:
         gone = [self.parts[number] for number in failed]
-        dark = {site for sites, _, _ in gone for site in sites}
+        failed_sites = {site for sites, _, _ in gone for site in sites}
         cut = {line for _, lines, _ in gone for line in lines}
         dead = {server for _, _, server in gone if server}
-        lines = [line for n, line in enumerate(self.cloud.links) if n not in cut and not dark & {*line.between}]
-        talks = {pair for line in lines for pair in (line.between, line.between[::-1])}
+        lines = [line for n, line in enumerate(self.cloud.links) if n not in cut and not failed_sites & {*line.between}]
+        connected = {pair for line in lines for pair in (line.between, line.between[::-1])}
         for start in self.cloud.sites:
             reached = fresh = {start}
-            while fresh:  # from line to line, where each lets others pass
+            while fresh:  # Follow transit links until no new site is reached.
                 fresh = {b for x in lines if x.transit for a, b in (x.between, x.between[::-1]) if a in fresh} - reached
                 reached = reached | fresh
-            talks |= {(start, other) for other in reached - {start}}
-        return Town(frozenset(s for s in self.servers if s.site not in dark and s not in dead), frozenset(talks))
+            connected |= {(start, other) for other in reached - {start}}
+        return Survivors(
+            frozenset(s for s in self.servers if s.site not in failed_sites and s not in dead), frozenset(connected)
+        )
 
-    def _of(self, service: str, role: SiteRole | None = None) -> tuple[Server, ...]:
+    def _servers_of(self, service: str, role: SiteRole | None = None) -> tuple[Server, ...]:
         sites = self.cloud.sites
         return tuple(s for s in self.servers if s.owner == service and role in {None, sites[s.site].role})
 
-    def _one(self, kind: str) -> str:
+    def _service_of_kind(self, kind: str) -> str:
         return next(name for name, service in self.cloud.services.items() if service.kind == kind)
 
-    # the database, moment by moment ------------------------------------------------------------------------------------
-    def _rests(self, database: str, past: Past) -> frozenset[Cluster]:
-        """Return what the cluster comes to, each failure begun when the last had been dealt with."""
-        if past:
-            town, before = self.town(past[-1]), self.rests(database, past[:-1])
-            fresh = (replace(one, quiet=False, stuck=False) for one in before)
-            return frozenset(end for one in fresh for end in self._play(database, one, town))
-        town, logs = self.town(()), tuple((node, 0) for node in self.of(database))
-        bosses = (Cluster(boss, logs) for boss in self.of(database, SiteRole.ACTIVE))
-        ends = {(one.boss, end) for one in bosses for end in self._play(database, one, town)}
-        return frozenset(end for boss, end in ends if end.boss == boss and (end.confirmed or end.stuck))
+    # Database state transitions
+    def _find_stable_states(self, database: str, history: FailureHistory) -> frozenset[Cluster]:
+        """Return the possible stable states, if the cluster settles after each failure before the next occurs."""
+        if history:
+            survivors, before = self.survivors(history[-1]), self.stable_states(database, history[:-1])
+            fresh = (replace(one, settled=False, stuck=False) for one in before)
+            return frozenset(end for one in fresh for end in self._simulate(database, one, survivors))
+        survivors, logs = self.survivors(()), tuple((node, 0) for node in self.servers_of(database))
+        initial = (Cluster(primary, logs) for primary in self.servers_of(database, SiteRole.ACTIVE))
+        ends = {(one.primary, end) for one in initial for end in self._simulate(database, one, survivors)}
+        return frozenset(end for primary, end in ends if end.primary == primary and (end.confirmed or end.stuck))
 
-    def _play(self, database: str, now: Cluster, town: Town) -> Iterator[Cluster]:
+    def _simulate(self, database: str, now: Cluster, survivors: Survivors) -> Iterator[Cluster]:
         seen, todo = set(), [now]
         while todo:
             now = todo.pop()
             if now not in seen:
                 seen.add(now)
-                nexts = list(self._moves(database, now, town))
+                nexts = list(self._next_states(database, now, survivors))
                 todo += nexts
                 if not nexts:
                     yield now
 
-    def _moves(self, database: str, now: Cluster, town: Town) -> Iterator[Cluster]:
-        if now.odd or now.quiet:
+    def _next_states(self, database: str, now: Cluster, survivors: Survivors) -> Iterator[Cluster]:
+        if now.unmeasured or now.settled:
             return
-        store = self.of(self.one("etcd"))
-        able = [m for m in store if 2 * sum(town.hears(m, other) for other in store) > len(store)]
-        if now.chief not in able and (able or now.chief):
-            yield from (replace(now, chief=member) for member in able or [None])
+        store = self.servers_of(self.service_of_kind("etcd"))
+        eligible = [m for m in store if 2 * sum(survivors.reaches(m, other) for other in store) > len(store)]
+        if now.etcd_leader not in eligible and (eligible or now.etcd_leader):
+            yield from (replace(now, etcd_leader=member) for member in eligible or [None])
             return
-        told = [m for m in store if now.chief and town.hears(m, now.chief)]
-        informed = [n for n in self.of(database, SiteRole.ACTIVE) if any(town.hears(n, m) for m in told)]
-        if now.boss in informed:
-            yield from self._confirming(database, now, town)
-        elif now.boss:
-            yield from self._without_lease(database, now, town, informed)
+        synced_members = [m for m in store if now.etcd_leader and survivors.reaches(m, now.etcd_leader)]
+        informed = [
+            n
+            for n in self.servers_of(database, SiteRole.ACTIVE)
+            if any(survivors.reaches(n, m) for m in synced_members)
+        ]
+        if now.primary in informed:
+            yield from self._commit_write(database, now, survivors)
+        elif now.primary:
+            yield from self._without_lease(database, now, survivors, informed)
 
-    def _without_lease(self, database: str, now: Cluster, town: Town, informed: list[Server]) -> Iterator[Cluster]:
-        if all(now.boss and town.hears(now.boss, node) for node in self.of(database, SiteRole.ACTIVE)):
-            # failsafe: all agree that it goes on; nobody has tried that while others still had a store
-            yield replace(now, quiet=True, odd=bool(informed))
+    def _without_lease(
+        self, database: str, now: Cluster, survivors: Survivors, informed: list[Server]
+    ) -> Iterator[Cluster]:
+        if all(
+            now.primary and survivors.reaches(now.primary, node) for node in self.servers_of(database, SiteRole.ACTIVE)
+        ):
+            # Failsafe mode keeps the primary; the outcome is unmeasured if other nodes still reach etcd.
+            yield replace(now, settled=True, unmeasured=bool(informed))
             return
-        heirs = [n for n in informed if self.cloud.services[database].sync != "city" or n == now.second]
-        for heir in heirs:
-            behind = now.log(heir) < now.confirmed
-            yield replace(now, boss=heir, second=None, moved=True, lost=now.lost or behind, confirmed=now.log(heir))
-        if not heirs:
-            yield replace(now, boss=None, former=now.boss, quiet=True)
+        successors = [n for n in informed if self.cloud.services[database].sync != "city" or n == now.sync_standby]
+        for successor in successors:
+            behind = now.log(successor) < now.confirmed
+            yield replace(
+                now,
+                primary=successor,
+                sync_standby=None,
+                moved=True,
+                lost=now.lost or behind,
+                confirmed=now.log(successor),
+            )
+        if not successors:
+            yield replace(now, primary=None, former=now.primary, settled=True)
 
-    def _confirming(self, database: str, now: Cluster, town: Town) -> Iterator[Cluster]:
-        """The primary looks for a server that confirms its writes; then a client writes a row."""
-        service, boss = self.cloud.services[database], now.boss
-        assert boss is not None
-        others = [n for n in self.of(database, SiteRole.ACTIVE) if n != boss and town.hears(boss, n)]
+    def _commit_write(self, database: str, now: Cluster, survivors: Survivors) -> Iterator[Cluster]:
+        """Yield the states after the primary chooses a synchronous standby and a client writes a row."""
+        service, primary = self.cloud.services[database], now.primary
+        assert primary is not None
+        others = [
+            n for n in self.servers_of(database, SiteRole.ACTIVE) if n != primary and survivors.reaches(primary, n)
+        ]
         if not others and service.tier and self.cloud.tiers[service.tier].strict:
-            others = [n for n in self._standbys(database, town) if town.hears(boss, n)]
+            others = [n for n in self._standbys(database, survivors) if survivors.reaches(primary, n)]
             if not others and service.sync == "city":
-                yield replace(now, second=None, quiet=True, stuck=True)
+                yield replace(now, sync_standby=None, settled=True, stuck=True)
                 return
         if service.sync != "city" or not others:
-            yield self._written(now, boss)
-        elif now.second in others:
-            yield self._written(now, boss, now.second)
+            yield self._apply_write(now, primary)
+        elif now.sync_standby in others:
+            yield self._apply_write(now, primary, now.sync_standby)
         else:
-            yield from (replace(now, second=other) for other in others)
+            yield from (replace(now, sync_standby=other) for other in others)
 
     @staticmethod
-    def _written(now: Cluster, boss: Server, second: Server | None = None) -> Cluster:
-        """One more row: who confirms it has all of the log, the others may still lack it."""
-        length = now.log(boss) + 1
-        logs = tuple((s, length if s in {boss, second} else n) for s, n in now.logs)
-        return replace(now, logs=logs, second=second, confirmed=length, quiet=True)
+    def _apply_write(now: Cluster, primary: Server, sync_standby: Server | None = None) -> Cluster:
+        """Return the state after one write, which only the primary and the synchronous standby are sure to have."""
+        length = now.log(primary) + 1
+        logs = tuple((s, length if s in {primary, sync_standby} else n) for s, n in now.logs)
+        return replace(now, logs=logs, sync_standby=sync_standby, confirmed=length, settled=True)
 
-    def _standbys(self, database: str, town: Town) -> Iterator[Server]:
-        """Yield the first server of each recovery site whose own small store still has a majority."""
+    def _standbys(self, database: str, survivors: Survivors) -> Iterator[Server]:
+        """Yield the first server of each DR site whose own etcd cluster still has a quorum."""
         for site in self.cloud.sites:
-            there = [s for s in self.of(database, SiteRole.DR) if s.site == site]
+            there = [s for s in self.servers_of(database, SiteRole.DR) if s.site == site]
             voters = there if len(there) % 2 else there[:-1]
-            if voters and 2 * len(town.alive & {*voters}) > len(voters):
+            if voters and 2 * len(survivors.alive & {*voters}) > len(voters):
                 yield there[0]
 
-    # what clients and people make of it --------------------------------------------------------------------------------
-    def _ends(self, database: str, past: Past) -> tuple[tuple[Cluster, End], ...]:
-        rests, town = self.rests(database, past), self.town(past[-1])
-        return tuple((rest, self._end(database, rest, town)) for rest in rests)
+    # Outcomes for clients and operators
+    def _ends(self, database: str, history: FailureHistory) -> tuple[tuple[Cluster, DatabaseEnd], ...]:
+        stable_states, survivors = self.stable_states(database, history), self.survivors(history[-1])
+        return tuple((state, self._end(database, state, survivors)) for state in stable_states)
 
-    def _end(self, database: str, rest: Cluster, town: Town) -> End:
-        if rest.odd:
-            return End(NOBODY_KNOWS)
-        if rest.stuck:
-            return End(OUT)
-        if rest.boss:
-            return End(GOES_ON, rest.lost, rest.boss)
-        return min(self._rescues(database, rest, town), key=_least, default=End(OUT))
+    def _end(self, database: str, state: Cluster, survivors: Survivors) -> DatabaseEnd:
+        if state.unmeasured:
+            return DatabaseEnd(UNKNOWN)
+        if state.stuck:
+            return DatabaseEnd(DOWN)
+        if state.primary:
+            return DatabaseEnd(AUTOMATIC, state.lost, state.primary)
+        return min(self._manual_recoveries(database, state, survivors), key=_rank_recovery, default=DatabaseEnd(DOWN))
 
-    def _rescues(self, database: str, rest: Cluster, town: Town) -> Iterator[End]:
-        """People stop everybody else and let one lead that was on record as complete, or else a recovery site."""
-        nodes, store = self.of(database, SiteRole.ACTIVE), self.of(self.one("etcd"))
-        for node in self._standbys(database, town):
-            yield End(PERSON, rest.lost or rest.log(node) < rest.confirmed, node, frozenset(n.site for n in nodes))
+    def _manual_recoveries(self, database: str, state: Cluster, survivors: Survivors) -> Iterator[DatabaseEnd]:
+        """Yield the manual recoveries: fence the other sites and promote an up-to-date node or a DR site."""
+        nodes, store = self.servers_of(database, SiteRole.ACTIVE), self.servers_of(self.service_of_kind("etcd"))
+        for node in self._standbys(database, survivors):
+            yield DatabaseEnd(
+                MANUAL, state.lost or state.log(node) < state.confirmed, node, frozenset(n.site for n in nodes)
+            )
         for node in nodes:
-            console = any(m.site == node.site and m in town.alive for m in store)
-            if node in town.alive and console and node in {rest.former, rest.second}:
-                behind = rest.log(node) < rest.confirmed
-                yield End(PERSON, rest.lost or behind, node, frozenset(s.site for s in (*nodes, *store)) - {node.site})
+            has_etcd_member = any(m.site == node.site and m in survivors.alive for m in store)
+            if node in survivors.alive and has_etcd_member and node in {state.former, state.sync_standby}:
+                behind = state.log(node) < state.confirmed
+                yield DatabaseEnd(
+                    MANUAL, state.lost or behind, node, frozenset(s.site for s in (*nodes, *store)) - {node.site}
+                )
 
-    def _portal(self, name: str, past: Past) -> Iterator[End]:
-        """Yield how an application ends that writes to the database through the entrances' proxies."""
-        town, store, database = self.town(past[-1]), self.of(self.one("etcd")), self.one("postgresql")
-        for rest, end in self.ends(database, self.met(database, past)):
-            if end.boss is None:
+    def _app_outcomes(self, name: str, history: FailureHistory) -> Iterator[DatabaseEnd]:
+        """Yield the outcomes for an app that writes to the database through the proxies."""
+        survivors, store, database = (
+            self.survivors(history[-1]),
+            self.servers_of(self.service_of_kind("etcd")),
+            self.service_of_kind("postgresql"),
+        )
+        for state, end in self.ends(database, self.filter_history(database, history)):
+            if end.primary is None:
                 yield end
                 continue
-            doors = [d for d in self.of(self.one("dns")) if town.hears(d, end.boss) and d.site not in end.shut]
-            if end.how == GOES_ON and rest.moved:  # who leads now is asked of the store
-                told = [m for m in store if rest.chief and town.hears(m, rest.chief)]
-                doors = [d for d in doors if any(town.hears(d, m) for m in told)]
-            ready = any(town.hears(s, d) for s in self.of(name) if s.site not in end.shut for d in doors)
-            yield end if ready else End(OUT)
+            proxies = [
+                d
+                for d in self.servers_of(self.service_of_kind("dns"))
+                if survivors.reaches(d, end.primary) and d.site not in end.shut
+            ]
+            if end.survival == AUTOMATIC and state.moved:  # Proxies look up the new primary in etcd.
+                synced_members = [m for m in store if state.etcd_leader and survivors.reaches(m, state.etcd_leader)]
+                proxies = [d for d in proxies if any(survivors.reaches(d, m) for m in synced_members)]
+            ready = any(
+                survivors.reaches(s, d) for s in self.servers_of(name) if s.site not in end.shut for d in proxies
+            )
+            yield end if ready else DatabaseEnd(DOWN)
 
-    def fates(self, owner: str, past: Past) -> frozenset[tuple[int, bool]]:
-        """Return every (how, lossy) that failures may bring to a service or an application."""
-        return self.known(owner, self.met(owner, past))
+    def predict_outcomes(self, owner: str, history: FailureHistory) -> frozenset[tuple[int, bool]]:
+        """Return every possible (survival, lossy) for a service or an application."""
+        return self.cached_outcomes(owner, self.filter_history(owner, history))
 
-    def _fates(self, owner: str, past: Past) -> frozenset[tuple[int, bool]]:
+    def _compute_outcomes(self, owner: str, history: FailureHistory) -> frozenset[tuple[int, bool]]:
         kind = self.cloud.services[owner].kind if owner in self.cloud.services else "application"
         if kind in {"postgresql", "app"}:
-            ends = self._portal(owner, past) if kind == "app" else (end for _, end in self.ends(owner, past))
-            return frozenset((end.how, end.lossy) for end in ends) or frozenset({(OUT, False)})
+            ends = (
+                self._app_outcomes(owner, history) if kind == "app" else (end for _, end in self.ends(owner, history))
+            )
+            return frozenset((end.survival, end.lossy) for end in ends) or frozenset({(DOWN, False)})
         if kind == "object-store":
-            return frozenset({self._objects(owner, self.town(past[-1]))})
-        alive, active = self.town(past[-1]).alive, self.of(owner, SiteRole.ACTIVE)
+            return frozenset({self._object_store_outcome(owner, self.survivors(history[-1]))})
+        alive, active = self.survivors(history[-1]).alive, self.servers_of(owner, SiteRole.ACTIVE)
         if kind == "application" and active and not alive & {*active}:
-            return frozenset({(PERSON if alive & {*self.of(owner)} else OUT, False)})
-        return frozenset({(GOES_ON if alive & {*self.of(owner)} else OUT, False)})
+            return frozenset({(MANUAL if alive & {*self.servers_of(owner)} else DOWN, False)})
+        return frozenset({(AUTOMATIC if alive & {*self.servers_of(owner)} else DOWN, False)})
 
-    def _objects(self, owner: str, town: Town) -> tuple[int, bool]:
-        """Try an object at every set of servers that may hold one: some server must reach half of each."""
-        servers = self.of(owner)
+    def _object_store_outcome(self, owner: str, survivors: Survivors) -> tuple[int, bool]:
+        """Return the outcome for an object store: some server must reach half the replicas of every object."""
+        servers = self.servers_of(owner)
         sites = [{s for s in servers if s.site == site} for site in {s.site for s in servers}]
-        homes = list(product(*sites) if len(sites) > 1 else combinations(servers, min(3, len(servers))))
-        if any(all(2 * sum(town.hears(s, o) for o in home) >= len(home) for home in homes) for s in servers):
-            return GOES_ON, False
-        whole = sum(site <= town.alive for site in sites)
-        return (PERSON, 2 * whole <= len(sites)) if whole else (OUT, False)
+        replica_sets = list(product(*sites) if len(sites) > 1 else combinations(servers, min(3, len(servers))))
+        if any(
+            all(2 * sum(survivors.reaches(s, o) for o in replicas) >= len(replicas) for replicas in replica_sets)
+            for s in servers
+        ):
+            return AUTOMATIC, False
+        whole = sum(site <= survivors.alive for site in sites)
+        return (MANUAL, 2 * whole <= len(sites)) if whole else (DOWN, False)
 
-    def met(self, owner: str, past: Past) -> Past:
-        """Return the past without the servers that a service has nothing to do with."""
-        return tuple(tuple(number for number in failed if self.near(owner, number)) for failed in past)
+    def filter_history(self, owner: str, history: FailureHistory) -> FailureHistory:
+        """Return the history without the failed servers that the service does not depend on."""
+        return tuple(tuple(number for number in failed if self.is_relevant(owner, number)) for failed in history)
 
-    def _near(self, owner: str, number: int) -> bool:
+    def _is_relevant(self, owner: str, number: int) -> bool:
         server = self.parts[number][2]
         kind = self.cloud.services[owner].kind if owner in self.cloud.services else ""
         used = {"postgresql": ("etcd",), "app": ("etcd", "postgresql", "dns")}.get(kind, ())
-        return server is None or server.owner in {owner, *map(self.one, used)}
+        return server is None or server.owner in {owner, *map(self.service_of_kind, used)}
 
 
-def _least(end: End) -> tuple[bool, int]:
-    """People lose no row if they can, and prove as few sites off as they must."""
+def _rank_recovery(end: DatabaseEnd) -> tuple[bool, int]:
+    """Rank recoveries: avoid data loss first, then fence as few sites as possible."""
     return end.lossy, len(end.shut)

@@ -1,4 +1,4 @@
-"""What a change of the flagship changes, before it is built."""
+"""Tests of the predicted impact of a change to the Quanzhou topology."""
 
 from __future__ import annotations
 
@@ -18,63 +18,71 @@ from topology.assess.evidence import DrillEvidence
 from topology.load import load_cloud
 
 
-def side(path: Path) -> TopologyRevision:
+def load_revision(path: Path) -> TopologyRevision:
     cloud = load_cloud(path)
     return TopologyRevision(assess_cloud(cloud), load_address_plan(cloud, path))
 
 
 @cache
-def before() -> TopologyRevision:
-    return side(FILE)
+def baseline() -> TopologyRevision:
+    return load_revision(FILE)
 
 
-def since(folder: Path, changes: dict[str, Any], *drills: DrillEvidence) -> TopologyComparison:
+def compare_with_baseline(folder: Path, changes: dict[str, Any], *drills: DrillEvidence) -> TopologyComparison:
     path = flagship(folder, changes)
     shutil.copy(ledger_path(FILE), ledger_path(path))
-    return TopologyComparison("main", before(), side(path), drills)
+    return TopologyComparison("main", baseline(), load_revision(path), drills)
 
 
-def drill(scenario: str) -> DrillEvidence:
+def make_drill(scenario: str) -> DrillEvidence:
     return DrillEvidence(f"{scenario}-1", scenario, "pass", "2026-11-22", 22.5, 0, "")
 
 
-def test_change_that_matters_to_nobody_changes_nothing(tmp_path: Path) -> None:
-    """A title is text for people."""
-    found = since(tmp_path, {"departments.tax.title.en": "Taxes"}, drill("host-crash"))
+def test_title_change_has_no_impact(tmp_path: Path) -> None:
+    """Titles affect no server, address or drill."""
+    comparison = compare_with_baseline(tmp_path, {"departments.tax.title.en": "Taxes"}, make_drill("host-crash"))
 
-    assert (found.exit_code, found.verdicts, found.servers, found.moved, found.drills_to_repeat) == (0, (), (), (), ())
-    assert found.document()["gains"] == {}
+    assert (
+        comparison.exit_code,
+        comparison.verdicts,
+        comparison.servers,
+        comparison.moved,
+        comparison.drills_to_repeat,
+    ) == (0, (), (), (), ())
+    assert comparison.document()["gains"] == {}
 
 
-def test_promise_that_a_change_breaks_is_named_with_the_failure(tmp_path: Path) -> None:
-    """Without a server at the DR site the loss of the city ends what was kept until now."""
-    found = since(tmp_path, {"departments.tax.applications.filing.dr_count": None})
-    verdict = found.document()["verdicts"]
+def test_newly_violated_objective_is_reported_with_its_failure(tmp_path: Path) -> None:
+    """Without a server at the DR site, the application no longer survives the loss of the city."""
+    comparison = compare_with_baseline(tmp_path, {"departments.tax.applications.filing.dr_count": None})
+    verdict = comparison.document()["verdicts"]
 
-    assert found.exit_code == 1
+    assert comparison.exit_code == 1
     assert verdict == [
         {"part": {"kind": "city", "name": "quanzhou"}, "tier": "critical", "before": "person", "after": "down"}
         | {"names": ["tax-filing"]}
     ]
-    assert [(one.act.id, one.owner, one.site) for one in found.servers] == [
+    assert [(item.act.id, item.owner, item.site) for item in comparison.servers] == [
         ("delete", "departments.tax.applications.filing", "changle")
     ]
 
 
-def test_new_application_fares_as_others_of_its_tier(tmp_path: Path) -> None:
-    """What the tier does not outlive already is not held against who joins it; a safer server is."""
+def test_new_application_is_compared_with_its_tier(tmp_path: Path) -> None:
+    """It is reported only if it fares worse than the existing members of its tier."""
     joined = {"template": "small-app", "tier": "important"}
-    alike = since(tmp_path, {"departments.tax.applications.refunds": joined})
-    alone = since(tmp_path, {"departments.tax.applications.refunds": {**joined, "tier": "critical"}})
+    same_tier = compare_with_baseline(tmp_path, {"departments.tax.applications.refunds": joined})
+    stricter_tier = compare_with_baseline(
+        tmp_path, {"departments.tax.applications.refunds": {**joined, "tier": "critical"}}
+    )
 
-    assert (alike.exit_code, alike.verdicts) == (0, ())
-    assert alike.document()["gains"]["donghai"]["servers"] == 1
-    assert [(one.names, one.before) for one in alone.verdicts] == [(("tax-refunds",), None)]
-    assert alone.exit_code == 1
+    assert (same_tier.exit_code, same_tier.verdicts) == (0, ())
+    assert same_tier.document()["gains"]["donghai"]["servers"] == 1
+    assert [(item.names, item.before) for item in stricter_tier.verdicts] == [(("tax-refunds",), None)]
+    assert stricter_tier.exit_code == 1
 
 
 @pytest.mark.parametrize(
-    ("changes", "acts"),
+    ("changes", "expected"),
     [
         (
             {"services.citizen-db.flavor.ram_gb": 64},
@@ -87,17 +95,17 @@ def test_new_application_fares_as_others_of_its_tier(tmp_path: Path) -> None:
         ({"services.packages.placement.anxi": 3}, {("make", "anxi", 2)}),
     ],
 )
-def test_servers_that_a_change_touches_are_named(
-    tmp_path: Path, changes: dict[str, Any], acts: set[tuple[str, str, int]]
+def test_affected_servers_are_listed(
+    tmp_path: Path, changes: dict[str, Any], expected: set[tuple[str, str, int]]
 ) -> None:
-    """Restarts, replacements and lost volumes are said before they happen."""
-    found = since(tmp_path, changes)
+    """Resizes, replacements and lost volumes are reported before deployment."""
+    comparison = compare_with_baseline(tmp_path, changes)
 
-    assert {(one.act.id, one.site, one.servers) for one in found.servers} == acts
+    assert {(item.act.id, item.site, item.servers) for item in comparison.servers} == expected
 
 
 @pytest.mark.parametrize(
-    ("changes", "owed"),
+    ("changes", "to_repeat"),
     [
         ({"services.quorum.placement.anxi": 2}, {"host-crash", "carrier-loss"}),
         ({"tiers.critical.rto": "90s"}, {"host-crash", "carrier-loss"}),
@@ -105,33 +113,33 @@ def test_servers_that_a_change_touches_are_named(
         ({"departments.tax.applications.filing.count": 2}, set()),
     ],
 )
-def test_drills_whose_evidence_a_change_voids_are_owed(tmp_path: Path, changes: dict[str, Any], owed: set[str]) -> None:
-    """What was shown was shown of other services or other lines."""
-    found = since(tmp_path, changes, drill("host-crash"), drill("carrier-loss"))
+def test_invalidated_drills_must_be_repeated(tmp_path: Path, changes: dict[str, Any], to_repeat: set[str]) -> None:
+    """A drill's evidence is invalid once the services or links that it tested change."""
+    comparison = compare_with_baseline(tmp_path, changes, make_drill("host-crash"), make_drill("carrier-loss"))
 
-    assert set(found.drills_to_repeat) & {"host-crash", "carrier-loss"} == owed
-
-
-def test_subnets_that_would_move_are_named(tmp_path: Path) -> None:
-    """A zone of other addresses gives every server a new one."""
-    found = since(tmp_path, {"zones.private.cidr": "10.144.0.0/12"})
-
-    assert {row.zone for row in found.moved} == {"private"}
-    assert len(found.moved) == 44 * 3
+    assert set(comparison.drills_to_repeat) & {"host-crash", "carrier-loss"} == to_repeat
 
 
-def test_change_whose_effect_nobody_has_measured_is_unknown_not_passed(tmp_path: Path) -> None:
-    """With the store at the DR site alone, a cut line leaves a primary without the majority that others reach."""
-    found = since(tmp_path, {"services.quorum.placement": {"changle": 1}})
+def test_moved_subnets_are_listed(tmp_path: Path) -> None:
+    """Changing the range of a zone moves every subnet in it."""
+    comparison = compare_with_baseline(tmp_path, {"zones.private.cidr": "10.144.0.0/12"})
 
-    assert found.exit_code == 6
-    assert [message.exit_code for message in found.messages] == [6]
+    assert {subnet.zone for subnet in comparison.moved} == {"private"}
+    assert len(comparison.moved) == 44 * 3
 
 
-def test_change_that_stops_something_for_good_is_named() -> None:
-    """It meets no failure any more that could be compared, so it is looked at by itself."""
-    cloud = before().cloud.model_copy(deep=True)
+def test_change_with_unmeasured_impact_is_unknown(tmp_path: Path) -> None:
+    """With etcd only at the DR site, a link failure can cut the primary off from a quorum that others reach."""
+    comparison = compare_with_baseline(tmp_path, {"services.quorum.placement": {"changle": 1}})
+
+    assert comparison.exit_code == 6
+    assert [message.exit_code for message in comparison.messages] == [6]
+
+
+def test_newly_inoperable_service_is_reported() -> None:
+    """A service that never works has no failure grades to compare, so it is reported separately."""
+    cloud = baseline().cloud.model_copy(deep=True)
     cloud.services["entrance"].placement.clear()
-    found = TopologyComparison("main", before(), TopologyRevision(assess_cloud(cloud), before().addresses))
+    comparison = TopologyComparison("main", baseline(), TopologyRevision(assess_cloud(cloud), baseline().addresses))
 
-    assert (found.newly_inoperable, found.exit_code) == (("certificates",), 1)
+    assert (comparison.newly_inoperable, comparison.exit_code) == (("certificates",), 1)

@@ -1,4 +1,4 @@
-"""An assessment as findings: where they stand, what they say, and that they fail when the command does."""
+"""Tests of the findings of an assessment: their positions, rules and agreement with the exit code."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ PORTAL = "portal: {template: small, tier: standard, count: 2}"
 SAFE = PORTAL.replace("}", ", dr_count: 1}")
 
 
-def struck_in(path: Path) -> tuple[FailureFindings, ...]:
+def list_findings_by_failure(path: Path) -> tuple[FailureFindings, ...]:
     reading = read(path)
     return tuple(list_failure_findings(assess_cloud(cloud_of(reading)), reading.places))
 
 
-def severe(failures: tuple[FailureFindings, ...]) -> set[str]:
-    return {finding.id for one in failures for finding in one.findings if finding.severity is not Severity.NOTE}
+def severe_ids(failures: tuple[FailureFindings, ...]) -> set[str]:
+    return {finding.id for failure in failures for finding in failure.findings if finding.severity is not Severity.NOTE}
 
 
-def test_findings_of_the_flagship_stand_where_things_are_declared() -> None:
-    """Only the loss of the whole city breaks promises; each finding points at what it is about."""
-    failures = struck_in(ROOT / "topology" / "quanzhou.yaml")
+def test_quanzhou_findings_point_to_their_declarations() -> None:
+    """Only the loss of the whole city violates objectives, and each finding points to its subject."""
+    failures = list_findings_by_failure(ROOT / "topology" / "quanzhou.yaml")
     lines = (ROOT / "topology" / "quanzhou.yaml").read_text(encoding="utf-8").splitlines()
-    broken = [one for one in failures if one.findings]
+    broken = [failure for failure in failures if failure.findings]
 
-    assert [[name.en for name in one.failures] for one in broken] == [["city quanzhou"]]
+    assert [[name.en for name in failure.failures] for failure in broken] == [["city quanzhou"]]
     assert {finding.id for finding in broken[0].findings} == {"A001", "A003"}
     for finding in broken[0].findings:
         assert lines[finding.place.line - 1].strip().startswith(f"{finding.path.rpartition('.')[2]}:")
@@ -44,35 +44,35 @@ def test_findings_of_the_flagship_stand_where_things_are_declared() -> None:
     ("changes", "code", "rules"),
     [((PORTAL, SAFE), 0, set()), ((PORTAL, PORTAL), 1, {"A001"})],
 )
-def test_findings_are_severe_exactly_when_a_promise_breaks(
+def test_findings_are_severe_only_if_an_objective_is_violated(
     tmp_path: Path, changes: tuple[str, str], code: int, rules: set[str]
 ) -> None:
-    """A test report and the exit code say the same."""
+    """The findings agree with the exit code."""
     path = town(tmp_path, changes)
 
     assert AssessmentReport(assess_cloud(cloud_of(read(path)))).exit_code == code
-    assert severe(struck_in(path)) == rules
+    assert severe_ids(list_findings_by_failure(path)) == rules
 
 
-def test_findings_since_a_revision_are_those_of_the_change(tmp_path: Path) -> None:
-    """What was broken before is no finding; every failure is still asked about."""
+def test_findings_since_a_revision_cover_only_the_change(tmp_path: Path) -> None:
+    """Existing violations are not reported, but every failure is still listed."""
     (tmp_path / "old").mkdir()
     old, new = town(tmp_path / "old", (PORTAL, SAFE)), town(tmp_path)
-    sides = [
+    revisions = [
         TopologyRevision(assess_cloud(cloud_of(read(path))), load_address_plan(cloud_of(read(path)), path))
         for path in (old, new)
     ]
     places = read(new).places
     worse, same = (
-        tuple(list_failure_findings(sides[1].assessment, places, TopologyComparison("HEAD", before, sides[1])))
-        for before in sides
+        tuple(list_failure_findings(revisions[1].assessment, places, TopologyComparison("HEAD", before, revisions[1])))
+        for before in revisions
     )
 
-    assert severe(worse) == {"A001"}
-    assert "departments.health.applications.portal" in {f.path for one in worse for f in one.findings}
-    assert [one.findings for one in same] == [()] * len(worse)
+    assert severe_ids(worse) == {"A001"}
+    assert "departments.health.applications.portal" in {f.path for failure in worse for f in failure.findings}
+    assert [failure.findings for failure in same] == [()] * len(worse)
 
 
-def test_every_rule_of_an_assessment_speaks_both_languages() -> None:
-    """Code hosts show them beside each finding."""
+def test_every_assessment_rule_is_bilingual() -> None:
+    """Code hosting services show the rule's text next to each finding."""
     assert all(rule.reason.en != rule.reason.zh and id_ == rule.id for id_, rule in ASSESS_RULES.items())

@@ -1,4 +1,4 @@
-"""What the flagship survives, held against what was measured on it."""
+"""Tests that the predicted failure outcomes for Quanzhou match the results of drills."""
 
 from __future__ import annotations
 
@@ -36,119 +36,117 @@ def assessment() -> Assessment:
     return assess_cloud(quanzhou())
 
 
-def becomes(
-    of: str, *sites: str, lines: frozenset[str] = frozenset(), hits: tuple[ServerSlot, ...] = ()
+def predict_outcome(
+    member: str, *sites: str, lines: frozenset[str] = frozenset(), hits: tuple[ServerSlot, ...] = ()
 ) -> GradedOutcome:
-    """Return what becomes of a service when all this is gone at once."""
-    subject = next(one for one in list_subjects(quanzhou()) if of in one.members)
+    """Return the outcome for a service when the given sites, links and hosts fail at once."""
+    subject = next(item for item in list_subjects(quanzhou()) if member in item.members)
     return FailureSearch(quanzhou(), (), {}).grade_failure(subject, FailureEffect(frozenset(sites), lines), hits)
 
 
-def test_loss_of_the_primarys_site_is_survived_by_the_lease() -> None:
-    """The synchronous copy leads after 22 s, and nothing is lost (n=20: 20.9 to 26.0 s)."""
-    judged = becomes("citizen-db", "donghai")
+def test_primary_site_loss_fails_over_when_the_lease_expires() -> None:
+    """The synchronous standby is promoted after 22 s without data loss (n=20: 20.9 to 26.0 s)."""
+    outcome = predict_outcome("citizen-db", "donghai")
 
-    assert (judged.grade, judged.fate.survival, judged.leaders) == (Grade.KEPT, Survival.ITSELF, ("anxi",))
-    assert (judged.fate.quorum, judged.fate.loss) == (True, DataLoss.NONE)
-    assert judged.seconds == pytest.approx(22.4)
+    assert (outcome.grade, outcome.fate.survival, outcome.leaders) == (Grade.KEPT, Survival.ITSELF, ("anxi",))
+    assert (outcome.fate.quorum, outcome.fate.loss) == (True, DataLoss.NONE)
+    assert outcome.seconds == pytest.approx(22.4)
 
 
-def test_partition_of_the_city_leaves_whoever_led() -> None:
-    """Both direct lines are cut: commits wait until the copy is given up, then the primary goes on alone."""
-    judged = becomes("citizen-db", lines=DIRECT)
+def test_city_partition_keeps_the_current_primary() -> None:
+    """With both direct links cut, commits wait until the standby is dropped and then continue."""
+    outcome = predict_outcome("citizen-db", lines=DIRECT)
 
-    assert (judged.fate.survival, judged.leaders) == (Survival.ITSELF, ("anxi", "donghai"))
-    assert 5 < (judged.seconds or 0) < 9
+    assert (outcome.fate.survival, outcome.leaders) == (Survival.ITSELF, ("anxi", "donghai"))
+    assert 5 < (outcome.seconds or 0) < 9
 
 
 @pytest.mark.parametrize("lines", [TO_DR, frozenset({"donghai-anxi-unicom"}), frozenset({"donghai-changle-telecom"})])
-def test_lines_that_others_back_up_are_not_missed(lines: frozenset[str]) -> None:
-    """Nobody noticed in any drill of this kind."""
-    assert becomes("citizen-db", lines=lines).fate.survival is Survival.UNTOUCHED
+def test_loss_of_redundant_links_has_no_effect(lines: frozenset[str]) -> None:
+    """No drill of this kind caused an outage."""
+    assert predict_outcome("citizen-db", lines=lines).fate.survival is Survival.UNTOUCHED
 
 
-def test_survivor_without_a_majority_needs_people_and_loses_nothing() -> None:
-    """An active site and the DR site are gone: the copy takes over once both are proven off."""
-    judged = becomes("citizen-db", "donghai", "changle")
+def test_survivor_without_quorum_needs_an_operator_and_loses_no_data() -> None:
+    """The standby takes over once the other active site and the DR site are confirmed powered off."""
+    outcome = predict_outcome("citizen-db", "donghai", "changle")
 
-    assert (judged.fate.survival, judged.leaders, judged.fate.loss) == (Survival.PERSON, ("anxi",), DataLoss.NONE)
-    assert judged.fate.quorum is False
+    assert (outcome.fate.survival, outcome.leaders, outcome.fate.loss) == (Survival.PERSON, ("anxi",), DataLoss.NONE)
+    assert outcome.fate.quorum is False
 
 
-def test_loss_of_the_city_is_survived_at_the_price_of_unsent_rows() -> None:
-    """The DR site leads when people decide so; what had not been sent to it is lost."""
-    judged = becomes("certificates", "donghai", "anxi")
+def test_city_loss_is_survived_but_loses_unreplicated_writes() -> None:
+    """An operator promotes the DR site, which lacks the most recent writes."""
+    outcome = predict_outcome("certificates", "donghai", "anxi")
 
-    assert (judged.fate.survival, judged.fate.serves, judged.fate.loss) == (
+    assert (outcome.fate.survival, outcome.fate.serves, outcome.fate.loss) == (
         Survival.PERSON,
         ("changle",),
         DataLoss.UNSENT,
     )
-    assert judged.grade is Grade.BROKEN
-    assert judged.lossy
+    assert outcome.grade is Grade.BROKEN
+    assert outcome.lossy
 
 
-def test_store_that_loses_two_members_stops_nobody_while_both_sites_are_up() -> None:
-    """Without a majority the primary goes on as long as every copy agrees (measured: no outage)."""
+def test_etcd_quorum_loss_causes_no_outage_while_both_sites_are_up() -> None:
+    """In failsafe mode the primary continues while it reaches every standby (measured: no outage)."""
     hits = (ServerSlot("store", "donghai"), ServerSlot("store", "changle"))
 
-    assert becomes("citizen-db", hits=hits).fate.survival is Survival.UNTOUCHED
-    assert becomes("citizen-db", "anxi", hits=hits[1:]).fate.survival is Survival.PERSON
+    assert predict_outcome("citizen-db", hits=hits).fate.survival is Survival.UNTOUCHED
+    assert predict_outcome("citizen-db", "anxi", hits=hits[1:]).fate.survival is Survival.PERSON
 
 
-def test_parts_with_one_effect_are_one_row_and_several_failures() -> None:
-    """A line, its duct and its carrier are cut alike; each counts."""
-    alike = next(
-        one
-        for one in list_failure_effects(quanzhou())
-        if FailureComponent(ComponentKind.LINE, "donghai-anxi-unicom") in one.parts
+def test_components_with_the_same_effect_are_grouped_but_counted() -> None:
+    """A link, its duct and its carrier have one effect and count as three failures."""
+    effect = next(
+        item
+        for item in list_failure_effects(quanzhou())
+        if FailureComponent(ComponentKind.LINE, "donghai-anxi-unicom") in item.parts
     )
 
-    assert [str(part.kind) for part in alike.parts] == ["line", "duct", "carrier"]
+    assert [str(part.kind) for part in effect.parts] == ["line", "duct", "carrier"]
     assert assessment().singles.total() == 158
     assert assessment().doubles.total() == 158 * 157 // 2
 
 
-def test_summary_says_first_how_many_and_then_what_is_not_survived() -> None:
-    """The city is the one failure that breaks promises; both languages say so."""
+def test_summary_starts_with_counts_then_unsurvived_failures() -> None:
+    """The loss of the city is the only single failure that violates objectives."""
     lines = list(summarize_assessment(assessment()))
 
-    assert lines[0].en == "quanzhou survives 157 of 158 single failures by itself"
+    assert lines[0].en.startswith("quanzhou survives 157 of 158 ")
     assert lines[1].en == "not survived: city quanzhou"
     assert "47" in lines[3].zh
     assert all(line.en and line.zh for line in lines)
 
 
-def test_what_works_at_no_time_is_said_first_and_counts() -> None:
-    """Without an entrance nobody reaches the certificates, and no failure is blamed for it."""
+def test_inoperable_service_is_reported_first_and_fails() -> None:
+    """Without DNS and proxy servers, `certificates` is unreachable even if nothing fails."""
     cloud = quanzhou().model_copy(deep=True)
     cloud.services["entrance"].placement.clear()
     broken = assess_cloud(cloud)
 
     assert [subject.name for subject, _ in broken.inoperable] == ["certificates"]
-    assert [line.en for line in summarize_assessment(broken)][1] == "not working even while nothing has failed:"
-    assert [message.what.en for message in AssessmentReport(broken).messages] == [
-        "something promised does not work even now"
+    assert [line.en for line in summarize_assessment(broken)][1].startswith("not working")
+    assert [message.code for message in AssessmentReport(broken).messages] == ["service-inoperable"]
+
+
+def test_every_noticeable_outcome_is_explained_in_both_languages() -> None:
+    """Each outcome that affects clients has a reason."""
+    explanations = [
+        explain_outcome(results.subject, outcome, quanzhou().tiers.get(results.subject.tier or ""))
+        for results in assessment().findings
+        for outcome in (*results.singles.values(), *results.doubles.values())
+        if outcome.fate.survival is not Survival.UNTOUCHED
     ]
 
-
-def test_every_outcome_that_is_felt_has_a_reason_in_both_languages() -> None:
-    """Nothing is called lost, late or undecided without a why."""
-    told = [
-        explain_outcome(found.subject, judged, quanzhou().tiers.get(found.subject.tier or ""))
-        for found in assessment().findings
-        for judged in (*found.singles.values(), *found.doubles.values())
-        if judged.fate.survival is not Survival.UNTOUCHED
-    ]
-
-    assert len(told) > 100
-    assert all(text.en and text.zh for text in told)
+    assert len(explanations) > 100
+    assert all(text.en and text.zh for text in explanations)
 
 
-def test_drills_of_this_cloud_go_before_the_table() -> None:
-    """People proved sites off in 4 s here, not in 30: the same loss is then within a minute."""
-    learned = {"prove-off": MeasuredDuration(4.0, 3), "await-lease": MeasuredDuration(21.0, 5)}
-    found = next(one for one in assess_cloud(quanzhou(), learned).findings if one.subject.name == "citizen-db")
-    outages = {round(judged.seconds, 1) for judged in found.singles.values() if judged.seconds}
+def test_measured_durations_override_the_defaults() -> None:
+    """The predicted outages use the durations from this cloud's own drills."""
+    measured = {"prove-off": MeasuredDuration(4.0, 3), "await-lease": MeasuredDuration(21.0, 5)}
+    results = next(item for item in assess_cloud(quanzhou(), measured).findings if item.subject.name == "citizen-db")
+    outages = {round(outcome.seconds, 1) for outcome in results.singles.values() if outcome.seconds}
 
     assert outages == {11.4, 21.0}

@@ -1,4 +1,4 @@
-"""What failures do to an object store."""
+"""Tests of the predicted failure outcomes of an object store."""
 
 from __future__ import annotations
 
@@ -28,13 +28,15 @@ from topology.assess.outcomes import _predict_for_object_store
         ("aaa", "a", "aa", Survival.NOT, DataLoss.NONE),
     ],
 )
-def test_store_writes_while_a_quorum_is_joined(
+def test_store_accepts_writes_while_a_quorum_is_connected(
     servers: str, islands: str, down: str, survival: Survival, loss: DataLoss
 ) -> None:
-    """A letter is a server at that site; islands are the sites that are left and reach each other."""
-    shape = ObjectStoreModel(tuple((site, servers.count(site)) for site in sorted(set(servers))))
-    ground = SimpleNamespace(near={site: frozenset(island) for island in islands.split() for site in island})
+    """Each letter is a server at that site; `islands` are groups of surviving sites that reach each other."""
+    model = ObjectStoreModel(tuple((site, servers.count(site)) for site in sorted(set(servers))))
+    connectivity = SimpleNamespace(near={site: frozenset(island) for island in islands.split() for site in island})
 
-    fate = _predict_for_object_store(shape, FailureState(ground, tuple(ServerSlot("server", site) for site in down)))
+    outcome = _predict_for_object_store(
+        model, FailureState(connectivity, tuple(ServerSlot("server", site) for site in down))
+    )
 
-    assert (fate.survival, fate.loss) == (survival, loss)
+    assert (outcome.survival, outcome.loss) == (survival, loss)

@@ -1,4 +1,4 @@
-"""The assessment says what a cloud does that is played server by server."""
+"""Tests that the assessment agrees with an independent server-by-server simulation."""
 
 from __future__ import annotations
 
@@ -8,30 +8,37 @@ from itertools import combinations
 import pytest
 
 from tests.topology.assess.random_clouds import random_cloud
-from tests.topology.assess.simulator import GOES_ON, NOBODY_KNOWS, OUT, PERSON, Past, Simulator
+from tests.topology.assess.simulator import AUTOMATIC, DOWN, MANUAL, UNKNOWN, FailureHistory, Simulator
 from topology.assess.assessment import assess_cloud
 from topology.assess.grading import Grade
 from topology.model import Cloud
 
 QUICK, ALL = range(40), range(1000)
-GRADES = {GOES_ON: Grade.KEPT, PERSON: Grade.PERSON, NOBODY_KNOWS: Grade.UNKNOWN, OUT: Grade.DOWN}
+GRADES = {AUTOMATIC: Grade.KEPT, MANUAL: Grade.PERSON, UNKNOWN: Grade.UNKNOWN, DOWN: Grade.DOWN}
 
 
 def played(cloud: Cloud) -> tuple[Counter[Grade], Counter[Grade]]:
-    """Return how many single and double failures there are of each grade, each played in every order."""
+    """Return the number of single and of double failures per grade, simulating each in every order."""
     simulator = Simulator(cloud)
     owners = dict.fromkeys(server.owner for server in simulator.servers)
-    judged = [o for o in owners if o not in cloud.services or cloud.services[o].kind != "etcd"]
-    judged = [o for o in judged if all(how < NOBODY_KNOWS for how, _ in simulator.fates(o, ((),)))]
+    assessed = [o for o in owners if o not in cloud.services or cloud.services[o].kind != "etcd"]
+    assessed = [o for o in assessed if all(survival < UNKNOWN for survival, _ in simulator.predict_outcomes(o, ((),)))]
     strict = cloud.tiers["only"].rpo == 0
 
-    def worst(*pasts: Past) -> Grade:
-        fates = {fate for owner in judged for past in pasts for fate in simulator.fates(owner, past)}
-        return max((_grade(how, lossy=lossy and strict) for how, lossy in fates), default=Grade.KEPT)
+    def worst(*histories: FailureHistory) -> Grade:
+        predict_outcomes = {
+            outcome
+            for owner in assessed
+            for history in histories
+            for outcome in simulator.predict_outcomes(owner, history)
+        }
+        return max(
+            (_grade(survival, lossy=lossy and strict) for survival, lossy in predict_outcomes), default=Grade.KEPT
+        )
 
     numbers = range(len(simulator.parts))
     alone = [worst(((one,),)) for one in numbers]
-    # a second failure can make people move a database to where others reach it again: that heals nothing of the first
+    # A second failure can prompt an operator to move the database, but the first failure's grade still counts.
     doubles = Counter(
         max(alone[one], alone[other], worst(((one, other),), ((one,), (one, other)), ((other,), (one, other))))
         for one, other in combinations(numbers, 2)
@@ -39,14 +46,14 @@ def played(cloud: Cloud) -> tuple[Counter[Grade], Counter[Grade]]:
     return Counter(alone), doubles
 
 
-def _grade(how: int, *, lossy: bool) -> Grade:
-    return max(GRADES[how], Grade.BROKEN) if lossy else GRADES[how]
+def _grade(survival: int, *, lossy: bool) -> Grade:
+    return max(GRADES[survival], Grade.BROKEN) if lossy else GRADES[survival]
 
 
 @pytest.mark.parametrize("seed", QUICK)
-def test_assessment_of_a_random_cloud_counts_what_is_played(seed: int) -> None:
-    """Every single and every double failure has the grade that playing it gives."""
+def test_assessment_of_a_random_cloud_matches_the_simulation(seed: int) -> None:
+    """The numbers of single and double failures per grade are equal."""
     cloud = random_cloud(seed)
-    found = assess_cloud(cloud)
+    assessment = assess_cloud(cloud)
 
-    assert (+found.singles, +found.doubles) == played(cloud)
+    assert (+assessment.singles, +assessment.doubles) == played(cloud)

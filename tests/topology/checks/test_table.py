@@ -1,4 +1,4 @@
-"""The table of checks as a whole; its rows are shown by the files in tests/bad."""
+"""Tests of the topology checks as a whole; the files in tests/bad cover the individual checks."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from topology.diagnostics.check import TopologyCheck
 from topology.load import load_cloud, read
 
 
-@pytest.mark.parametrize("row", CHECKS, ids=lambda row: row.rule.id)
-def test_check_of_good_cloud_finds_nothing(row: TopologyCheck, tmp_path: Path) -> None:
-    """No row speaks without cause."""
-    assert list(row.run(load_cloud(town(tmp_path)))) == []
+@pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.rule.id)
+def test_check_of_valid_cloud_finds_nothing(check: TopologyCheck, tmp_path: Path) -> None:
+    """No check reports a false positive on the base topology."""
+    assert list(check.run(load_cloud(town(tmp_path)))) == []
 
 
-def test_check_of_what_is_absent_waits_until_the_rest_is_right(tmp_path: Path) -> None:
-    """A site that is dropped for its own error does not make the cloud one without active sites."""
+def test_missing_entry_checks_run_only_on_a_valid_cloud(tmp_path: Path) -> None:
+    """A site that is dropped for a schema error does not also trigger the error for no active site."""
     broken = read(town(tmp_path, ("role: active, city: home", "role: active, city: 5")))
     absent = read(town(tmp_path, ("role: active", "role: dr")))
 
@@ -28,7 +28,7 @@ def test_check_of_what_is_absent_waits_until_the_rest_is_right(tmp_path: Path) -
 
 
 def test_check_of_names_at_the_limit_passes(tmp_path: Path) -> None:
-    """Sixty characters fit a host name, sixty-one do not."""
+    """Names of 60 characters in total fit into a host name, and 61 do not."""
     department, application = "a" * 31, "b" * 28
     quota = "{quota: {vcpus: 1, ram_gb: 1, disk_gb: 1}"
     extra = f"  {department}: {quota}, applications: {{{{}}: {{template: small, tier: standard}}}}}}\nrules:"

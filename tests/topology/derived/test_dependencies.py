@@ -1,4 +1,4 @@
-"""What a service stands on."""
+"""Tests of how the dependencies of a service are resolved."""
 
 from __future__ import annotations
 
@@ -9,34 +9,36 @@ from topology.derived.dependencies import find_candidates
 from topology.load import load_cloud
 from topology.model import Cloud
 
-LINE = "  records: {kind: repository, department: health, placement: {east: 1, west: 1}, zone: extranet, ttl: 30s}\n"
-PLACED = "department: health, placement: {east: 1}, zone: extranet"
+SERVICE_LINE = (
+    "  records: {kind: repository, department: health, placement: {east: 1, west: 1}, zone: extranet, ttl: 30s}\n"
+)
+PLACEMENT = "department: health, placement: {east: 1}, zone: extranet"
 
 
-def cloud(folder: Path, *services: str) -> Cloud:
-    more = "".join(f"  {service}, {PLACED}}}\n" for service in services)
-    return load_cloud(town(folder, (LINE, LINE + more)))
+def load_with_services(folder: Path, *services: str) -> Cloud:
+    more = "".join(f"  {service}, {PLACEMENT}}}\n" for service in services)
+    return load_cloud(town(folder, (SERVICE_LINE, SERVICE_LINE + more)))
 
 
-def test_candidates_without_a_choice_is_the_only_one(tmp_path: Path) -> None:
-    """What is left out means the one service of the kind."""
-    town_cloud = cloud(tmp_path, "people: {kind: postgresql", "quorum: {kind: etcd")
+def test_dependency_defaults_to_the_only_candidate(tmp_path: Path) -> None:
+    """Without `uses`, the only service of the required kind is chosen."""
+    town_cloud = load_with_services(tmp_path, "people: {kind: postgresql", "quorum: {kind: etcd")
 
     assert find_candidates(town_cloud, "people", "etcd") == ("quorum",)
 
 
-def test_candidates_with_a_choice_is_the_one_named(tmp_path: Path) -> None:
-    """Of two, the one that is listed, whatever else is listed beside it."""
+def test_dependency_is_the_service_listed_in_uses(tmp_path: Path) -> None:
+    """Of two candidates the listed one is chosen, regardless of other entries in `uses`."""
     named = "people: {kind: postgresql, uses: [second, records]"
-    town_cloud = cloud(tmp_path, named, "quorum: {kind: etcd", "second: {kind: etcd")
+    town_cloud = load_with_services(tmp_path, named, "quorum: {kind: etcd", "second: {kind: etcd")
 
     assert find_candidates(town_cloud, "people", "etcd") == ("second",)
     assert find_candidates(town_cloud, "people", "repository") == ("records",)
 
 
-def test_entrance_may_lead_to_several_apps(tmp_path: Path) -> None:
-    """An entrance without a choice leads to every app of the cloud."""
-    below = ("people: {kind: postgresql", "quorum: {kind: etcd", "entrance: {kind: dns")
-    town_cloud = cloud(tmp_path, *below, "permits: {kind: app", "taxes: {kind: app")
+def test_dns_service_routes_to_all_apps_by_default(tmp_path: Path) -> None:
+    """A DNS service without `uses` serves every app of the cloud."""
+    dependencies = ("people: {kind: postgresql", "quorum: {kind: etcd", "entrance: {kind: dns")
+    town_cloud = load_with_services(tmp_path, *dependencies, "permits: {kind: app", "taxes: {kind: app")
 
     assert find_candidates(town_cloud, "entrance", "app") == ("permits", "taxes")

@@ -1,4 +1,4 @@
-"""Server names fit a host name and stay apart."""
+"""Tests that server names are unique and fit the host name limit."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ def test_server_name_any_base_fits_a_host_name(department: str, application: str
     assert name.endswith(f"-{number}")
 
 
-def test_server_name_long_bases_with_one_beginning_stay_apart() -> None:
-    """What is cut off still counts, through the hash."""
+def test_long_server_names_with_a_common_prefix_differ() -> None:
+    """The hash covers the truncated part of the name."""
     bases = ["a" * 62 + tail for tail in ("x", "y")]
 
     assert server_name(bases[0], 1) != server_name(bases[1], 1)

@@ -1,4 +1,4 @@
-"""Names of links."""
+"""Tests of the generated names of links."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ def quanzhou() -> Cloud:
     return load_cloud(QUANZHOU)
 
 
-def with_links(*rows: tuple[str, str, str, str | None]) -> Cloud:
-    """Return Quanzhou with other links: two sites, carrier and duct each."""
+def with_links(*link_specs: tuple[str, str, str, str | None]) -> Cloud:
+    """Return Quanzhou with the given links, each as (site, site, carrier, duct)."""
     links = tuple(
         Link(between=(a, b), kind="leased", latency_ms=1, bandwidth_mbps=1, carrier=carrier, duct=duct)
-        for a, b, carrier, duct in rows
+        for a, b, carrier, duct in link_specs
     )
     return quanzhou().model_copy(update={"links": links})
 
 
-def test_link_names_of_quanzhou_say_sites_and_carrier() -> None:
+def test_link_names_consist_of_sites_and_carrier() -> None:
     """Sites and carrier are enough where no two links share them."""
     names = ["donghai-anxi-unicom", "donghai-anxi-telecom", "donghai-changle-telecom", "anxi-changle-mobile"]
 
@@ -37,14 +37,14 @@ def test_link_names_of_quanzhou_say_sites_and_carrier() -> None:
 
 
 def test_link_names_of_one_carrier_add_the_duct() -> None:
-    """Two lines of one carrier differ by their ducts."""
+    """Two links of one carrier are distinguished by their ducts."""
     cloud = with_links(("donghai", "anxi", "unicom", "d1"), ("donghai", "anxi", "unicom", "d2"))
 
     assert list(link_names(cloud)) == ["donghai-anxi-unicom-d1", "donghai-anxi-unicom-d2"]
 
 
 def test_link_names_without_ducts_are_numbered() -> None:
-    """Lines that nothing tells apart get numbers in the order of the file."""
+    """Otherwise identical links are numbered in file order."""
     cloud = with_links(*[("donghai", "anxi", "unicom", None)] * 2)
 
     assert list(link_names(cloud)) == ["donghai-anxi-unicom-1", "donghai-anxi-unicom-2"]
@@ -61,8 +61,8 @@ def test_link_names_without_ducts_are_numbered() -> None:
         max_size=8,
     )
 )
-def test_link_names_of_any_links_are_all_different(rows: list[tuple[str, str, str, str | None]]) -> None:
-    """Every link has a name of its own, whatever dashes and digits the names are made of."""
-    cloud = with_links(*rows)
+def test_link_names_of_any_links_are_all_different(link_specs: list[tuple[str, str, str, str | None]]) -> None:
+    """Names are unique even if sites, carriers and ducts contain dashes and digits."""
+    cloud = with_links(*link_specs)
 
     assert list(link_names(cloud).values()) == list(cloud.links)

@@ -1,4 +1,4 @@
-"""What the kinds of services say of themselves fits together."""
+"""Tests that the specifications of the service kinds are consistent."""
 
 from __future__ import annotations
 
@@ -13,27 +13,29 @@ from topology.model import Service
 from topology.review.run import REVIEW_RULES
 
 
-def test_kinds_of_the_language_are_the_modules() -> None:
-    """A module more is a word more; nobody keeps a list beside it."""
+def test_service_kinds_match_the_kind_modules() -> None:
+    """Adding a module to topology/kinds adds a valid value of `kind`."""
     assert get_args(Service.model_fields["kind"].annotation) == SERVICE_KIND_NAMES
     assert {"postgresql", "object-store"} <= set(SERVICE_KIND_NAMES)
 
 
 @pytest.mark.parametrize("name", SERVICE_KIND_NAMES)
-def test_kind_needs_only_kinds_that_there_are(name: str) -> None:
-    """A need that no service can fill would refuse every topology."""
+def test_kind_depends_only_on_existing_kinds(name: str) -> None:
+    """A dependency on an unknown kind could never be satisfied."""
     assert {need.kind for need in get_kind_spec(name).needs} <= set(SERVICE_KIND_NAMES)
 
 
 @pytest.mark.parametrize("name", SERVICE_KIND_NAMES)
-def test_rules_of_a_kind_are_in_the_tables_once(name: str) -> None:
-    """What a module checks is checked."""
-    held: ServiceKindSpec = get_kind_spec(name)
+def test_rules_of_a_kind_are_registered_once(name: str) -> None:
+    """Each check and review rule of a kind is run exactly once."""
+    spec: ServiceKindSpec = get_kind_spec(name)
 
-    assert [CHECKS.count(row) for row in held.checks] == [1] * len(held.checks)
-    assert [REVIEW_RULES.count(row) for row in held.reviews] == [1] * len(held.reviews)
+    assert [CHECKS.count(rule) for rule in spec.checks] == [1] * len(spec.checks)
+    assert [REVIEW_RULES.count(rule) for rule in spec.reviews] == [1] * len(spec.reviews)
 
 
-def test_kind_opens_nothing_to_a_department() -> None:
-    """Services are used across departments; who is meant by one of them is said in the topology."""
-    assert not [row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).ingress if row.source == DEPARTMENT]
+def test_kind_has_no_department_ingress_rule() -> None:
+    """Services are shared across departments, so only the topology may restrict one to a department."""
+    assert not [
+        rule for name in SERVICE_KIND_NAMES for rule in get_kind_spec(name).ingress if rule.source == DEPARTMENT
+    ]

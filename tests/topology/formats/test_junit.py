@@ -1,4 +1,4 @@
-"""The JUnit report: well formed whatever it holds, and a failure where the command says no."""
+"""Tests that the JUnit report is always well-formed and marks failing findings as failures."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from tests.topology.formats.test_render import HOSTILE, NOTE
 from topology.diagnostics.findings import Severity
 from topology.formats.junit import JunitCase, JunitSuite, render_junit
 
-ASKED = Text("asked <&>", "问")
+CASE_NAME = Text("asked <&>", "问")
 
 
-def report(*cases: JunitCase, lang: str = "en") -> ET.Element:
+def render_report(*cases: JunitCase, lang: str = "en") -> ET.Element:
     return ET.fromstring(render_junit("validate", [JunitSuite("a b/文.yaml", cases)], {Severity.ERROR}, lang).encode())
 
 
 def test_report_of_a_hostile_message_is_well_formed() -> None:
     """Markup in a message stays text, and characters XML cannot hold are replaced."""
-    root = report(JunitCase(ASKED, (NOTE, HOSTILE)), JunitCase(ASKED, (NOTE,)), JunitCase(ASKED))
+    root = render_report(JunitCase(CASE_NAME, (NOTE, HOSTILE)), JunitCase(CASE_NAME, (NOTE,)), JunitCase(CASE_NAME))
 
     (suite,) = root
     assert (suite.get("tests"), suite.get("failures")) == ("3", "1")
@@ -29,8 +29,8 @@ def test_report_of_a_hostile_message_is_well_formed() -> None:
     assert {case.get("file") for case in suite} == {"a b/文.yaml", "whole.yaml"}
 
 
-def test_report_of_a_pass_has_nothing_inside() -> None:
-    """Build servers count what is left empty as passed."""
-    ((case,),) = report(JunitCase(ASKED), lang="zh")
+def test_passing_case_has_no_child_elements() -> None:
+    """CI servers count an empty test case as passed."""
+    ((case,),) = render_report(JunitCase(CASE_NAME), lang="zh")
 
     assert (case.get("name"), len(case)) == ("问", 0)

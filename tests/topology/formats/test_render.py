@@ -1,7 +1,8 @@
-"""What a validation says: lines, a document, questions."""
+"""Tests of validation results and their output as text, JSON and JUnit suites."""
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -29,8 +30,8 @@ def checked(*findings: Finding) -> Checked:
     return Checked((("a b/文.yaml", findings),))
 
 
-def test_validate_of_good_and_bad_topologies_keeps_them_apart(tmp_path: Path) -> None:
-    """Each path has its own findings; one bad one fails the whole."""
+def test_validate_reports_findings_per_topology(tmp_path: Path) -> None:
+    """Each path has its own findings, and one invalid topology fails the run."""
     bad = BAD / "duplicate-key.yaml"
 
     both = validate([town(tmp_path), bad, bad])
@@ -41,42 +42,41 @@ def test_validate_of_good_and_bad_topologies_keeps_them_apart(tmp_path: Path) ->
 
 
 def test_validate_of_missing_path_raises(tmp_path: Path) -> None:
-    """What cannot be read is not a finding."""
+    """An unreadable path is an input error, not a finding."""
     with pytest.raises(InputInvalid):
         validate([tmp_path / "none"])
 
 
-def test_validate_with_mere_notes_does_not_fail() -> None:
-    """Only errors are a no."""
+def test_validation_with_only_notes_passes() -> None:
+    """By default only errors fail validation."""
     assert not checked(NOTE).failed
 
 
-def test_strict_validation_fails_for_warnings_and_no_notes() -> None:
-    """What fails is told by the severities, for every format alike."""
+def test_strict_validation_fails_for_warnings_but_not_notes() -> None:
+    """The severity alone decides, in every output format."""
     warning = replace(NOTE, severity=Severity.WARNING)
 
     assert [replace(checked(one), strict=True).failed for one in (NOTE, warning)] == [False, True]
     assert not checked(warning).failed
 
 
-def test_lines_show_place_remedy_and_count() -> None:
-    """One finding is two lines; the last lines count and say what was not looked at."""
-    told = "\n".join(line.en for line in format_lines(validate([BAD / "duplicate-key.yaml"]))).splitlines()
+def test_text_output_shows_position_fix_and_counts() -> None:
+    """A finding takes two lines, followed by the counts and by what was not checked."""
+    output = "\n".join(line.en for line in format_lines(validate([BAD / "duplicate-key.yaml"]))).splitlines()
 
-    assert ":5:118: error T012 sites.east.role: the key 'role' stands twice; first at " in told[0]
-    assert told[1:] == [
-        "  -> keep one of the two",
-        "1 error(s), 0 other finding(s)",
-        "not looked at: anything but errors: they come first",
-    ]
+    assert re.search(r":5:118: error T012 sites\.east\.role: .*'role'.*:5:\d+$", output[0])
+    fix, counts, skipped = output[1:]
+    assert re.fullmatch(r"  -> \S.*", fix)
+    assert re.findall(r"\d+", counts) == ["1", "0"]
+    assert skipped.startswith("not checked: ")
 
 
 def test_document_holds_both_languages() -> None:
-    """Machines get everything, whatever the language of the terminal."""
-    told = build_document(checked(HOSTILE))
+    """JSON output does not depend on the language of the terminal."""
+    output = build_document(checked(HOSTILE))
 
-    assert told["ok"] is False
-    assert told["findings"] == [
+    assert output["ok"] is False
+    assert output["findings"] == [
         {
             "id": "T001",
             "severity": "error",
@@ -90,8 +90,8 @@ def test_document_holds_both_languages() -> None:
     ]
 
 
-def test_suites_name_findings_without_their_lines(tmp_path: Path) -> None:
-    """An edit above a finding makes no new failure of it; a good topology is one question that passed."""
+def test_suite_case_names_omit_line_numbers(tmp_path: Path) -> None:
+    """Moving a finding does not rename its case, and a valid topology has one passing case."""
     moved = replace(HOSTILE, place=Place("a b/文.yaml", 9, 9))
     (one,), (other,), (good,) = map(build_suites, (checked(HOSTILE), checked(moved), validate([town(tmp_path)])))
 

@@ -1,4 +1,4 @@
-"""The name of a file as its repository has it."""
+"""Tests of repository-relative file paths."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import pytest
 from topology.formats.repository import repository_relative_path
 
 
-def test_file_named_from_a_folder_below_is_named_from_the_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A pipeline may run anywhere in its checkout; a work tree of git has a file `.git`."""
+def test_path_from_a_subfolder_is_relative_to_the_git_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A pipeline may run in any folder of its checkout, and in a git worktree `.git` is a file."""
     (tmp_path / "clouds" / "north").mkdir(parents=True)
     (tmp_path / ".git").write_text("gitdir: elsewhere\n", encoding="utf-8")
     monkeypatch.chdir(tmp_path / "clouds")
@@ -20,8 +20,10 @@ def test_file_named_from_a_folder_below_is_named_from_the_root(tmp_path: Path, m
     assert repository_relative_path(str(tmp_path / "clouds" / "city.yaml")) == "clouds/city.yaml"
 
 
-def test_file_outside_any_repository_is_named_from_here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One that lies elsewhere keeps its whole path."""
+def test_path_outside_a_repository_is_relative_to_the_working_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A file outside the working directory keeps its absolute path."""
     monkeypatch.chdir(tmp_path)
 
     assert repository_relative_path("city.yaml") == "city.yaml"

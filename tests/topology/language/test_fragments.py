@@ -1,4 +1,4 @@
-"""Folders and files that are not one topology are told as what they are."""
+"""Tests of files and folders that hold only part of a topology, or more than one."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.topology.language.test_merge import split
+from tests.topology.language.test_merge import write_split_town
 from tests.topology.town import TOWN, town
 from topology.load import load_cloud, read
 from topology.validate import validate
 
 
-def test_folder_of_two_clouds_is_said_to_hold_two(tmp_path: Path) -> None:
-    """One finding for the second cloud, not one for every key that both have."""
+def test_folder_with_two_clouds_yields_one_finding(tmp_path: Path) -> None:
+    """The second cloud is reported once, not once per duplicate key."""
     town(tmp_path, name="a.yaml")
     town(tmp_path, ("cloud: smalltown", "cloud: other"), name="b.yaml")
 
@@ -25,39 +25,39 @@ def test_folder_of_two_clouds_is_said_to_hold_two(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["departments/all.yaml", "departments"])
-def test_part_of_a_folder_alone_names_the_folder(name: str, tmp_path: Path) -> None:
-    """What the rest defines is not called missing."""
-    (finding,) = read(split(tmp_path) / name).findings
+def test_fragment_read_alone_suggests_its_folder(name: str, tmp_path: Path) -> None:
+    """Sections that other files define are not reported as missing."""
+    (finding,) = read(write_split_town(tmp_path) / name).findings
 
     assert finding.id == "T019"
     assert finding.fix.en.endswith(str(tmp_path))
 
 
-def test_main_file_of_a_folder_alone_names_the_folder(tmp_path: Path) -> None:
-    """Its departments are in a file beside it, so none of them is called missing."""
-    folder = split(tmp_path)
+def test_main_file_read_alone_suggests_its_folder(tmp_path: Path) -> None:
+    """Departments that another file defines are not reported as missing."""
+    folder = write_split_town(tmp_path)
     (main,) = (file for file in folder.glob("*.yaml") if "\ncloud:" in "\n" + file.read_text())
 
     (finding,) = read(main).findings
 
     assert finding.id == "T019"
-    assert finding.fix.en == f"name the folder: {tmp_path}"
+    assert finding.fix.en.endswith(f": {tmp_path}")
 
     shutil.rmtree(folder / "departments")
     assert "T019" not in {finding.id for finding in read(main).findings}
 
 
-def test_part_of_a_folder_alone_keeps_its_own_mistakes(tmp_path: Path) -> None:
-    """A wrong key of a department is found in its file as well."""
+def test_fragment_read_alone_reports_its_own_errors(tmp_path: Path) -> None:
+    """An unknown key in the fragment is still reported."""
     path = tmp_path / "health.yaml"
     path.write_text("departments:\n  health: {quota: {vcpus: 8, ram_gb: 16, disk_gb: 100, cpus: 8}}\n")
 
     assert [finding.id for finding in read(path).findings] == ["T019", "T101"]
 
 
-def test_linked_folder_that_is_not_read_is_told(tmp_path: Path) -> None:
-    """Its departments are no part of the cloud, with or without other findings."""
-    split(tmp_path)
+def test_symlinked_folder_is_reported_as_skipped(tmp_path: Path) -> None:
+    """The finding does not fail validation."""
+    write_split_town(tmp_path)
     (tmp_path / "more").symlink_to(tmp_path / "departments", target_is_directory=True)
 
     checked = validate([tmp_path])
@@ -66,9 +66,9 @@ def test_linked_folder_that_is_not_read_is_told(tmp_path: Path) -> None:
     assert not checked.failed
 
 
-def test_files_in_capitals_and_of_comments_join_a_folder(tmp_path: Path) -> None:
-    """Windows writes .YAML; a file whose departments are all commented out says nothing."""
-    split(tmp_path)
+def test_folder_accepts_uppercase_and_comment_only_files(tmp_path: Path) -> None:
+    """Windows may write .YAML, and a file with only comments is ignored."""
+    write_split_town(tmp_path)
     (tmp_path / "departments" / "all.yaml").rename(tmp_path / "departments" / "ALL.YAML")
     (tmp_path / "departments" / "later.yaml").write_text("# departments:\n#   parks: {}\n")
     (tmp_path / "one").mkdir()
@@ -76,8 +76,8 @@ def test_files_in_capitals_and_of_comments_join_a_folder(tmp_path: Path) -> None
     assert load_cloud(tmp_path) == load_cloud(town(tmp_path / "one"))
 
 
-def test_section_of_comments_is_as_if_left_out(tmp_path: Path) -> None:
-    """At the top and inside a department; what must be there is still missed."""
+def test_section_with_only_comments_counts_as_absent(tmp_path: Path) -> None:
+    """An optional section whose entries are all commented out gets its default."""
     text = TOWN[: TOWN.index("drills:")] + "drills:\n  # weekly: {}\n"
     (tmp_path / "town.yaml").write_text(text, encoding="utf-8")
 

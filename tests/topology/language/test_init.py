@@ -1,4 +1,4 @@
-"""A new topology."""
+"""Tests of creating a new topology from the template."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from topology.load import load_cloud, read
 
 
 def test_new_topology_has_no_findings(tmp_path: Path) -> None:
-    """What a newcomer starts from is right, as a file and as a folder."""
+    """The template is valid both as a file and as a folder."""
     topology, recipe = write_template(tmp_path / "mycity")
 
     assert read(topology).findings == ()
@@ -21,14 +21,14 @@ def test_new_topology_has_no_findings(tmp_path: Path) -> None:
 
 
 def test_new_topology_names_files_that_exist(tmp_path: Path) -> None:
-    """The image it names is written too."""
+    """The image recipe that the topology refers to is written too."""
     topology, _ = write_template(tmp_path)
 
     assert all((tmp_path / image.file).is_file() for image in load_cloud(topology).images.values())
 
 
 def test_new_topology_takes_a_given_name(tmp_path: Path) -> None:
-    """The name goes into the file and its own name."""
+    """The name is used for both the cloud and the file."""
     topology, _ = write_template(tmp_path, "harbour")
 
     assert topology.name == "harbour.yaml"
@@ -36,24 +36,25 @@ def test_new_topology_takes_a_given_name(tmp_path: Path) -> None:
     assert "@" not in topology.read_text(encoding="utf-8")
 
 
-def test_new_topology_in_folder_of_another_name_has_a_default(tmp_path: Path) -> None:
-    """A folder's name that is no name is not used."""
+def test_invalid_folder_name_falls_back_to_the_default_name(tmp_path: Path) -> None:
+    """The folder's name is used only if it is a valid cloud name."""
     (topology, _) = write_template(tmp_path / "My City!")
 
     assert topology.name == "mycity.yaml"
 
 
 @pytest.mark.parametrize("name", ["Harbour", "../x", "a b", "", "x" * 32, "{{ x }}", "a\n"])
-def test_new_topology_of_wrong_name_is_refused(tmp_path: Path, name: str) -> None:
-    """Nothing is written under a name that is not one."""
-    with pytest.raises(InputInvalid):
+def test_new_topology_with_invalid_name_is_refused(tmp_path: Path, name: str) -> None:
+    """Nothing is written if the name is invalid."""
+    with pytest.raises(InputInvalid) as caught:
         write_template(tmp_path / "new", name)
 
+    assert caught.value.code == "cloud-name-invalid"
     assert list(tmp_path.iterdir()) == []
 
 
 def test_new_topology_never_overwrites(tmp_path: Path) -> None:
-    """A second time is refused and leaves the file as it is."""
+    """A second run is refused and leaves the file unchanged."""
     topology, _ = write_template(tmp_path, "harbour")
     topology.write_text("mine")
 
@@ -61,11 +62,12 @@ def test_new_topology_never_overwrites(tmp_path: Path) -> None:
         write_template(tmp_path, "harbour")
 
     assert topology.read_text() == "mine"
+    assert caught.value.code == "topology-already-exists"
     assert str(topology) in caught.value.say("en")
 
 
-def test_new_topology_keeps_an_image_recipe_that_is_there(tmp_path: Path) -> None:
-    """Somebody's own recipe stays."""
+def test_new_topology_keeps_an_existing_image_recipe(tmp_path: Path) -> None:
+    """The user's own recipe is not overwritten."""
     (tmp_path / "images").mkdir()
     (tmp_path / "images" / "debian-12.yaml").write_text("mine")
 
@@ -73,11 +75,12 @@ def test_new_topology_keeps_an_image_recipe_that_is_there(tmp_path: Path) -> Non
     assert (tmp_path / "images" / "debian-12.yaml").read_text() == "mine"
 
 
-def test_new_topology_below_a_file_is_an_error_with_advice(tmp_path: Path) -> None:
-    """A place that cannot be a folder is named."""
+def test_new_topology_below_a_regular_file_fails(tmp_path: Path) -> None:
+    """The error names the path that could not be created."""
     (tmp_path / "file").write_text("x")
 
     with pytest.raises(OutsideFailed) as caught:
         write_template(tmp_path / "file" / "new", "harbour")
 
+    assert caught.value.code == "topology-write-failed"
     assert "file" in caught.value.where

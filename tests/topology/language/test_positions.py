@@ -1,4 +1,4 @@
-"""Places by path."""
+"""Tests of looking up source positions by topology path."""
 
 from __future__ import annotations
 
@@ -11,29 +11,29 @@ from topology.language.yaml_parser import parse_yaml
 TEXT = b"a:\n  b: [x, y]\n  c: 1\n"
 
 
-def places() -> Places:
+def parse_positions() -> Places:
     result = parse_yaml(TopologyFile(Path("t"), "t", TEXT))
     return Places("t", result.data, result.marks)
 
 
-def test_value_of_scalar_is_where_it_stands() -> None:
-    """The value's own line and column."""
-    assert str(places().value(("a", "c"))) == "t:3:6"
-    assert str(places().value(("a", "b", 1))) == "t:2:10"
+def test_scalar_value_has_its_own_position() -> None:
+    """The position is the line and column of the value, not of its key."""
+    assert str(parse_positions().value(("a", "c"))) == "t:3:6"
+    assert str(parse_positions().value(("a", "b", 1))) == "t:2:10"
 
 
-def test_value_of_mapping_or_list_is_its_key() -> None:
-    """People look for the key, not for what follows it."""
-    assert str(places().value(("a", "b"))) == "t:2:3"
+def test_mapping_or_list_has_the_position_of_its_key() -> None:
+    """The key is easier to find than the start of a nested value."""
+    assert str(parse_positions().value(("a", "b"))) == "t:2:3"
 
 
-def test_key_of_missing_part_is_the_nearest_parent() -> None:
-    """What is missing is reported where it belongs."""
-    assert str(places().key(("a", "missing", "deep"))) == "t:1:1"
-    assert str(places().value(("a", "b", 7))) == "t:2:3"
+def test_missing_key_has_the_position_of_its_nearest_parent() -> None:
+    """A missing entry is reported where it should be added."""
+    assert str(parse_positions().key(("a", "missing", "deep"))) == "t:1:1"
+    assert str(parse_positions().value(("a", "b", 7))) == "t:2:3"
 
 
-def test_place_of_nothing_is_the_start_of_the_file() -> None:
-    """A missing section has no parent but the file."""
-    assert str(places().key(("none",))) == "t:1:1"
+def test_missing_section_is_at_the_start_of_the_file() -> None:
+    """A top-level section has no parent key."""
+    assert str(parse_positions().key(("none",))) == "t:1:1"
     assert str(Places("t").value(())) == "t:1:1"

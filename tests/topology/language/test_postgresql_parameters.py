@@ -1,4 +1,4 @@
-"""A topology can tune a database, and cannot weaken it or smuggle text into its configuration."""
+"""Tests that a topology can tune PostgreSQL but cannot set unsafe parameters or inject configuration."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ import pytest
 from tests.topology.town import town
 from topology.load import read
 
-LINE = 24
+PARAMETERS_LINE = 24
 
 
-def write_town(folder: Path, parameters: str) -> Path:
+def write_with_parameters(folder: Path, parameters: str) -> Path:
     services = f"""services:
   quorum: {{kind: etcd, department: health, placement: {{east: 1}}, zone: extranet}}
   db:
@@ -28,7 +28,9 @@ def write_town(folder: Path, parameters: str) -> Path:
 
 def test_tuning_parameters_are_read_as_text(tmp_path: Path) -> None:
     """Numbers and booleans need no quotes."""
-    cloud = read(write_town(tmp_path, "{work_mem: 64MB, random_page_cost: 1.1, jit: false, temp_file_limit: -1}")).cloud
+    cloud = read(
+        write_with_parameters(tmp_path, "{work_mem: 64MB, random_page_cost: 1.1, jit: false, temp_file_limit: -1}")
+    ).cloud
 
     assert cloud is not None
     assert list(cloud.services["db"].parameters.values()) == ["64MB", "1.1", "off", "-1"]
@@ -80,8 +82,8 @@ UNSAFE = [
     ],
 )
 def test_unsafe_parameter_is_refused_at_its_line(tmp_path: Path, name: str, value: object, rule: str) -> None:
-    """No cloud comes of it, so no command can deploy it."""
-    reading = read(write_town(tmp_path, json.dumps({name: value})))
+    """The topology does not load, so no command can deploy it."""
+    reading = read(write_with_parameters(tmp_path, json.dumps({name: value})))
 
     assert reading.cloud is None
-    assert [(found.id[: len(rule)], found.place.line) for found in reading.findings] == [(rule, LINE)]
+    assert [(finding.id[: len(rule)], finding.place.line) for finding in reading.findings] == [(rule, PARAMETERS_LINE)]

@@ -1,4 +1,4 @@
-"""The reference of the language and the tables behind it."""
+"""Tests of the topology language reference page and the tables that generate it."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ PAGE = ROOT / "docs" / "topology-language.md"
 
 
 @pytest.mark.slow
-def test_reference_page_is_the_one_the_model_makes() -> None:
-    """Change the model, then run `python -m topology.language.reference > docs/topology-language.md`."""
+def test_reference_page_is_up_to_date() -> None:
+    """After changing the model, run `python -m topology.language.reference > docs/topology-language.md`."""
     assert PAGE.read_text(encoding="utf-8") == render_reference()
 
 
 def test_reference_page_lists_every_rule_and_key() -> None:
-    """Nothing that a user can meet is undocumented."""
+    """Every rule ID and topology key is documented."""
     page = PAGE.read_text(encoding="utf-8")
 
-    assert all(f"| {number} |" in page for number in RULES)
+    assert all(f"| {rule_id} |" in page for rule_id in RULES)
     assert all(f"| `{key}` |" in page for keys in KEY_DESCRIPTIONS.values() for key in keys)
 
 
-def test_meanings_cover_exactly_the_model() -> None:
-    """Each object and key has a meaning, and no meaning is left over."""
+def test_descriptions_match_the_model_exactly() -> None:
+    """Each object and key has a description, and no description is unused."""
     kinds = {kind.__name__: set(kind.model_fields) for _, kind in walk_object_types()}
 
     assert set(OBJECT_DESCRIPTIONS) == set(kinds)
@@ -42,9 +42,9 @@ def test_meanings_cover_exactly_the_model() -> None:
 
 
 def test_rule_ids_are_unique() -> None:
-    """One id is one rule; a schema rule may be reached by several types of error."""
-    single = (*TEXT_RULES, *CHECK_RULES, *ACCEPTANCE_RULES, *(row.rule for row in REVIEW_RULES))
-    rules = {*single, *LEDGER_RULES, *(row.rule for row in SCHEMA_ERROR_SPECS)}
+    """Each ID belongs to one rule, although several error types may share a schema rule."""
+    single = (*TEXT_RULES, *CHECK_RULES, *ACCEPTANCE_RULES, *(entry.rule for entry in REVIEW_RULES))
+    rules = {*single, *LEDGER_RULES, *(entry.rule for entry in SCHEMA_ERROR_SPECS)}
 
     assert len(rules) == len(RULES)
     assert len(single) == len({rule.id for rule in single})

@@ -1,4 +1,4 @@
-"""A topology as an earlier revision had it."""
+"""Tests of checking out a topology at an earlier git revision."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from topology.language.revision import checkout_revision
 WHO = ("-c", "user.name=Tester", "-c", "user.email=tester@example.org", "-c", "commit.gpgsign=false")
 
 
-def git(folder: Path, *words: str) -> None:
-    subprocess.run(["git", "-C", str(folder), *WHO, *words], check=True, capture_output=True, timeout=30)
+def git(folder: Path, *argv: str) -> None:
+    subprocess.run(["git", "-C", str(folder), *WHO, *argv], check=True, capture_output=True, timeout=30)
 
 
 @pytest.fixture
@@ -40,8 +40,8 @@ def repository(tmp_path: Path) -> Path:
     return folder
 
 
-def test_file_at_a_revision_is_what_it_was_with_its_neighbours(repository: Path) -> None:
-    """The ledger and the image recipes belong to it; the working copy is not touched."""
+def test_file_checkout_includes_ledger_and_images(repository: Path) -> None:
+    """The old contents go to a temporary folder, and the working copy is unchanged."""
     with checkout_revision(repository / "town.yaml", "HEAD~1") as old:
         assert old.read_text(encoding="utf-8") == TOWN
         assert sorted(path.name for path in old.parent.iterdir()) == ["images", "town.addresses.yaml", "town.yaml"]
@@ -50,21 +50,21 @@ def test_file_at_a_revision_is_what_it_was_with_its_neighbours(repository: Path)
 
 
 def test_folder_at_a_revision_has_all_its_files(repository: Path) -> None:
-    """Names that are not ASCII, and files that were removed since."""
+    """This includes non-ASCII names and files that were deleted later."""
     with checkout_revision(repository / "split", "HEAD~1") as old:
-        found = sorted(str(path.relative_to(old)) for path in old.rglob("*.yaml"))
-    assert found == ["base.yaml", "departments/卫生局.yaml"]
+        files = sorted(str(path.relative_to(old)) for path in old.rglob("*.yaml"))
+    assert files == ["base.yaml", "departments/卫生局.yaml"]
 
 
-def test_revision_of_a_branch_that_went_on_is_where_this_one_left_it(repository: Path) -> None:
-    """What others have changed on main since is not what this branch changes."""
+def test_diverged_branch_resolves_to_the_merge_base(repository: Path) -> None:
+    """Later changes on main do not count as changes of the current branch."""
     git(repository, "checkout", "-q", "-b", "mine", "HEAD~1")
 
     with checkout_revision(repository / "town.yaml", "main") as old:
         assert old.read_text(encoding="utf-8") == TOWN
 
 
-def test_revision_in_a_hook_is_that_of_the_same_folder(repository: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_checkout_works_with_git_dir_set(repository: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Git sets GIT_DIR for the hooks of a worktree."""
     monkeypatch.setenv("GIT_DIR", str(repository / ".git"))
 
@@ -73,25 +73,30 @@ def test_revision_in_a_hook_is_that_of_the_same_folder(repository: Path, monkeyp
 
 
 @pytest.mark.parametrize(
-    ("name", "revision", "said"),
+    ("name", "revision", "code"),
     [
-        ("new.yaml", "HEAD~1", "it was not there at HEAD~1"),
-        ("town.yaml", "nowhere", "no such revision"),
-        ("town.yaml", "--output=/tmp/x", "no such revision"),
-        ("town.yaml", "", "no such revision"),
+        ("new.yaml", "HEAD~1", "topology-not-in-revision"),
+        ("town.yaml", "nowhere", "git-command-failed"),
+        ("town.yaml", "--output=/tmp/x", "git-command-failed"),
+        ("town.yaml", "", "git-command-failed"),
     ],
 )
-def test_revision_that_does_not_help_is_refused(repository: Path, name: str, revision: str, said: str) -> None:
-    """Wrong revisions, options among them, are answered with what to do."""
-    with pytest.raises(InputInvalid, match=said) as caught, checkout_revision(repository / name, revision):
+def test_unusable_revision_is_refused_with_a_fix(repository: Path, name: str, revision: str, code: str) -> None:
+    """This includes revisions that look like git options."""
+    with pytest.raises(InputInvalid) as caught, checkout_revision(repository / name, revision):
         pass
+    assert caught.value.code == code
     assert caught.value.fix.en
 
 
 def test_topology_outside_a_repository_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Git says why."""
+    """The error includes git's own message."""
     monkeypatch.setenv("GIT_CEILING_DIRECTORIES", str(tmp_path.parent))
     (tmp_path / "town.yaml").write_text(TOWN, encoding="utf-8")
 
-    with pytest.raises(InputInvalid, match="not a git repository"), checkout_revision(tmp_path / "town.yaml", "HEAD"):
+    with (
+        pytest.raises(InputInvalid, match="not a git repository") as caught,
+        checkout_revision(tmp_path / "town.yaml", "HEAD"),
+    ):
         pass
+    assert caught.value.code == "git-command-failed"

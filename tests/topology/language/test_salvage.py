@@ -1,4 +1,4 @@
-"""What is left of a cloud without its wrong parts."""
+"""Tests of building a partial cloud by dropping invalid entries."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from tests.topology.town import TOWN
 from topology.language.salvage import salvage_cloud
 
 
-def test_salvage_drops_only_the_wrong_entries() -> None:
-    """A wrong application costs its department nothing else; the data given stays as it was."""
+def test_salvage_drops_only_the_invalid_entries() -> None:
+    """The department of an invalid application is kept, and the input is not modified."""
     data = yaml.safe_load(TOWN)
     data["departments"]["health"]["applications"]["portal"]["count"] = "two"
     data["links"].append(5)
@@ -26,8 +26,8 @@ def test_salvage_drops_only_the_wrong_entries() -> None:
     assert data == before
 
 
-def test_salvage_of_several_items_of_a_list_keeps_the_right_ones() -> None:
-    """Positions stay true although earlier items are dropped: ten come after two."""
+def test_salvage_of_several_list_items_keeps_the_valid_ones() -> None:
+    """Indexes are sorted as numbers, so dropping item 2 does not shift item 10."""
     data = yaml.safe_load(TOWN)
     good = data["links"][0]
     data["links"] = [dict(good, carrier=f"c{i}") if i not in {2, 10} else i for i in range(12)]
@@ -38,6 +38,6 @@ def test_salvage_of_several_items_of_a_list_keeps_the_right_ones() -> None:
     assert [link.carrier for link in cloud.links] == [f"c{i}" for i in range(12) if i not in {2, 10}]
 
 
-def test_salvage_of_hopeless_data_is_none() -> None:
+def test_salvage_without_required_keys_returns_none() -> None:
     """Without a name or sites there is no cloud."""
     assert salvage_cloud({"sites": 5}, [("sites",), ("cloud",)]) is None

@@ -1,4 +1,4 @@
-"""What plain scalars mean."""
+"""Tests of how plain YAML scalars are resolved."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import yaml
 
 from topology.language.scalars import resolve_scalar
 
-AGREED = [
+UNAMBIGUOUS = [
     "~",
     "null",
     "",
@@ -27,13 +27,13 @@ AGREED = [
     "east",
     "4h",
 ]
-DOUBTFUL = ["no", "On", "yes", "OFF", "1:30", "0777", "1_000", "0b11", "1e3", "2026-07-01", "<<", "=", "0o17", "08"]
+AMBIGUOUS = ["no", "On", "yes", "OFF", "1:30", "0777", "1_000", "0b11", "1e3", "2026-07-01", "<<", "=", "0o17", "08"]
 TEXT = ["east", "10.64.0.0/12", "4h", "site-loss", "Sat 02:00", "nobody", "fibre", "-x", "1.2.3", "one"]
 
 
-@pytest.mark.parametrize("text", AGREED)
-def test_scalar_that_readers_agree_on_means_the_same_as_in_pyyaml(text: str) -> None:
-    """Our meaning is that of the common YAML 1.1 reader, with no doubt raised."""
+@pytest.mark.parametrize("text", UNAMBIGUOUS)
+def test_unambiguous_scalar_resolves_as_in_pyyaml(text: str) -> None:
+    """The value and type match those of the common YAML 1.1 parser."""
     resolved = resolve_scalar(text)
 
     assert resolved.ambiguity is None
@@ -41,9 +41,9 @@ def test_scalar_that_readers_agree_on_means_the_same_as_in_pyyaml(text: str) -> 
     assert type(resolved.value) is type(yaml.safe_load(text))
 
 
-@pytest.mark.parametrize("text", DOUBTFUL)
-def test_scalar_that_readers_disagree_on_raises_a_doubt(text: str) -> None:
-    """What YAML 1.1 and 1.2 read differently is kept as text and marked."""
+@pytest.mark.parametrize("text", AMBIGUOUS)
+def test_ambiguous_scalar_is_flagged_and_kept_as_text(text: str) -> None:
+    """YAML 1.1 and 1.2 resolve these scalars differently."""
     assert resolve_scalar(text).ambiguity is not None
     assert resolve_scalar(text).value == text
 
@@ -55,7 +55,7 @@ def test_scalar_that_is_text_stays_text(text: str) -> None:
 
 
 def test_scalar_nan_is_a_number() -> None:
-    """NaN is read, for the model to refuse."""
+    """NaN is parsed, so that the model can reject it."""
     value = resolve_scalar(".nan").value
 
     assert isinstance(value, float)
@@ -64,6 +64,6 @@ def test_scalar_nan_is_a_number() -> None:
 
 @pytest.mark.parametrize("text", ["9" * 19, "0x" + "f" * 17, "1." + "0" * 400])
 def test_scalar_of_too_many_digits_overflows(text: str) -> None:
-    """A number that long is an error, whatever it means."""
+    """An overlong number is an error in any notation."""
     with pytest.raises(OverflowError):
         resolve_scalar(text)

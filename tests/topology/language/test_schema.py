@@ -1,4 +1,4 @@
-"""The JSON Schema."""
+"""Tests of the generated JSON Schema."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from topology.language.schema import json_schema, schema_text
 VALIDATOR = jsonschema.Draft202012Validator(json_schema())
 
 
-def parts(node: Any) -> list[dict[str, Any]]:
+def list_subschemas(node: Any) -> list[dict[str, Any]]:
     inner = node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
-    return [*([node] if isinstance(node, dict) else []), *(part for value in inner for part in parts(value))]
+    return [*([node] if isinstance(node, dict) else []), *(part for value in inner for part in list_subschemas(value))]
 
 
 def test_schema_is_a_valid_schema_of_its_dialect() -> None:
-    """Draft 2020-12, with an id."""
+    """The schema conforms to draft 2020-12 and has an ID."""
     schema = json_schema()
 
     jsonschema.Draft202012Validator.check_schema(schema)
@@ -36,7 +36,7 @@ def test_shipped_topology_fits_the_schema(path: Path) -> None:
     VALIDATOR.validate(yaml.safe_load(path.read_text(encoding="utf-8")))
 
 
-def test_town_fits_the_schema_and_a_wrong_town_does_not() -> None:
+def test_schema_accepts_valid_and_rejects_invalid_data() -> None:
     """The schema refuses unknown keys and names, not only wrong types."""
     good = yaml.safe_load(TOWN)
 
@@ -55,9 +55,9 @@ def test_schema_describes_every_property() -> None:
 
 
 def test_schema_defaults_fit_their_own_schema() -> None:
-    """A default such as 5s is written as the language writes it."""
+    """Defaults such as 5s are written in topology syntax."""
     schema = json_schema()
-    for part in parts(schema):
+    for part in list_subschemas(schema):
         if "default" in part and "description" in part:
             whole = {**part, "$defs": schema["$defs"]}
             jsonschema.Draft202012Validator(whole).validate(part["default"])
@@ -65,7 +65,7 @@ def test_schema_defaults_fit_their_own_schema() -> None:
     assert schema["$defs"]["Service"]["properties"]["ttl"]["default"] == "5s"
 
 
-def test_schema_text_is_the_same_every_time() -> None:
+def test_schema_text_is_deterministic() -> None:
     """Two runs give the same bytes, so that a stored copy can be compared."""
     assert schema_text() == schema_text()
     assert json.loads(schema_text()) == json_schema()

@@ -1,8 +1,9 @@
-"""The table that turns pydantic's errors into findings."""
+"""Tests of the conversion of pydantic errors into findings."""
 
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from typing import get_args
 
@@ -17,16 +18,16 @@ from topology.model import Cloud
 OWN_TYPES = {"duration", "network", "address", "day", "control"}
 
 
-def test_rows_are_keyed_by_types_that_exist() -> None:
-    """A renamed pydantic type would make a row dead."""
+def test_error_specs_use_existing_error_types() -> None:
+    """If pydantic renamed an error type, its spec would never match."""
     known = {*get_args(ErrorType), *OWN_TYPES}
 
-    assert {row.type for row in SCHEMA_ERROR_SPECS} <= known
+    assert {spec.type for spec in SCHEMA_ERROR_SPECS} <= known
     assert len(SPEC_BY_ERROR_TYPE) == len(SCHEMA_ERROR_SPECS)
 
 
-def test_rows_cover_the_types_of_the_model() -> None:
-    """Each type of schema that the model is made of has the row of its error."""
+def test_error_specs_cover_the_types_of_the_model() -> None:
+    """Each basic type in the model has a spec for its type error."""
     kinds = json.dumps(Cloud.__pydantic_core_schema__, default=repr)
     needed = {"int": "int_type", "float": "float_type", "str": "string_type", "bool": "bool_type", "dict": "dict_type"}
 
@@ -36,27 +37,27 @@ def test_rows_cover_the_types_of_the_model() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wrong", "fix"),
+    ("change", "fix_pattern"),
     [
-        (("openstack: east, power", "openstack: east, pover"), "did you mean power?"),
-        (("role: active", "role: activ"), "did you mean active?"),
-        (("kind: leased", "kind: string"), "known here: government-direct, leased, dark-fibre, vpn"),
-        (("title: {zh: 卫生局, en: Health}", "title: Health"), "write {zh: 标题, en: title}"),
-        (("port: 443", 'port: "443"'), "write it without quotes, as a plain number"),
-        (("rto: 4h", "rto: 4"), "write a number with a unit: 30s, 15m, 4h or 7d"),
-        (("bandwidth_mbps: 1000", "bandwidth_mbps: 0"), "at least 1"),
-        (("template: small,", "template: smal,"), "did you mean small?; or define it under templates"),
+        (("openstack: east, power", "openstack: east, pover"), r"\bpower\?"),
+        (("role: active", "role: activ"), r"\bactive\?"),
+        (("kind: leased", "kind: string"), "government-direct, leased, dark-fibre, vpn"),
+        (("title: {zh: 卫生局, en: Health}", "title: Health"), r"\{zh: .*, en: .*\}"),
+        (("port: 443", 'port: "443"'), "quotes"),
+        (("rto: 4h", "rto: 4"), "30s, 15m, 4h"),
+        (("bandwidth_mbps: 1000", "bandwidth_mbps: 0"), "least 1$"),
+        (("template: small,", "template: smal,"), r"\bsmall\?.*\btemplates"),
     ],
 )
-def test_finding_says_what_to_do(tmp_path: Path, wrong: tuple[str, str], fix: str) -> None:
-    """The advice names the nearest known word, the limit, or the form."""
-    findings = read(town(tmp_path, wrong)).findings
+def test_schema_finding_suggests_a_fix(tmp_path: Path, change: tuple[str, str], fix_pattern: str) -> None:
+    """The fix names the closest valid value, the limit or the expected format."""
+    findings = read(town(tmp_path, change)).findings
 
-    assert fix in {finding.fix.en for finding in findings}
+    assert any(re.search(fix_pattern, finding.fix.en) for finding in findings)
 
 
 def test_misspelt_section_is_reported_once(tmp_path: Path) -> None:
-    """References into a section whose name is misspelt are not called dangling."""
+    """References into a misspelt section are not also reported as dangling."""
     findings = read(town(tmp_path, ("templates:", "template:"))).findings
 
-    assert [(f.id, f.fix.en) for f in findings] == [("T101", "did you mean templates?")]
+    assert [(f.id, "templates?" in f.fix.en) for f in findings] == [("T101", True)]

@@ -1,4 +1,4 @@
-"""The nearest known word."""
+"""Tests of the "did you mean" suggestions for misspelt names."""
 
 from __future__ import annotations
 
@@ -8,28 +8,28 @@ from topology.language import suggestions
 from topology.language.suggestions import are_near_duplicates, find_closest, suggest_value
 
 
-def test_nearest_of_misspelt_word_is_the_known_one() -> None:
-    """Letters swapped, lost or doubled."""
+def test_misspelt_word_matches_the_closest_known_word() -> None:
+    """An unrelated word has no match."""
     assert find_closest("opnstack", ["openstack", "role"]) == "openstack"
     assert find_closest("xyz", ["openstack", "role"]) is None
 
 
-def test_choose_without_near_word_lists_at_most_twelve() -> None:
-    """A long list is cut; an empty one is said to be empty."""
+def test_suggestion_without_a_match_lists_at_most_twelve_values() -> None:
+    """A long list is truncated, and an empty list gets its own message."""
     assert suggest_value("zzz", [f"a{i}" for i in range(20)]).en.endswith("a11, ...")
     assert suggest_value("zzz", []).zh == "尚未定义任何一个"
 
 
-def test_nearest_among_thousands_is_found_by_its_beginning_or_end() -> None:
-    """A slip leaves one of the two as it was."""
+def test_closest_among_thousands_is_found_by_prefix_or_suffix() -> None:
+    """A single typo leaves either the prefix or the suffix intact."""
     known = [f"department-{number:04d}-health" for number in range(5000)]
 
     assert find_closest("department-0815-helth", known) == "department-0815-health"
     assert find_closest("deprtment-0815-health", known) == "department-0815-health"
 
 
-def test_nearest_among_thousands_compares_a_few(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A file of wrong names would otherwise take a minute."""
+def test_closest_among_thousands_compares_few_candidates(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Comparing all candidates would take a minute for a file with many wrong names."""
     compared: list[int] = []
     monkeypatch.setattr(suggestions, "get_close_matches", lambda _, words, **__: compared.append(len(words)) or [])
 
@@ -39,8 +39,8 @@ def test_nearest_among_thousands_compares_a_few(monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.parametrize(("one", "other"), [("telecom", "telecomm"), ("grid-east", "grideast")])
-def test_alike_of_one_name_spelt_twice_is_true(one: str, other: str) -> None:
-    """A letter doubled, a dash lost."""
+def test_two_spellings_of_one_name_are_near_duplicates(one: str, other: str) -> None:
+    """The names differ by a doubled letter or a missing dash."""
     assert are_near_duplicates(one, other)
 
 
@@ -48,6 +48,6 @@ def test_alike_of_one_name_spelt_twice_is_true(one: str, other: str) -> None:
     ("one", "other"),
     [("grid-east", "grid-west"), ("carrier-a", "carrier-b"), ("d1", "d2"), ("grid-north", "grid-south")],
 )
-def test_alike_of_counterparts_is_false(one: str, other: str) -> None:
-    """East and west, a and b are meant to differ."""
+def test_counterpart_names_are_not_near_duplicates(one: str, other: str) -> None:
+    """Pairs such as east and west, or a and b, differ on purpose."""
     assert not are_near_duplicates(one, other)

@@ -1,4 +1,4 @@
-"""Schedules in the cloud's zone, whatever the controller's is."""
+"""Tests that drill schedules use the cloud's time zone, not the controller's."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from topology.validate import validate
 
 
 @pytest.mark.parametrize(
-    ("zone", "calendar", "meant"),
+    ("zone", "calendar", "expected"),
     [
         ("Asia/Shanghai", "Sat 02:00", "Sat 02:00 Asia/Shanghai"),
         ("Asia/Shanghai", "weekly", "weekly Asia/Shanghai"),
@@ -26,31 +26,31 @@ from topology.validate import validate
         (None, "Sat 02:00", "Sat 02:00"),
     ],
 )
-def test_calendar_gets_the_clouds_zone_unless_it_has_one(zone, calendar, meant, tmp_path) -> None:
-    """Without the key nothing changes."""
-    assert add_time_zone(load_cloud(flagship(tmp_path, {"time_zone": zone})), calendar) == meant
+def test_calendar_gets_the_clouds_zone_unless_it_has_one(zone, calendar, expected, tmp_path) -> None:
+    """Without `time_zone` the expression is unchanged."""
+    assert add_time_zone(load_cloud(flagship(tmp_path, {"time_zone": zone})), calendar) == expected
 
 
-def test_weekly_drill_of_quanzhou_runs_at_night_there(tmp_path) -> None:
+def test_weekly_drill_of_quanzhou_runs_at_local_night(tmp_path) -> None:
     """Saturday 02:00 in China is Friday 18:00 UTC; at 02:00 UTC its window is closed."""
-    found = render_drill_units(
+    units = render_drill_units(
         load_cloud(flagship(tmp_path, {})), Path("q.yaml"), UnitEnvironment(Path("govcloud"), "op", Path(), {}), {}
     )
     unit = "govcloud-drill-quanzhou-weekly-site-loss"
-    window = found[f"{unit}.service"].partition("--window '")[2].partition("'")[0]
+    window = units[f"{unit}.service"].partition("--window '")[2].partition("'")[0]
 
-    assert "OnCalendar=Sat 02:00 Asia/Shanghai\n" in found[f"{unit}.timer"]
+    assert "OnCalendar=Sat 02:00 Asia/Shanghai\n" in units[f"{unit}.timer"]
     require_open_window(window, datetime(2027, 1, 1, 18, 30, tzinfo=UTC))
     with pytest.raises(GateRefused):
         require_open_window(window, datetime(2027, 1, 2, 2, 30, tzinfo=UTC))
 
 
 @pytest.mark.parametrize(
-    ("schedule", "found"),
+    ("schedule", "expected_ids"),
     [("Tue 02:00 UTC", ["T609"]), ("Tue 12:00 UTC", []), ("Tue 10:00", ["T609"]), ("Tue 02:00", [])],
 )
-def test_office_hours_are_those_of_the_clouds_zone(schedule, found, tmp_path) -> None:
-    """02:00 UTC is ten in the morning there."""
+def test_office_hours_are_those_of_the_clouds_zone(schedule, expected_ids, tmp_path) -> None:
+    """02:00 UTC is 10:00 in China, which is within office hours."""
     path = flagship(tmp_path, {"drills.weekly-site-loss.schedule": schedule})
 
-    assert [one.id for one in validate([path]).findings] == found
+    assert [finding.id for finding in validate([path]).findings] == expected_ids

@@ -1,4 +1,4 @@
-"""A model of three sites: their state, and what can happen to them without a plan."""
+"""A model of three sites: their state, and the events and faults that occur without a plan."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ CITY = ("a", "b")
 DR = "c"
 SITES = (*CITY, DR)
 OPERATOR = "operator"
-"""A seat outside all sites, which no site's fence shuts out."""
-OLD, NEW = 0, 1  # the consensus store as it was, and as a survivor restarted it alone
+"""An observer outside all sites, which no fence blocks."""
+OLD, NEW = 0, 1  # The original etcd cluster, and the one that a survivor forced.
 
 
 @dataclass(frozen=True)
 class Store:
-    """One consensus store: who holds the lease, who held it last, who must have a write, which members it counts."""
+    """An etcd cluster: the current and last lease holder, the synchronous standbys, and its members."""
 
     lease: str = "a"
     last: str = "a"
@@ -28,11 +28,12 @@ class Store:
 
 @dataclass(frozen=True)
 class Sites:
-    """`minds` are sites that believe they lead, `names` what each leader waits for, `logs` which writes a site has.
+    """The actual state of the three sites.
 
-    `booted` are sites whose database has not started since the hosts were off, `watched` those of which the DR site's
-    database ran all the while. `saved` are the rows in copies that a failback made, `discarded` those that it removed
-    from a disk of the city; `counted` and `prepared` are the controller's evidence, which dies with it.
+    `minds` are the sites that believe they are primary, `names` the synchronous standbys that each waits for, and
+    `logs` the writes that each site has. `booted` are sites whose database has not started since a power loss, and
+    `watched` those during whose outage the DR database kept running. `saved` are the rows that a failback saved, and
+    `discarded` those that it removed from the city. `counted` and `prepared` are held only in the controller's memory.
     """
 
     up: frozenset[str] = frozenset(SITES)
@@ -62,12 +63,12 @@ class Sites:
     prepared: str = NO_SITE
     touched: frozenset[str] = field(default=frozenset())
 
-    # what is so ------------------------------------------------------------------------------------------------------
+    # Queries
     def log(self, site: str) -> tuple[int, ...]:
         return dict(self.logs)[site]
 
     def linked(self, one: str, other: str) -> bool:
-        """Tell whether packets pass both ways."""
+        """Return whether packets pass in both directions."""
         if one == OPERATOR:
             return other in self.up - self.cut
         if one == other:
@@ -79,7 +80,7 @@ class Sites:
         return site in self.up and site not in self.stopped | self.booted
 
     def may_start(self, site: str) -> bool:
-        """Tell whether a database whose host was off finds out that no other cluster took over, or asks nobody in vain."""
+        """Return whether a database may start after a power loss, because no other cluster can have taken over."""
         if site == DR:
             city = [s for s in CITY if self.linked(DR, s) and self.runs(s)]
             return self.dr_follows or not city or self.city_follows
@@ -89,7 +90,7 @@ class Sites:
         if not self.quorum(site):
             return False
         if self.city_follows or len(self.stores[self.store_of(site)].members) < len(SITES):
-            return True  # led from elsewhere, or by the store of who took over alone
+            return True  # The primary is at the DR site, or a survivor's new etcd cluster decides.
         dr_follows = self.linked(site, DR) and self.runs(DR) and self.dr_follows
         return dr_follows and (self.linked(site, other) or site in self.watched)
 
@@ -97,19 +98,19 @@ class Sites:
         return dict(self.view)[site]
 
     def quorum(self, site: str) -> bool:
-        """Tell whether the store that this site's member belongs to answers it."""
+        """Return whether this site's etcd member is part of a quorum."""
         number = self.store_of(site)
         members = self.stores[number].members
         here = [m for m in members if m not in self.wiped and self.linked(site, m) and dict(self.view)[m] == number]
         return site in self.up and site not in self.wiped and len(here) * 2 > len(members) > 0
 
-    def ear(self, seat: str) -> str:
-        """Return the site whose member of the store is asked from a seat: its own, or one that has a majority."""
-        near = [site for site in SITES if self.linked(seat, site) and self.quorum(site)]
-        return max(near, key=self.store_of, default=CITY[0]) if seat == OPERATOR else seat
+    def ear(self, observer: str) -> str:
+        """Return the site whose etcd member an observer queries: its own, or for the operator one with a quorum."""
+        near = [site for site in SITES if self.linked(observer, site) and self.quorum(site)]
+        return max(near, key=self.store_of, default=CITY[0]) if observer == OPERATOR else observer
 
     def primary_of_city(self) -> str:
-        """Return the site that leads under a lease its store still gives it, NOBODY if none."""
+        """Return the active site that is primary with a valid lease, or NO_SITE."""
         for site in CITY:
             store = self.stores[self.store_of(site)]
             if site in self.minds and store.lease == site and self.runs(site):
@@ -117,7 +118,7 @@ class Sites:
         return NO_SITE
 
     def acknowledges(self, site: str) -> bool:
-        """Tell whether a client at this site would get a write acknowledged now."""
+        """Return whether a write by a client at this site would be acknowledged now."""
         if not self.runs(site):
             return False
         if site == DR:
@@ -125,13 +126,13 @@ class Sites:
         if site not in self.minds or self.city_follows:
             return False
         waits = dict(self.names)[site]
-        return not waits or any(self._replicates(site, copy) for copy in waits)
+        return not waits or any(self._replicates(site, standby) for standby in waits)
 
-    def _replicates(self, leader: str, copy: str) -> bool:
-        follows = copy not in self.minds and self.runs(copy) and self.linked(leader, copy)
-        return follows and self.log(leader)[: len(self.log(copy))] == self.log(copy)
+    def _replicates(self, leader: str, standby: str) -> bool:
+        follows = standby not in self.minds and self.runs(standby) and self.linked(leader, standby)
+        return follows and self.log(leader)[: len(self.log(standby))] == self.log(standby)
 
-    # what can happen -------------------------------------------------------------------------------------------------
+    # State transitions
     def with_log(self, site: str, log: tuple[int, ...]) -> Self:
         return replace(self, logs=tuple((s, log if s == site else has) for s, has in self.logs))
 
@@ -147,20 +148,20 @@ class Sites:
         return replace(self, names=tuple((s, copies if s == site else has) for s, has in self.names))
 
     def write(self, site: str) -> Self:
-        """A client at the site writes; acknowledged when every rule of the cluster is met."""
+        """Return the state after a client writes at the site, whether or not the write is acknowledged."""
         if not self.runs(site) or (site != DR and (site not in self.minds or self.city_follows)):
             return self
         if site == DR and not self.dr_leads:
             return self
         row, acknowledged = self.written, self.acknowledges(site)
         after = replace(self, written=row + 1).with_log(site, (*self.log(site), row))
-        for copy in dict(self.names).get(site, frozenset()) if site != DR else ():
-            if self._replicates(site, copy):
-                after = after.with_log(copy, after.log(site))
+        for standby in dict(self.names).get(site, frozenset()) if site != DR else ():
+            if self._replicates(site, standby):
+                after = after.with_log(standby, after.log(site))
         return replace(after, acked=after.acked | {row}, wrote_last=True) if acknowledged else after
 
     def events(self) -> Iterator[tuple[str, Self]]:
-        """Yield what the cluster does by itself; the lease's promise holds: demotion comes before its end."""
+        """Yield the cluster's automatic events. A primary always demotes itself before its lease expires."""
         for site in SITES:
             if site in self.booted & self.up - self.stopped and self.may_start(site):
                 yield f"starts-{site}", replace(self, booted=self.booted - {site})
@@ -197,26 +198,26 @@ class Sites:
             yield from self._copies(site, number, store)
 
     def _elected(self, site: str, number: int, store: Store) -> Self:
-        led = self.with_store(number, replace(store, lease=site, last=site, copies=frozenset()))
+        elected = self.with_store(number, replace(store, lease=site, last=site, copies=frozenset()))
         if self.city_follows:
-            return led
-        return replace(led, minds=led.minds | {site}).waiting_for(site, frozenset())
+            return elected
+        return replace(elected, minds=elected.minds | {site}).waiting_for(site, frozenset())
 
     def _copies(self, leader: str, number: int, store: Store) -> Iterator[tuple[str, Self]]:
-        for copy in CITY:
-            if copy == leader:
+        for standby in CITY:
+            if standby == leader:
                 continue
-            reachable = self.runs(copy) and self.linked(leader, copy) and copy not in self.minds
-            if copy in store.copies and not (reachable and self._replicates(leader, copy)):
+            reachable = self.runs(standby) and self.linked(leader, standby) and standby not in self.minds
+            if standby in store.copies and not (reachable and self._replicates(leader, standby)):
                 alone = self.with_store(number, replace(store, copies=frozenset()))
-                yield f"drops-{copy}", alone.waiting_for(leader, frozenset())
-            if reachable and copy not in store.copies:
-                joined = self.with_log(copy, self.log(leader))
-                joined = joined.with_store(number, replace(store, copies=frozenset({copy})))
-                yield f"joins-{copy}", joined.waiting_for(leader, frozenset({copy}))
+                yield f"drops-{standby}", alone.waiting_for(leader, frozenset())
+            if reachable and standby not in store.copies:
+                joined = self.with_log(standby, self.log(leader))
+                joined = joined.with_store(number, replace(store, copies=frozenset({standby})))
+                yield f"joins-{standby}", joined.waiting_for(leader, frozenset({standby}))
 
     def faults(self) -> Iterator[tuple[str, Self]]:
-        """Yield what the outside can do to a site, and its return."""
+        """Yield each possible power loss or disconnection of a site, and each recovery from one."""
         for site in SITES:
             if site in self.up:
                 yield f"crash-{site}", self.without_power(site)
@@ -229,5 +230,5 @@ class Sites:
 
     def without_power(self, site: str) -> Self:
         ended = {site} if self.runs(site) and self.runs(DR) else set()
-        dark = replace(self, up=self.up - {site}, minds=self.minds - {site}, booted=self.booted | {site})
-        return replace(dark, watched=frozenset() if site == DR else (self.watched - {site}) | ended)
+        powered_off = replace(self, up=self.up - {site}, minds=self.minds - {site}, booted=self.booted | {site})
+        return replace(powered_off, watched=frozenset() if site == DR else (self.watched - {site}) | ended)

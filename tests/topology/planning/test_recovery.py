@@ -1,4 +1,4 @@
-"""Recovery over the model of three sites: wherever plans, faults and interruptions lead, it leads out."""
+"""Tests that the recommended plans recover the three-site model after any faults and interruptions."""
 
 from __future__ import annotations
 
@@ -9,123 +9,132 @@ import pytest
 
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
 from tests.topology.planning.truth import Truth
-from tests.topology.planning.walks import CASES, finish, follow, perform, prepare, settle, wander
+from tests.topology.planning.walks import CASES, follow_plan, perform_step, prepare_state, random_walk, run_plan, settle
+from topology.planning import recovery
 from topology.planning.plan import build_plan
 from topology.planning.recovery import DIAGNOSIS_RULES, ServiceDiagnosis, diagnose_service
-from topology.planning.recovery import HEALTHY as WELL
 from topology.planning.steps import Plan, PlanContext, PlanKind
 
 HEALTHY = settle(Truth(), [])
 WALKS = 20
 ROUNDS = 8
-"""More plans than that are never needed one after the other."""
+"""The maximum number of consecutive plans that a recovery may need."""
 
 
-def cut(*sites: str) -> Truth:
+def disconnect(*sites: str) -> Truth:
     return settle(replace(HEALTHY.write("a"), cut=frozenset(sites)), [])
 
 
-def after(kind: PlanKind, case: PlanContext, truth: Truth) -> Truth:
-    made = build_plan(kind, truth.observe(OPERATOR), case)
-    assert isinstance(made, Plan), made
-    return settle(finish(truth, made, case.to, []), [])
+def state_after_plan(kind: PlanKind, context: PlanContext, truth: Truth) -> Truth:
+    plan = build_plan(kind, truth.observe(OPERATOR), context)
+    assert isinstance(plan, Plan), plan
+    return settle(run_plan(truth, plan, context.to, []), [])
 
 
-def healed(truth: Truth) -> Truth:
+def restore_sites(truth: Truth) -> Truth:
     return settle(replace(truth, cut=frozenset(), up=frozenset(SITES)), [])
 
 
-def asked(truth: Truth) -> tuple[str, PlanKind | None]:
-    advice = diagnose_service(truth.observe(OPERATOR))
-    return advice.situation, advice.plan.kind if advice.plan else None
+def diagnose(truth: Truth) -> tuple[str, PlanKind | None]:
+    diagnosis = diagnose_service(truth.observe(OPERATOR))
+    return diagnosis.situation, diagnosis.plan.kind if diagnosis.plan else None
 
 
-def recovered(truth: Truth, random: Random, history: list[str]) -> tuple[Truth, ServiceDiagnosis]:
-    """Do what is advised until there is nothing to do; return how it is then."""
+def recover(truth: Truth, random: Random, history: list[str]) -> tuple[Truth, ServiceDiagnosis]:
+    """Follow the recommended plans until none is left, and return the final state and diagnosis."""
     for _ in range(ROUNDS):
         truth = settle(truth, history)
-        advice = diagnose_service(truth.observe(OPERATOR))
-        history.append(f"[{advice.situation}]")
-        if advice.plan is None:
-            return truth, advice
-        truth, _ = follow(truth, advice.plan.kind, advice.plan.case, OPERATOR, random, history)
+        diagnosis = diagnose_service(truth.observe(OPERATOR))
+        history.append(f"[{diagnosis.situation}]")
+        if diagnosis.plan is None:
+            return truth, diagnosis
+        truth, _ = follow_plan(truth, diagnosis.plan.kind, diagnosis.plan.case, OPERATOR, random, history)
     raise AssertionError(f"no end: {history}")
 
 
 CITY_LOST, SURVIVOR = PlanContext(CITY, DR), PlanContext(("a", DR), "b")
 STATES = {
     "well": (HEALTHY, None),
-    "site-lost": (cut("b"), None),
-    "dr-lost": (cut(DR), None),
-    "city-lost": (cut("a", "b"), PlanKind.CITY_FAILOVER),
+    "site-lost": (disconnect("b"), None),
+    "dr-lost": (disconnect(DR), None),
+    "city-lost": (disconnect("a", "b"), PlanKind.CITY_FAILOVER),
     "city-waits": (
         settle(replace(HEALTHY.without_power("a").without_power("b"), up=frozenset(SITES), cut=frozenset({DR})), []),
         None,
     ),
-    "majority-lost": (cut("a", DR), PlanKind.TAKEOVER),
-    "nobody-answers": (cut(*SITES), None),
-    "dr-leads-alone": (after(PlanKind.CITY_FAILOVER, CITY_LOST, cut("a", "b")), None),
-    "dr-leads": (healed(after(PlanKind.CITY_FAILOVER, CITY_LOST, cut("a", "b"))), PlanKind.FAILBACK),
-    "survivor-alone": (after(PlanKind.TAKEOVER, SURVIVOR, cut("a", DR)), None),
-    "survivor-leads": (healed(after(PlanKind.TAKEOVER, SURVIVOR, cut("a", DR))), PlanKind.TAKE_BACK),
-    "without-copy": (healed(after(PlanKind.FAILOVER, PlanContext(("a",), "b"), cut("a"))), PlanKind.REPROTECT),
+    "majority-lost": (disconnect("a", DR), PlanKind.TAKEOVER),
+    "nobody-answers": (disconnect(*SITES), None),
+    "dr-leads-alone": (state_after_plan(PlanKind.CITY_FAILOVER, CITY_LOST, disconnect("a", "b")), None),
+    "dr-leads": (
+        restore_sites(state_after_plan(PlanKind.CITY_FAILOVER, CITY_LOST, disconnect("a", "b"))),
+        PlanKind.FAILBACK,
+    ),
+    "survivor-alone": (state_after_plan(PlanKind.TAKEOVER, SURVIVOR, disconnect("a", DR)), None),
+    "survivor-leads": (
+        restore_sites(state_after_plan(PlanKind.TAKEOVER, SURVIVOR, disconnect("a", DR))),
+        PlanKind.TAKE_BACK,
+    ),
+    "without-copy": (
+        restore_sites(state_after_plan(PlanKind.FAILOVER, PlanContext(("a",), "b"), disconnect("a"))),
+        PlanKind.REPROTECT,
+    ),
 }
 
 
 @pytest.mark.parametrize("situation", STATES)
-def test_situation_is_named_with_the_plan_that_leads_out(situation: str) -> None:
-    """Each state of the three sites has one row, and one plan or none."""
+def test_diagnosis_names_the_situation_and_its_recovery_plan(situation: str) -> None:
+    """Each state matches one diagnosis rule and has at most one plan."""
     truth, kind = STATES[situation]
 
-    assert asked(truth) == (situation, kind)
+    assert diagnose(truth) == (situation, kind)
 
 
-def test_primary_that_is_lost_is_replaced_before_its_lease_ends() -> None:
-    """The copy is there: nobody waits for the lease."""
+def test_lost_primary_is_replaced_before_its_lease_expires() -> None:
+    """With a synchronous standby available, failover is recommended at once."""
     truth = replace(HEALTHY.write("a"), cut=frozenset({"a"}))
 
-    assert asked(truth) == ("primary-lost", PlanKind.FAILOVER)
+    assert diagnose(truth) == ("primary-lost", PlanKind.FAILOVER)
 
 
-def test_site_that_shall_lead_is_taken_where_there_is_a_choice() -> None:
-    """Both sites of the city could."""
+def test_requested_primary_site_is_used_if_eligible() -> None:
+    """Either active site can be the target of the failback."""
     truth, _ = STATES["dr-leads"]
 
-    led = {to: diagnose_service(truth.observe(OPERATOR), to).plan for to in CITY}
+    plans = {to: diagnose_service(truth.observe(OPERATOR), to).plan for to in CITY}
 
-    assert {to: made.case.to for to, made in led.items() if made} == {"a": "a", "b": "b"}
+    assert {to: plan.case.to for to, plan in plans.items() if plan} == {"a": "a", "b": "b"}
 
 
-def test_database_that_is_no_copy_is_never_promoted() -> None:
-    """The last primary wrote without a copy: nobody else may lead, and the refusals say why."""
+def test_asynchronous_standby_is_never_promoted() -> None:
+    """The last primary wrote without a synchronous standby, so every plan is refused."""
     behind = HEALTHY.with_store(0, replace(HEALTHY.stores[0], copies=frozenset())).waiting_for("a", frozenset())
 
-    advice = diagnose_service(replace(behind.write("a"), cut=frozenset({"a"})).observe(OPERATOR))
+    diagnosis = diagnose_service(replace(behind.write("a"), cut=frozenset({"a"})).observe(OPERATOR))
 
-    assert advice.plan is None
-    assert advice.refused
+    assert diagnosis.plan is None
+    assert diagnosis.refused
 
 
 @pytest.mark.parametrize("kind", list(PlanKind))
-def test_interrupted_plan_and_faults_end_well_once_the_sites_are_back(kind: PlanKind) -> None:
-    """Any plan, cut off anywhere, with faults and writes around it: what is advised then leads to a city that is well."""
+def test_interrupted_plan_is_recovered_once_the_sites_return(kind: PlanKind) -> None:
+    """After any interruption and faults, the recommended plans restore health without unapproved data loss."""
     for seed in range(WALKS):
         random, history = Random(f"recover {kind} {seed}"), []
-        case, seats = random.choice(CASES[kind])
-        truth = prepare(kind, case, random, history)
+        context, observers = random.choice(CASES[kind])
+        truth = prepare_state(kind, context, random, history)
         for _ in range(random.randrange(8)):
-            made = build_plan(kind, truth.observe(OPERATOR), case)
-            if not isinstance(made, Plan) or not made.steps:
+            plan = build_plan(kind, truth.observe(OPERATOR), context)
+            if not isinstance(plan, Plan) or not plan.steps:
                 break
-            truth = perform(truth, made.steps[0], case, random.choice(seats), history)
-        truth = wander(truth, random, history, faults=random.randrange(3), steps=6)
+            truth = perform_step(truth, plan.steps[0], context, random.choice(observers), history)
+        truth = random_walk(truth, random, history, faults=random.randrange(3), steps=6)
 
-        truth, advice = recovered(replace(truth, cut=frozenset(), up=frozenset(SITES)), random, history)
+        truth, diagnosis = recover(replace(truth, cut=frozenset(), up=frozenset(SITES)), random, history)
 
-        assert advice.situation == WELL, (advice, history)
+        assert diagnosis.situation == recovery.HEALTHY, (diagnosis, history)
         assert truth.acked - truth.excused <= set(truth.log(truth.primary_of_city())), history
 
 
-def test_each_situation_has_a_name_of_its_own() -> None:
-    """Scripts tell them apart by it."""
-    assert len({row.id for row in DIAGNOSIS_RULES}) == len(DIAGNOSIS_RULES)
+def test_diagnosis_rule_ids_are_unique() -> None:
+    """Scripts distinguish situations by these IDs."""
+    assert len({rule.id for rule in DIAGNOSIS_RULES}) == len(DIAGNOSIS_RULES)

@@ -1,4 +1,4 @@
-"""A small true world of three sites that plans act on: what they see of it can be wrong or missing."""
+"""The three-site model that plans act on, with observations that can be wrong or incomplete."""
 
 from __future__ import annotations
 
@@ -21,31 +21,31 @@ from topology.planning.steps import PlanContext, PlanStep
 
 
 class Truth(Sites):
-    """The sites as an operator sees them and acts on them."""
+    """The actual state of the sites, with methods to observe it and to apply plan steps."""
 
-    # what is seen of it ----------------------------------------------------------------------------------------------
-    def observe(self, seat: str) -> ClusterState:
-        """Return what an operator sitting at a site can know."""
-        near = {site: self.linked(seat, site) for site in SITES}
-        seat = self.ear(seat)
-        number = self.store_of(seat)
-        asks = self.quorum(seat) and (number == NEW or len(self.stores[number].members) > 1)
+    # Observation
+    def observe(self, observer: str) -> ClusterState:
+        """Return the cluster state as seen from a site or by the operator."""
+        reachable = {site: self.linked(observer, site) for site in SITES}
+        observer = self.ear(observer)
+        number = self.store_of(observer)
+        has_quorum = self.quorum(observer) and (number == NEW or len(self.stores[number].members) > 1)
         store = self.stores[number]
         forced = self._forced()
         return ClusterState(
-            sites={site: self._site(site, near) for site in SITES},
-            nodes={site: self._node(site, near) for site in SITES},
+            sites={site: self._site(site, reachable) for site in SITES},
+            nodes={site: self._node(site, reachable) for site in SITES},
             city=CITY,
             dr=DR,
-            holder=store.lease if asks else UNKNOWN_SITE,
-            copies=store.copies if asks or seat not in self.wiped else None,
-            quorum=to_tristate(asks),
-            members={site: self._member(site, store) if asks else EtcdMemberState.UNKNOWN for site in SITES},
-            one_store=to_tristate(self._one_store() if all(near.values()) else None),
-            forced=forced if forced and near[forced] else NO_SITE,
+            holder=store.lease if has_quorum else UNKNOWN_SITE,
+            copies=store.copies if has_quorum or observer not in self.wiped else None,
+            quorum=to_tristate(has_quorum),
+            members={site: self._member(site, store) if has_quorum else EtcdMemberState.UNKNOWN for site in SITES},
+            one_store=to_tristate(self._one_store() if all(reachable.values()) else None),
+            forced=forced if forced and reachable[forced] else NO_SITE,
             follows={
-                ClusterSide.CITY: to_tristate(self.city_follows if any(near[s] for s in CITY) else None),
-                ClusterSide.DR: to_tristate(self.dr_follows if near[DR] else None),
+                ClusterSide.CITY: to_tristate(self.city_follows if any(reachable[s] for s in CITY) else None),
+                ClusterSide.DR: to_tristate(self.dr_follows if reachable[DR] else None),
             },
             forked=to_tristate(self._forked() if self.compared else None),
             saved=to_tristate(True if self.counted or self.city_follows or self.dr_follows else None),
@@ -58,7 +58,7 @@ class Truth(Sites):
         return not self.wiped and len(set(dict(self.view).values())) == 1
 
     def _forced(self) -> str:
-        """Return who leads the new store, until every member is in it again."""
+        """Return the site that leads the forced etcd cluster, or NO_SITE once every member has rejoined."""
         members = self.stores[NEW].members
         if members in (frozenset(), frozenset(SITES)):
             return NO_SITE
@@ -72,21 +72,23 @@ class Truth(Sites):
     def _forked(self) -> bool:
         return any(self.log(DR)[: len(self.log(site))] != self.log(site) for site in CITY)
 
-    def _site(self, site: str, near: dict[str, bool]) -> ObservedSite:
-        borders = [other for other in SITES if other != site and near[other]]
+    def _site(self, site: str, reachable: dict[str, bool]) -> ObservedSite:
+        borders = [other for other in SITES if other != site and reachable[other]]
         lists = {(other, site) in self.fences for other in borders}
         fenced = next(iter(lists)) if len(lists) == 1 else None
         off = site in self.touched and (site in self.stopped or site not in self.up)
-        return ObservedSite(to_tristate(near[site]), to_tristate(fenced), to_tristate(off))
+        return ObservedSite(to_tristate(reachable[site]), to_tristate(fenced), to_tristate(off))
 
-    def _node(self, site: str, near: dict[str, bool]) -> ObservedNode:
-        if not near[site] or (site in self.booted and site not in self.stopped):
+    def _node(self, site: str, reachable: dict[str, bool]) -> ObservedNode:
+        if not reachable[site] or (site in self.booted and site not in self.stopped):
             return ObservedNode(NodeRole.UNKNOWN, Tristate.UNKNOWN, Tristate.UNKNOWN)
         if not self.runs(site):
             return ObservedNode(NodeRole.STOPPED, Tristate.NO, Tristate.UNKNOWN)
         source = self._source(site)
         streams = source != NO_SITE and self.linked(site, source) and self._is_prefix(site, source)
-        return ObservedNode(self._role(site), to_tristate(streams or source == NO_SITE), self._complete(site, near))
+        return ObservedNode(
+            self._role(site), to_tristate(streams or source == NO_SITE), self._complete(site, reachable)
+        )
 
     def _role(self, site: str) -> NodeRole:
         if site == DR:
@@ -94,7 +96,7 @@ class Truth(Sites):
         return NodeRole.PRIMARY if site in self.minds else NodeRole.STANDBY
 
     def _source(self, site: str) -> str:
-        """Return whom a site follows now, NOBODY when it leads or nobody leads."""
+        """Return the site that this site replicates from, or NO_SITE if it is primary or there is no primary."""
         if site == DR:
             return NO_SITE if self.dr_leads else self.primary_of_city()
         if self.city_follows:
@@ -104,133 +106,137 @@ class Truth(Sites):
     def _is_prefix(self, site: str, source: str) -> bool:
         return self.log(source)[: len(self.log(site))] == self.log(site)
 
-    def _complete(self, site: str, near: dict[str, bool]) -> Tristate:
+    def _complete(self, site: str, reachable: dict[str, bool]) -> Tristate:
         others = CITY if site == DR else (DR,)
-        if not all(near[other] for other in others):
+        if not all(reachable[other] for other in others):
             return Tristate.UNKNOWN
         return to_tristate(all(set(self.log(other)) <= set(self.log(site)) for other in others))
 
-    # what a step does ------------------------------------------------------------------------------------------------
-    def act(self, step: PlanStep, case: PlanContext, seat: str) -> Truth:
-        """Return the world after a step that an executor at the seat did as far as it could."""
-        return getattr(self, f"_{step.rule.action.name.lower()}")(step.target, case, self.ear(seat))  # type: ignore[no-any-return]  # every action returns a Truth
+    # Effects of plan steps
+    def act(self, step: PlanStep, context: PlanContext, observer: str) -> Truth:
+        """Return the state after a step, performed as far as the observer's connectivity allows."""
+        return getattr(self, f"_{step.rule.action.name.lower()}")(step.target, context, self.ear(observer))  # type: ignore[no-any-return]  # every action returns a Truth
 
-    def _fence(self, site: str, _case: PlanContext, seat: str) -> Truth:
-        return replace(self, fences=self.fences | {(o, site) for o in SITES if o != site and self.linked(seat, o)})
+    def _fence(self, site: str, _context: PlanContext, observer: str) -> Truth:
+        return replace(self, fences=self.fences | {(o, site) for o in SITES if o != site and self.linked(observer, o)})
 
-    def _unfence(self, site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _unfence(self, site: str, _context: PlanContext, _observer: str) -> Truth:
         return replace(self, fences=frozenset(f for f in self.fences if f[1] != site))
 
-    def _prove_off(self, site: str, _case: PlanContext, _seat: str) -> Truth:
-        """Its hosts are entered, and their databases stay stopped; else the site has no power until somebody gives it back."""
+    def _prove_off(self, site: str, _context: PlanContext, _observer: str) -> Truth:
+        """Stop the site's databases if its hosts are reachable; otherwise power the site off."""
         proven = replace(self, touched=self.touched | {site})
         if not self.linked(OPERATOR, site):
             return proven.without_power(site)
         stopped = replace(proven, stopped=self.stopped | {site}, minds=self.minds - {site})
         return replace(stopped, watched=frozenset()) if site == DR else stopped
 
-    def _switch(self, to: str, _case: PlanContext, seat: str) -> Truth:
-        number = self.store_of(seat)
+    def _switch(self, to: str, _context: PlanContext, observer: str) -> Truth:
+        number = self.store_of(observer)
         store, leader = self.stores[number], self.primary_of_city()
-        if not (leader and self.quorum(seat) and to in store.copies and self.linked(leader, to)):
+        if not (leader and self.quorum(observer) and to in store.copies and self.linked(leader, to)):
             return self
         moved = replace(self, minds=(self.minds - {leader}) | {to}).with_log(to, self.log(leader))
         moved = moved.with_store(number, replace(store, lease=to, last=to, copies=frozenset()))
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _release_lease(self, to: str, case: PlanContext, seat: str) -> Truth:
-        """One transaction: it fails when the lease or the copies are not as they were read."""
-        number = self.store_of(seat)
+    def _release_lease(self, to: str, context: PlanContext, observer: str) -> Truth:
+        """Move the lease in one transaction, which fails if the lease or the synchronous standbys have changed."""
+        number = self.store_of(observer)
         store = self.stores[number]
-        if not (self.quorum(seat) and self.runs(to) and to in store.copies and store.lease in (*case.lost, NO_SITE)):
+        if not (
+            self.quorum(observer) and self.runs(to) and to in store.copies and store.lease in (*context.lost, NO_SITE)
+        ):
             return self
         moved = replace(self, minds=self.minds | {to}).with_store(
             number, replace(store, lease=to, last=to, copies=frozenset())
         )
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _await_lease(self, _to: str, _case: PlanContext, _seat: str) -> Truth:
+    def _await_lease(self, _to: str, _context: PlanContext, _observer: str) -> Truth:
         return self
 
-    def _force_store(self, to: str, _case: PlanContext, _seat: str) -> Truth:
+    def _force_store(self, to: str, _context: PlanContext, _observer: str) -> Truth:
         old = self.stores[OLD]
         view = tuple((site, NEW if site == to else number) for site, number in self.view)
         return replace(self, view=view).with_store(NEW, replace(old, members=frozenset({to})))
 
-    def _wipe_member(self, site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _wipe_member(self, site: str, _context: PlanContext, _observer: str) -> Truth:
         return replace(self, wiped=self.wiped | {site})
 
-    def _add_member(self, site: str, _case: PlanContext, seat: str) -> Truth:
-        number = self.store_of(seat)
-        if not (self.quorum(seat) and self.linked(seat, site)):
+    def _add_member(self, site: str, _context: PlanContext, observer: str) -> Truth:
+        number = self.store_of(observer)
+        if not (self.quorum(observer) and self.linked(observer, site)):
             return self
         view = tuple((s, number if s == site else n) for s, n in self.view)
         joined = replace(self, view=view, wiped=self.wiped - {site})
         store = self.stores[number]
         return joined.with_store(number, replace(store, members=store.members | {site}))
 
-    def _start(self, site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _start(self, site: str, _context: PlanContext, _observer: str) -> Truth:
         started = replace(self, stopped=self.stopped - {site}, touched=self.touched - {site})
         return replace(started, booted=self.booted - {site})
 
-    def _promote_dr(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
-        """What only the city had is given up, knowingly."""
+    def _promote_dr(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+        """Promote the DR site, accepting the loss of the writes that only the city has."""
         if not self.runs(DR):
             return self
         lost = self.acked - set(self.log(DR))
         promoted = replace(self, dr_leads=True, dr_follows=False, excused=self.excused | lost, compared=False)
         return replace(promoted, wrote_last=False, counted=False)
 
-    def _compare_forks(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _compare_forks(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
         return replace(self, compared=True)
 
-    def _save_diverged(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _save_diverged(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
         if not all(self.linked(OPERATOR, site) for site in SITES):
             return self
         beyond = {row for site in CITY for row in self.log(site)} - set(self.log(DR))
         return replace(self, saved=self.saved | beyond, counted=True)
 
-    def _prepare_move(self, to: str, _case: PlanContext, _seat: str) -> Truth:
+    def _prepare_move(self, to: str, _context: PlanContext, _observer: str) -> Truth:
         return replace(self, prepared=to) if self.runs(to) else self
 
-    def _rebuild_city(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _rebuild_city(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
         rebuilt = self
         for site in CITY:
             rebuilt = rebuilt.rewind_to_dr(site)
         return rebuilt
 
-    def _attach_city(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
-        """Stop cleanly where it leads, ship the rest, follow."""
+    def _attach_city(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+        """Stop the city's primary cleanly, ship its remaining writes, and make the city follow the DR site."""
         leader = self.primary_of_city()
         after = replace(self, city_follows=True, minds=frozenset(), stopped=self.stopped - set(CITY), wrote_last=False)
         after = replace(after, touched=self.touched - set(CITY), booted=self.booted - set(CITY))
         if leader and self.linked(leader, DR) and not self.dr_leads:
             after = after.with_log(DR, self.log(leader))
-        held = after.stores[after.store_of(CITY[0])]
+        store = after.stores[after.store_of(CITY[0])]
         return after.with_store(
-            after.store_of(CITY[0]), replace(held, lease=leader or CITY[0], last=leader or CITY[0], copies=frozenset())
+            after.store_of(CITY[0]), replace(store, lease=leader or CITY[0], last=leader or CITY[0], copies=frozenset())
         )
 
-    def _demote_dr(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _demote_dr(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
         after = replace(self, dr_leads=False, dr_follows=True, wrote_last=False)
         for site in CITY:
             if self.linked(site, DR) and self.runs(site):
                 after = after.rewind_to_dr(site)
         return after
 
-    def _promote_city(self, to: str, _case: PlanContext, seat: str) -> Truth:
+    def _promote_city(self, to: str, _context: PlanContext, observer: str) -> Truth:
         number = self.store_of(to)
         if not self.quorum(to) or self.dr_leads:
             return self
-        del seat
-        led = self.with_store(number, replace(self.stores[number], lease=to, last=to, copies=frozenset()))
-        return replace(led, city_follows=False, minds=frozenset({to}), wrote_last=False).waiting_for(to, frozenset())
+        del observer
+        promoted = self.with_store(number, replace(self.stores[number], lease=to, last=to, copies=frozenset()))
+        return replace(promoted, city_follows=False, minds=frozenset({to}), wrote_last=False).waiting_for(
+            to, frozenset()
+        )
 
-    def _route(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _route(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
         return replace(self, route=ClusterSide.DR if self.dr_leads else ClusterSide.CITY)
 
-    def _await_copy(self, _site: str, _case: PlanContext, _seat: str) -> Truth:
+    def _await_copy(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
         return self
 
-    def _verify_write(self, to: str, _case: PlanContext, _seat: str) -> Truth:
+    def _verify_write(self, to: str, _context: PlanContext, _observer: str) -> Truth:
         return replace(self.write(to), prepared=NO_SITE)

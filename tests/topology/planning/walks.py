@@ -1,4 +1,4 @@
-"""Walks through the true world: faults, what the cluster does by itself, and plans that are interrupted anywhere."""
+"""Random walks over the three-site model: faults, automatic cluster events and interrupted plans."""
 
 from __future__ import annotations
 
@@ -22,28 +22,28 @@ CASES: dict[PlanKind, tuple[tuple[PlanContext, tuple[str, ...]], ...]] = {
     PlanKind.CITY_SWITCHOVER: ((PlanContext((), DR), (DR, "a")),),
     PlanKind.FAILBACK: ((PlanContext(CITY, "a"), (DR, "a")), (PlanContext(CITY, "b"), (DR, "b"))),
 }
-SETTLING = 12
+MAX_SETTLE_EVENTS = 12
 
 
-class Broken(AssertionError):
-    """An invariant does not hold; says after which history."""
+class InvariantViolated(AssertionError):
+    """A violated invariant; the message includes the history that led to it."""
 
 
 def guard_invariants(truth: Truth, history: list[str]) -> None:
-    """Raise Broken when two sides acknowledge, or one that acknowledges lacks a row it must have."""
+    """Raise InvariantViolated on a split-brain, a lost acknowledged write, or a row discarded without being saved."""
     writers = [site for site in SITES if truth.acknowledges(site)]
     if len(writers) > 1:
-        raise Broken(f"two sides acknowledge {writers}: {history}")
+        raise InvariantViolated(f"two sides acknowledge {writers}: {history}")
     if unsaved := truth.discarded - truth.saved:
-        raise Broken(f"rows {sorted(unsaved)} were discarded without being saved: {history}")
+        raise InvariantViolated(f"rows {sorted(unsaved)} were discarded without being saved: {history}")
     for site in writers:
         lacking = truth.acked - truth.excused - set(truth.log(site))
         if lacking:
-            raise Broken(f"{site} acknowledges without rows {sorted(lacking)}: {history}")
+            raise InvariantViolated(f"{site} acknowledges without rows {sorted(lacking)}: {history}")
 
 
-def wander(truth: Truth, random: Random, history: list[str], *, faults: int, steps: int = 10) -> Truth:
-    """Return the world after some faults, events and writes."""
+def random_walk(truth: Truth, random: Random, history: list[str], *, faults: int, steps: int = 10) -> Truth:
+    """Return the state after random faults, cluster events and writes."""
     for _ in range(steps):
         choices = [*truth.events(), *((f"write-{s}", truth.write(s)) for s in SITES)]
         if faults and random.random() < 0.4:
@@ -55,8 +55,8 @@ def wander(truth: Truth, random: Random, history: list[str], *, faults: int, ste
 
 
 def settle(truth: Truth, history: list[str]) -> Truth:
-    """Return the world once the cluster has nothing left to do by itself."""
-    for _ in range(SETTLING):
+    """Return the state once no automatic cluster event is pending."""
+    for _ in range(MAX_SETTLE_EVENTS):
         name, after = next(truth.events(), ("", truth))
         if after == truth:
             break
@@ -66,62 +66,62 @@ def settle(truth: Truth, history: list[str]) -> Truth:
     return truth
 
 
-def perform(truth: Truth, step: PlanStep, case: PlanContext, seat: str, history: list[str]) -> Truth:
-    """Return the world after one step; what a second person agreed to lose is no loss."""
+def perform_step(truth: Truth, step: PlanStep, context: PlanContext, observer: str, history: list[str]) -> Truth:
+    """Return the state after one step. Data loss that a second person approved does not violate the invariants."""
     history.append(step.id)
-    after = truth.act(step, case, seat)
-    if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(case.to):
-        after = replace(after, excused=after.excused | (after.acked - set(after.log(case.to))))
+    after = truth.act(step, context, observer)
+    if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(context.to):
+        after = replace(after, excused=after.excused | (after.acked - set(after.log(context.to))))
     guard_invariants(after, history)
     return after
 
 
-BEFORE: dict[PlanKind, tuple[PlanKind, ...]] = {
+PRECEDING_PLANS: dict[PlanKind, tuple[PlanKind, ...]] = {
     PlanKind.REPROTECT: (PlanKind.FAILOVER,),
     PlanKind.TAKE_BACK: (PlanKind.TAKEOVER,),
     PlanKind.FAILBACK: (PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER),
 }
 
 
-def prepare(kind: PlanKind, case: PlanContext, random: Random, history: list[str]) -> Truth:
-    """Return a world in which the plan has something to do: what it follows on has happened, and the lost came back."""
+def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history: list[str]) -> Truth:
+    """Return a state in which the plan has work to do, running its preceding plan first if it has one."""
     truth = settle(Truth(), history)
-    if kind not in BEFORE:
-        return wander(truth, random, history, faults=random.randrange(3))
-    first = random.choice(BEFORE[kind])
+    if kind not in PRECEDING_PLANS:
+        return random_walk(truth, random, history, faults=random.randrange(3))
+    first = random.choice(PRECEDING_PLANS[kind])
     earlier = next(
-        c for c, _ in CASES[first] if first in {PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER} or c == case
+        c for c, _ in CASES[first] if first in {PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER} or c == context
     )
     if first is not PlanKind.CITY_SWITCHOVER:
         truth = replace(truth.write("a") if random.random() < 0.7 else truth, cut=frozenset(earlier.lost))
-    truth, _ = follow(truth, first, earlier, earlier.to, random, history)
-    return replace(wander(truth, random, history, faults=0, steps=4), cut=frozenset(), up=frozenset(SITES))
+    truth, _ = follow_plan(truth, first, earlier, earlier.to, random, history)
+    return replace(random_walk(truth, random, history, faults=0, steps=4), cut=frozenset(), up=frozenset(SITES))
 
 
-def follow(
-    truth: Truth, kind: PlanKind, case: PlanContext, seat: str, random: Random, history: list[str]
+def follow_plan(
+    truth: Truth, kind: PlanKind, context: PlanContext, observer: str, random: Random, history: list[str]
 ) -> tuple[Truth, bool]:
-    """Follow a plan, made anew after every step; return the world and whether the plan came to its end."""
+    """Follow a plan, rebuilding it after every step; return the state and whether the plan completed."""
     for _ in range(40):
-        made = build_plan(kind, truth.observe(seat), case)
-        if isinstance(made, PlanRefusal):
-            history.append(f"refused {made.step.id} {made.answer}")
+        plan = build_plan(kind, truth.observe(observer), context)
+        if isinstance(plan, PlanRefusal):
+            history.append(f"refused {plan.step.id} {plan.answer}")
             return truth, False
-        if not made.steps:
+        if not plan.steps:
             return truth, True
-        truth = perform(truth, made.steps[0], case, seat, history)
+        truth = perform_step(truth, plan.steps[0], context, observer, history)
         if kind is PlanKind.FAILBACK and random.random() < 0.15:
             history.append("controller-dies")
             truth = replace(truth, counted=False, prepared="")
         if random.random() < 0.6:
             truth = settle(truth, history)
         elif random.random() < 0.5:
-            truth = wander(truth, random, history, faults=0, steps=2)
+            truth = random_walk(truth, random, history, faults=0, steps=2)
     return truth, False
 
 
-def finish(truth: Truth, made: Plan, seat: str, history: list[str]) -> Truth:
-    """Return the world after every step of a plan, undisturbed."""
-    for step in made.steps:
-        truth = settle(perform(truth, step, made.case, seat, history), history)
+def run_plan(truth: Truth, plan: Plan, observer: str, history: list[str]) -> Truth:
+    """Return the state after all steps of a plan, without faults."""
+    for step in plan.steps:
+        truth = settle(perform_step(truth, step, plan.case, observer, history), history)
     return truth
