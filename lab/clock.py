@@ -36,7 +36,7 @@ systemctl daemon-reload
 class RunInHost(Protocol):
     """A function that runs a command as root in a lab host and returns its output; it raises OutsideFailed."""
 
-    def __call__(self, *words: str) -> str: ...
+    def __call__(self, *argv: str) -> str: ...
 
 
 def skew_clock(root: Path, run_in_host: RunInHost, unit: str) -> None:

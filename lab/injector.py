@@ -175,8 +175,8 @@ class LabInjector:
     def _thaw(self, _kind: str, name: str) -> None:
         cgroups.freeze(self._machine(name).group, frozen=False)
 
-    def _run_in_host(self, name: str, *words: str) -> str:
-        return self.enter(name, words, HOST_COMMAND_TIMEOUT_S)
+    def _run_in_host(self, name: str, *argv: str) -> str:
+        return self.enter(name, argv, HOST_COMMAND_TIMEOUT_S)
 
     def _crash_database(self, _kind: str, name: str) -> None:
         self._run_in_host(name, "systemctl", "kill", "--kill-who=all", "--signal=SIGKILL", PATRONI_UNIT)

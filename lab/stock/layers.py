@@ -82,8 +82,8 @@ def _configure(root: Path, draft: Path) -> None:
     clouds = draft / "clouds.yaml"
     cloud.write_clouds(clouds, password)
 
-    def part(*words: str) -> None:
-        machine.run_in_container("bash", f"/{SCRIPT}", *words, stdin=f"{password}\n", seconds=CONFIGURE_TIMEOUT_S)
+    def part(*argv: str) -> None:
+        machine.run_in_container("bash", f"/{SCRIPT}", *argv, stdin=f"{password}\n", seconds=CONFIGURE_TIMEOUT_S)
 
     try:
         machine.boot([root], draft, "--unit=basic.target")  # do not start OpenStack yet

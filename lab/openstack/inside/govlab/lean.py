@@ -18,7 +18,7 @@ def remember_signatures() -> None:
 
 
 def once_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Return `ask` with a per-function cache; it is bounded because some functions are created anew for each call."""
+    """Return `ask` with a per-function cache; it is bounded because some functions are re-created for each call."""
     known = lru_cache(512)(ask)
 
     def asked(function: Any) -> Any:

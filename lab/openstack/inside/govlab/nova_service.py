@@ -39,14 +39,14 @@ if TYPE_CHECKING:
     from govlab.zygote import Seat
 
 NEEDS = (5000, 8778)  # the ports of Keystone and Placement; the scheduler fails if they are not up yet
-PATIENCE = 60.0
+START_TIMEOUT_S = 60.0
 
 sys.modules["nova.virt.govlab"] = booting  # compute_driver names a module below nova.virt
 
 
 def wait_for(address: str, port: int) -> None:
     """Wait until the port accepts connections; after a minute, raise the last connection error."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + START_TIMEOUT_S
     while True:
         try:
             socket.create_connection((address, port), 1).close()
