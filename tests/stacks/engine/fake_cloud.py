@@ -46,7 +46,7 @@ KINDS = {
 
 
 class FakeCloud:
-    """One site. With a `path`, every effect is a line of that file, so it outlives a killed process."""
+    """A fake site. With a `path`, every change is appended to that file, so it survives a killed process."""
 
     def __init__(self, path: Path | None = None) -> None:
         self.objects: dict[str, dict[str, Any]] = {}
@@ -78,7 +78,7 @@ class FakeCloud:
         self._apply(effect)
 
     def add(self, type_: str, **inputs: Any) -> str:
-        """Make an object by hand; return its id."""
+        """Create an object outside any stack and return its id."""
         id_ = str(uuid.uuid4())
         self.effect(id_, type_, inputs)
         return id_
@@ -87,7 +87,7 @@ class FakeCloud:
         return sorted(o["inputs"].get("name", "") for o in self.objects.values() if o["type"] == type_)
 
     def census(self) -> list[tuple[str, str]]:
-        """Return type and inputs of every object, ids of others replaced by their names."""
+        """Return the type and inputs of every object, with referenced ids replaced by names."""
         ids = {id_: o["inputs"].get("name", "") for id_, o in self.objects.items()}
         return sorted(
             (

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import threading
+from collections import defaultdict
+
 from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.canonical import is_subset_of, normalize_address, normalize_cidr, normalize_set
-from stacks.engine.openstack.locks import get_named_lock
 from stacks.engine.openstack.resource import CONFLICT_SECONDS
 from stacks.engine.openstack.specs import (
     ApiObject,
@@ -28,6 +30,14 @@ from stacks.engine.openstack.types.tags import make_tagged_update_hook, make_tag
 from stacks.engine.provider import ApiRejected
 
 _GATEWAY = frozenset({"externalNetworkId", "externalQosPolicyId", "enableSnat", "externalFixedIps"})
+_ROUTER_LOCKS: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
+_ROUTER_LOCKS_GUARD = threading.Lock()
+
+
+def _get_router_lock(router: str) -> threading.Lock:
+    """Return the process-wide lock that serializes changes to a router, some of which are read-modify-write."""
+    with _ROUTER_LOCKS_GUARD:
+        return _ROUTER_LOCKS[router]
 
 
 def _build_gateway_info(inputs: Inputs) -> ApiObject:
@@ -56,7 +66,7 @@ def _update_router(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
     body = dict(change.body)
     if change.changed & _GATEWAY:
         body["external_gateway_info"] = _build_gateway_info(change.new)
-    with get_named_lock(f"router {change.id}"):
+    with _get_router_lock(change.id):
         changed = ObjectUpdate(change.id, change.old, change.new, change.changed, body)
         return make_tagged_update_hook("/routers", "router")(api, changed)
 
@@ -69,7 +79,7 @@ def _external_ips(raw: ApiObject, _inputs: Inputs) -> list[ApiObject]:
 def _add_interface(api: OpenStackApi, inputs: Inputs) -> ApiObject:
     router = inputs["routerId"]
     what = {"port_id": inputs["portId"]} if inputs.get("portId") else {"subnet_id": inputs["subnetId"]}
-    with get_named_lock(f"router {router}"):
+    with _get_router_lock(router):
         made = api.send("PUT", "network", f"/routers/{router}/add_router_interface", what)
     return {"id": made["port_id"], "device_id": router, "fixed_ips": [{"subnet_id": made["subnet_id"]}]}
 
@@ -84,7 +94,7 @@ def _remove_interface(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
     path = f"/routers/{inputs['routerId']}/remove_router_interface"
 
     def remove() -> None:
-        with get_named_lock(f"router {inputs['routerId']}"):
+        with _get_router_lock(inputs["routerId"]):
             api.send("PUT", "network", path, {"port_id": id_})
 
     try:
@@ -134,7 +144,7 @@ def _update_routes(
 ) -> None:
     """Add or remove routes of a router. The API accepts only the complete list."""
     path = f"/routers/{router}"
-    with get_named_lock(f"router {router}"):
+    with _get_router_lock(router):
         routes = api.get("network", path, {"fields": "routes"})["router"]["routes"]
         wanted = [route for route in routes if route not in remove] + [route for route in add if route not in routes]
         if wanted != routes:

@@ -39,10 +39,10 @@ class Seen:
 
 
 class FakeSite:
-    """`on` orders what a request gets, in turn and the last for ever; `seen` is what came, logins apart.
+    """A local OpenStack API server. `on` queues replies, repeating the last; `seen` lists requests except logins.
 
-    `login_seconds` is how long a login takes, `clock_ahead` by how many its Date headers run ahead, `stall` how many it
-    waits before it takes the rest of an upload. `services` are its catalogue, type -> path, `domain` is the account's.
+    `login_seconds` delays each login, `clock_ahead` shifts the Date headers, and `stall` pauses an upload (all in
+    seconds). `services` is the catalog (type -> path), and `domain` is the account's domain.
     """
 
     def __init__(self, tls: ssl.SSLContext | None = None) -> None:

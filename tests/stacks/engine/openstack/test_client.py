@@ -9,10 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+import urllib3
 
 from stacks.engine.openstack import client as client_module
 from stacks.engine.openstack.client import OpenStackClient, SiteLimiter
-from stacks.engine.openstack.identity import KeystoneTokenCache
+from stacks.engine.openstack.identity import KeystoneTokenCache, describe_unreachable
 from stacks.engine.openstack.responses import ApiRequest, RequestNotSent
 from stacks.engine.provider import ApiRejected, ResponseLost
 from tests.stacks.engine.openstack.certificates import secured
@@ -234,8 +235,14 @@ def test_dead_site_fails_after_one_connect_timeout_for_all_threads(
         with ThreadPoolExecutor(8) as pool:
             failures = list(pool.map(lambda _: _failure(client), range(8)))
     assert all(isinstance(failure, RequestNotSent) for failure in failures)
-    assert "(connect timeout 0.5 s)" in str(failures[0])
     assert time.monotonic() - start < 2
+
+
+def test_connect_timeout_is_reported_as_timeout() -> None:
+    """The message gives the connect timeout when that is the cause."""
+    error = urllib3.exceptions.ConnectTimeoutError("timed out")
+
+    assert describe_unreachable("east", "network", "http://127.0.0.1", error).endswith("(connect timeout 5 s)")
 
 
 def _failure(client: OpenStackClient) -> BaseException | None:
