@@ -157,7 +157,7 @@ def test_full_disk_leaves_no_active_fault(tmp_path: Path, monkeypatch: pytest.Mo
 
     cloud.full, cloud.after_act = False, fill
     monkeypatch.setattr("dr_drills.evidence.journal.local.os.write", write)
-    with cloud.begin(CITY_LOST) as journal, raises_code(OutsideFailed, "local-disk-full"):
+    with cloud.begin(CITY_LOST) as journal, raises_code(OutsideFailed, "stack-state-unwritable", "disk is full"):
         cloud.rehearse(CITY_LOST, journal)
 
     assert not cloud.in_force()

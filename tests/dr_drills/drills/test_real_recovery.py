@@ -113,7 +113,7 @@ def test_recovery_starts_on_unhealthy_cloud_with_active_fault(tmp_path: Path) ->
     gates = [
         event.data for event in read_events(tmp_path / RUN) if event.kind == EventKind.GATE and event.row == "gate"
     ]
-    assert [(gate["passed"], gate["remarks"][0]) for gate in gates] == [(True, "in force: cut link x")]
+    assert [(gate["passed"], gate["remarks"][0]) for gate in gates] == [(True, "active fault: cut link x")]
     assert whole(cloud)
 
 

@@ -58,7 +58,7 @@ def test_truncated_journal_fails_against_etcd_head(run: Path, capsys: pytest.Cap
     (run / HEAD).unlink()
 
     assert verify(run) == 1
-    assert "1 dropped from the end" in capsys.readouterr().out
+    assert "V06" in capsys.readouterr().out
 
 
 def test_rewritten_journal_fails_against_etcd_head(run: Path) -> None:

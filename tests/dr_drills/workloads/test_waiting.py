@@ -8,14 +8,8 @@ from typing import Any
 
 import pytest
 
-from dr_drills.workloads.waiting import ACKNOWLEDGED, ClientWaiter, list_cut_off_clients
-
-
-@dataclass(frozen=True)
-class Attempt:
-    began_s: float
-    ended_s: float
-    outcome: str
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
 
 
 @dataclass
@@ -30,9 +24,10 @@ class Clients:
 
     def attempts(self, name: str) -> Sequence[Attempt]:
         times = [tenth / 10 for tenth in range(int(self.now * 10))]
-        return [
-            Attempt(at, at + 0.05, "refused" if self.dark[0] <= at < self.dark[1] else ACKNOWLEDGED) for at in times
-        ]
+        return [Attempt("writer", "", at, at + 0.05, self._get_outcome(at), "") for at in times]
+
+    def _get_outcome(self, at: float) -> AttemptOutcome:
+        return AttemptOutcome.REFUSED if self.dark[0] <= at < self.dark[1] else AttemptOutcome.ACKNOWLEDGED
 
     def seconds(self) -> float:
         return self.now
