@@ -15,7 +15,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, WrongUsage
+from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed, WrongUsage
 from govcloud.text import Text
 from inventories.clusters import sql_identifier
 from inventories.dependencies import require_dependency
@@ -47,8 +47,8 @@ class MigrationDatabase:
         return self.service.run_tool(self.host, "migrate", verb, self.name, seconds=300.0)
 
     def compute_checksums(self) -> dict[str, str]:
-        found = self.service.run_tool(self.host, "tables", "survey", "", self.name, "", seconds=LONG_TASK_TIMEOUT_S)
-        return {name: table["checksum"] for name, table in found[self.name].items()}
+        databases = self.service.run_tool(self.host, "tables", "survey", "", self.name, "", seconds=LONG_TASK_TIMEOUT_S)
+        return {name: table["checksum"] for name, table in databases[self.name].items()}
 
 
 @dataclass(frozen=True)
@@ -67,13 +67,13 @@ def open_databases(
     """Yield the application's current database and the target database, holding the cloud's lock."""
     cloud = load_cloud(path)
     _require_choice(app, list(cloud.of_kind("app")), "APP")
-    present = require_dependency(cloud, app, "postgresql")
-    if not (others := [name for name in cloud.of_kind("postgresql") if name != present]):
+    current = require_dependency(cloud, app, "postgresql")
+    if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
         fix = Text("declare and deploy one first; see docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
     _require_choice(to, others, "--to")
-    with open_service(path, present, "", note) as old, open_service(path, to, "", note) as new:
+    with open_service(path, current, "", note) as old, open_service(path, to, "", note) as new:
         pair = _locate_on_primary(old, sql_identifier(app)), _locate_on_primary(new, sql_identifier(app))
         # Ctrl-C aborts the copy immediately, so that the closed database is reopened without delay.
         with lock_cloud(old.home, "govcloud migrate", note), interruptible_prompt():
@@ -104,6 +104,13 @@ def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationRe
             kept = transfer_dump(
                 dump, new.service.build_tool_command(new.host, "load", "load"), request, old.service.note
             )
+        except OutcomeUnknown as error:
+            # The transfer's own hints name options of `govcloud restore`, which this command does not have.
+            error.fix = Text(
+                "the target may hold a complete copy; run the command again to replace and verify it",
+                "目标库可能已有完整副本；请重新执行该命令以替换并校验",
+            )
+            raise
         except GovcloudError as error:
             error.fix = Text("fix the cause and run the command again", "请排除原因后重试")
             raise

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable, Collection
 from contextlib import closing, suppress
 from functools import partial
-from threading import Event as Flag
+from threading import Event
 from typing import Any
 
 from dr_drills.drills.cloud import build_ssh_hosts
-from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
@@ -69,7 +69,7 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
             return roll_out_change(coordinator, hosts, partial(patch_host, coordinator, ssh, stop), stop)
 
 
-def patch_host(coordinator: RestartCoordinator, ssh: CommandRunner, stop: Flag, host: str) -> dict[str, Any]:
+def patch_host(coordinator: RestartCoordinator, ssh: CommandRunner, stop: Event, host: str) -> dict[str, Any]:
     service = coordinator.cloud.opened.register.by_name[host].service
     try:
         result: dict[str, Any] = json.loads(ssh.run(host, (PATCH_TOOL, "apply"), PATCH_TIMEOUT_S) or "{}")
@@ -91,7 +91,7 @@ def patch_host(coordinator: RestartCoordinator, ssh: CommandRunner, stop: Flag, 
     return result
 
 
-def _reboot(ssh: CommandRunner, host: str, stop: Flag) -> None:
+def _reboot(ssh: CommandRunner, host: str, stop: Event) -> None:
     before, until = ssh.run(host, READ_BOOT_ID, COMMAND_TIMEOUT_S), time.monotonic() + RESTART_TIMEOUT_S
     with suppress(OutsideFailed):  # the reboot drops the SSH connection
         ssh.run(host, ("systemctl", "reboot"), COMMAND_TIMEOUT_S)

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import cache, partial
-from threading import Event as Flag
+from threading import Event
 from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
@@ -119,7 +119,7 @@ def _rebuild_host(
     coordinator: RestartCoordinator,
     images: dict[str, str],
     terminal: ConfigureTerminal,
-    stop: Flag,
+    stop: Event,
     share: PushState,
     name: str,
 ) -> dict[str, Any]:

@@ -6,23 +6,20 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
-from threading import Event as Flag
+from threading import Event
 
 from dr_drills.drills.cloud import build_ssh_hosts
-from dr_drills.failover.actions.patroni import send_patroni_request
-from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
 from govcloud.errors import GateRefused, OutsideFailed
-from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.kinds.etcd import EtcdView
 from health.kinds.postgresql import DatabaseView
 from health.probes.fleet import Fleet
-from health.probes.http_client import ProbeClient
-from health.probes.patroni import PORT
 from health.status.report import HealthReport
 from health.verdicts import CheckResult
-from operations.maintenance.deployed_cloud import HEALTH_TIMEOUT_S, DeployedCloud
+from inventories.components import Component
+from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.switchover import switch_over_from
 
 POLL_INTERVAL_S = 1.0
 HEALTHY_TIMEOUT_S = 120.0
@@ -36,7 +33,6 @@ NON_BLOCKING_RULES = frozenset(
 
 They do not show whether replicas are in sync, and the restart may be what fixes them (a resize, for example).
 """
-SWITCHOVER_TIMEOUT_S = 60.0
 MAX_SWITCHOVER_ATTEMPTS = 3
 SWITCHOVER_STALL_S = 10.0
 """How long a running switchover may make no progress before it is requested again."""
@@ -58,20 +54,17 @@ class ServiceRestartState:
 
 def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> ServiceRestartState:
     """Extract the state of a service, and of the etcd cluster it depends on, from a health report."""
-    members = [place for place in fleet.hosts if place.service == service]
-    names = {
-        service,
-        *(str(p.variables[key]) for p in members for key in ("patroni_scope", "etcd_cluster") if key in p.variables),
+    members = Fleet(tuple(host for host in fleet.hosts if host.service == service))
+    names = {service, *members.patroni_clusters(), *members.etcd_clusters()}
+    hosts = {host.host for host in members.hosts} | {
+        peer.name for host in members.running(Component.PATRONI) for peer in host.patroni.etcd_members
     }
-    hosts = {place.host for place in members} | {
-        row["name"] for p in members for row in p.variables.get("patroni_etcd", ())
-    }
-    remarks = (row for row in report.findings if row.rule not in NON_BLOCKING_RULES)
-    problems = tuple(row for row in remarks if row.subject in names or row.where in hosts)
+    blocking = (finding for finding in report.findings if finding.rule not in NON_BLOCKING_RULES)
+    problems = tuple(finding for finding in blocking if finding.subject in names or finding.where in hosts)
     weight, primary, has_standby = dict[str, int](), "", False
-    for view in (one.view for one in report.views if one.view.name in names):
+    for view in (entry.view for entry in report.views if entry.view.name in names):
         if isinstance(view, DatabaseView):
-            weight |= {copy.host: 1 if view.standby else 2 for copy in view.leaders}
+            weight |= {leader.host: 1 if view.standby else 2 for leader in view.leaders}
             if view.leaders and not view.standby:
                 primary, has_standby = view.leaders[0].host, len(view.members) > 1
         elif isinstance(view, EtcdView) and view.leader:
@@ -86,7 +79,7 @@ def choose_next_server(servers: Sequence[str], state: ServiceRestartState) -> st
 
 def find_only_unhealthy_server(servers: Sequence[str], state: ServiceRestartState) -> str:
     """Return the only unhealthy server if it is one of `servers` and not a leader; otherwise ""."""
-    hosts = {row.where for row in state.problems if row.where and not state.weight.get(row.where)}
+    hosts = {finding.where for finding in state.problems if finding.where and not state.weight.get(finding.where)}
     return next(iter(hosts)) if len(hosts) == 1 and hosts <= set(servers) else ""
 
 
@@ -95,20 +88,20 @@ class RestartCoordinator:
     """Decides which server of a deployed cloud may stop next, switching the primary over first if needed."""
 
     cloud: DeployedCloud
-    sleep: Callable[[Flag, float], object] = Flag.wait
+    sleep: Callable[[Event, float], object] = Event.wait
     restart_timeout_s: float = RESTART_TIMEOUT_S
-    _begun: set[str] = field(default_factory=set)
-    _waited: str = ""
+    _restarting_services: set[str] = field(default_factory=set)
+    _last_awaited: str = ""
 
-    def __call__(self, service: str, servers: Sequence[str], stop: Flag) -> str:
+    def __call__(self, service: str, servers: Sequence[str], stop: Event) -> str:
         """Return the server that may stop now. Raises GateRefused or OutsideFailed if the service stays unhealthy."""
         if not self._is_configured(service):
             return servers[0] if servers else ""
         with self._watch_progress(service) as progress:
             return self._wait_for_next_server(service, servers, stop, progress)
 
-    def _wait_for_next_server(self, service: str, servers: Sequence[str], stop: Flag, progress: ProgressWatch) -> str:
-        limit_s = self.restart_timeout_s if service in self._begun else HEALTHY_TIMEOUT_S
+    def _wait_for_next_server(self, service: str, servers: Sequence[str], stop: Event, progress: ProgressWatch) -> str:
+        limit_s = self.restart_timeout_s if service in self._restarting_services else HEALTHY_TIMEOUT_S
         until, switchovers = time.monotonic() + limit_s, 0
         while not stop.is_set():
             state = self.observe_service(service)
@@ -138,21 +131,21 @@ class RestartCoordinator:
                     time.monotonic() + self.restart_timeout_s,
                 )
                 continue
-            self._begun.add(service)
+            self._restarting_services.add(service)
             return chosen
         return ""
 
     @contextmanager
     def _watch_progress(self, service: str) -> Iterator[ProgressWatch]:
         """Track a database's servers for progress: replay, crash recovery and rewind times depend on the data size."""
-        places = [place for place in self.cloud.fleet.hosts_with("patroni_scope") if place.service == service]
-        if not places or self.cloud.keys is None:
+        servers = [host for host in self.cloud.fleet.running(Component.PATRONI) if host.service == service]
+        if not servers or self.cloud.keys is None:
             yield ProgressWatch()
             return
         with closing(build_ssh_hosts(self.cloud.opened)) as hosts:
-            yield watch_servers(self.cloud.keys, hosts, places, places, self.cloud.note)
+            yield watch_servers(self.cloud.keys, hosts, servers, servers, self.cloud.note)
 
-    def _wait_for_switchover(self, service: str, primary: str, stop: Flag, progress: ProgressWatch) -> None:
+    def _wait_for_switchover(self, service: str, primary: str, stop: Event, progress: ProgressWatch) -> None:
         """Wait for a switchover that outlasts Patroni's response, because the primary first writes a checkpoint."""
         until = time.monotonic() + SWITCHOVER_STALL_S
         while not stop.is_set() and time.monotonic() < until and self.observe_service(service).primary == primary:
@@ -162,17 +155,18 @@ class RestartCoordinator:
 
     def _report_waiting(self, service: str, state: ServiceRestartState) -> None:
         """Print a waiting message, once per server."""
-        if (where := state.problems[0].where or service) != self._waited:
-            self._waited = where
+        if (where := state.problems[0].where or service) != self._last_awaited:
+            self._last_awaited = where
             self.cloud.note(Text(f"{service}: waiting until {where} is in sync", f"{service}：等待 {where} 恢复同步"))
 
     def _build_unhealthy_error(self, service: str, state: ServiceRestartState) -> GateRefused | OutsideFailed:
         first = state.problems[0]
         where = first.where or first.subject
-        if service in self._begun:
+        if service in self._restarting_services:
             return OutsideFailed(
                 Text(
-                    f"{where} is still not in sync after {self.restart_timeout_s:.0f} s without progress: {first.message.en}",
+                    f"{where} is still not in sync after {self.restart_timeout_s:.0f} s without progress: "
+                    f"{first.message.en}",
                     f"{where} 已 {self.restart_timeout_s:.0f} 秒没有进展，仍未恢复同步：{first.message.zh}",
                 ),
                 code="restart-resync-timeout",
@@ -188,25 +182,15 @@ class RestartCoordinator:
         )
 
     def _request_switchover(self, service: str, primary: str) -> bool:
-        """Ask Patroni to switch over to a standby that has every acknowledged write; return whether it confirmed."""
+        """Move the primary to a standby, and return whether that is confirmed. Raises GateRefused if it is not safe."""
         self.cloud.note(
             Text(f"{service}: switchover, {primary} restarts last", f"{service}：主备切换，{primary} 最后重启")
         )
-        assert self.cloud.keys is not None
-        tools = ActionTools.for_service(self.cloud.fleet, service, self.cloud.keys)
-        place = next(place for place in tools.database.places if place.host == primary)
-        try:
-            send_patroni_request(
-                tools, place, "POST", "/switchover", {"leader": place.variables["patroni_name"]}, SWITCHOVER_TIMEOUT_S
-            )
-        except NoAnswer as lost:
-            self.cloud.note(lost.what)
-            return False
-        return True
+        return switch_over_from(self.cloud, primary)
 
     def _is_configured(self, service: str) -> bool:
         """Return whether any host of a service has been configured; until then, a restart cannot disrupt it."""
-        return self.cloud.keys is not None and any(place.service == service for place in self.cloud.fleet.hosts)
+        return self.cloud.keys is not None and any(host.service == service for host in self.cloud.fleet.hosts)
 
     def observe_service(self, service: str) -> ServiceRestartState:
         return extract_restart_state(self.cloud.check_health(), self.cloud.fleet, service)
@@ -218,38 +202,3 @@ def _build_switchover_error(primary: str) -> OutsideFailed:
         f"{MAX_SWITCHOVER_ATTEMPTS} 次切换后 {primary} 仍为主库",
     )
     return OutsideFailed(what, code="restart-switchover-failed", where=primary)
-
-
-def switch_over_removed_primaries(cloud: DeployedCloud) -> None:
-    """Switch over from any primary that was removed from the topology, before its server is deleted."""
-    if cloud.keys is None:
-        return
-    web, removed = ProbeClient(cloud.keys, HEALTH_TIMEOUT_S), cloud.configured.read().keys() - cloud.variables.keys()
-    for scope, places in cloud.fleet.patroni_clusters().items():
-        declared = {place.host for place in places}
-        if not any(host.startswith(f"{scope}-") for host in removed):
-            continue
-        try:
-            members = web.get(f"https://{places[0].address}:{PORT}/cluster").parse_json().get("members", ())
-            leader = next((one["name"] for one in members if one["role"] == "leader"), "")
-            candidates = sorted(
-                (one["role"] != "sync_standby", one["name"]) for one in members if one["name"] in declared
-            )
-            if leader and leader not in declared and candidates:
-                cloud.note(
-                    Text(
-                        f"{scope}: switching over because {leader} will be removed",
-                        f"{scope}：主备切换，{leader} 将被移除",
-                    )
-                )
-                tools = ActionTools.for_service(cloud.fleet, places[0].service, cloud.keys)
-                send_patroni_request(
-                    tools,
-                    places[0],
-                    "POST",
-                    "/switchover",
-                    {"leader": leader, "candidate": candidates[0][1]},
-                    SWITCHOVER_TIMEOUT_S,
-                )
-        except NoAnswer as error:
-            cloud.note(error.what)

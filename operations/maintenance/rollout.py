@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from threading import Event as Flag
+from threading import Event
 from typing import Any
 
 from govcloud.errors import GovcloudError, Interrupted
@@ -32,7 +32,7 @@ class HostRollout:
 
 
 def roll_out_change(
-    coordinator: RestartCoordinator, hosts: Sequence[str], change: Callable[[str], dict[str, Any]], stop: Flag
+    coordinator: RestartCoordinator, hosts: Sequence[str], change: Callable[[str], dict[str, Any]], stop: Event
 ) -> HostRollout:
     """Call `change` for each host in a safe order. Ctrl-C takes effect between hosts.
 
@@ -54,7 +54,7 @@ def roll_out_change(
     return rollout
 
 
-def raise_if_stopped(stop: Flag) -> None:
+def raise_if_stopped(stop: Event) -> None:
     if stop.is_set():
         fix = Text("run the command again to continue", "重新执行即可继续")
         raise Interrupted(Text("interrupted", "已中断"), code="interrupted", fix=fix)

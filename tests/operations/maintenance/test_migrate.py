@@ -1,13 +1,16 @@
-"""A migration keeps other operators out; tests/lab/test_release.py moves real data."""
+"""Tests a migration's lock and error hints; tests/lab/test_release.py migrates real data."""
 
 import os
 import signal
 from contextlib import nullcontext
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
+from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.home import get_state_directory
+from govcloud.text import Text
 from operations.maintenance import migrate
 from tests.lab.serve.year import YEAR
 from tests.stacks.store.operators import CLOUD, Operator
@@ -15,14 +18,14 @@ from topology.load import load_cloud
 
 
 def test_second_machine_is_refused_until_ctrl_c(tmp_path, monkeypatch):
-    """Its deployment could restart a database in the middle of the copy."""
+    """Another operator's deployment could restart a database in the middle of the copy."""
     (tmp_path / "store").mkdir()
     first, second = (Operator(tmp_path / name, {"GOVCLOUD_STORE": f"file://{tmp_path}/store"}) for name in "ab")
     for name, value in first.settings.items():
         monkeypatch.setenv(name, value)
     cloud = load_cloud(YEAR)
     cloud = cloud.model_copy(update={"services": {**cloud.services, "newer": cloud.services["records"]}})
-    service = SimpleNamespace(home=get_state_directory(CLOUD, os.environ), primary=lambda: "host")
+    service = SimpleNamespace(home=get_state_directory(CLOUD, os.environ), find_primary=lambda: "host")
     monkeypatch.setattr(migrate, "load_cloud", lambda _: cloud)
     monkeypatch.setattr(migrate, "require_dependency", lambda *_: "records")
     monkeypatch.setattr(migrate, "open_service", lambda *_: nullcontext(service))
@@ -31,4 +34,24 @@ def test_second_machine_is_refused_until_ctrl_c(tmp_path, monkeypatch):
         assert "govcloud migrate" in second.work()
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
-    assert "another command" not in second.work()
+    assert "govcloud migrate" not in second.work()
+
+
+def test_failed_copy_gets_a_hint_that_fits_its_outcome(monkeypatch):
+    """An unknown outcome has its own hint, and neither hint names an option of `govcloud restore`."""
+    service = SimpleNamespace(
+        run_tool=lambda *_, **__: "absent",
+        build_tool_command=lambda *_: ["echo", '{"snapshot": "1", "tables": {}}'],
+        note=print,
+    )
+    database = migrate.MigrationDatabase(service, "host", "permits")
+    monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
+    hints = set()
+    for kind in (OutsideFailed, OutcomeUnknown):
+        error = kind(Text("lost", "中断"), fix=Text("--put-back", "--put-back"))
+        monkeypatch.setattr(migrate, "transfer_dump", Mock(side_effect=error))
+        with pytest.raises(kind) as raised:
+            migrate.copy_snapshot(database, database)
+        hints.add(raised.value.fix.en)
+
+    assert len(hints - {"--put-back"}) == 2

@@ -1,4 +1,4 @@
-"""A patch is kept once its service is healthy, and undone only where its own host is the one that fails."""
+"""Tests that a patch is kept once its service is healthy, and undone only if the patched host is the one that fails."""
 
 from __future__ import annotations
 
@@ -16,35 +16,35 @@ from operations.maintenance.rollout import roll_out_change
 from tests.dr_drills import city
 from tests.dr_drills.city import REMOTE, STANDBY, well
 from tests.inventories.recorded import quanzhou
-from tests.operations.maintenance.test_restart_order import STOPPED, Scripted, now
+from tests.operations.maintenance.test_restart_order import STOPPED, ScriptedCoordinator, build_restart_state
 
 WHY = Text("it failed", "失败")
 
 
-def patched(after, error=None, *, interrupt=False):
-    """Patch two standbys; return the rollout and the verbs that the hosts were given."""
-    turns, verbs, stop = Scripted(now(well()), now(after)), [], Event()
-    turns.cloud.opened = SimpleNamespace(register=quanzhou())
+def patch_standbys(after, error=None, *, interrupt=False):
+    """Patch two standbys, and return the rollout and the commands sent to the hosts."""
+    coordinator, verbs, stop = ScriptedCoordinator(build_restart_state(well()), build_restart_state(after)), [], Event()
+    coordinator.cloud.opened = SimpleNamespace(register=quanzhou())
 
-    def run(host, words, _):
-        verbs.append((host, words[1]))
+    def run(host, argv, _):
+        verbs.append((host, argv[1]))
         if interrupt:
             stop.set()
-        if error and words[1] == "apply":
+        if error and argv[1] == "apply":
             raise error
-        return '{"packages": ["libc6"]}' if words[1] == "apply" else ""
+        return '{"packages": ["libc6"]}' if argv[1] == "apply" else ""
 
     return roll_out_change(
-        turns, [REMOTE, STANDBY], partial(patch_host, turns, SimpleNamespace(run=run), stop), stop
+        coordinator, [REMOTE, STANDBY], partial(patch_host, coordinator, SimpleNamespace(run=run), stop), stop
     ), verbs
 
 
 def test_hosts_are_patched_one_after_the_other():
-    """The leader of the DR site follows the replica."""
-    made, verbs = patched(well())
+    """The DR site's standby leader is patched after the replica."""
+    rollout, verbs = patch_standbys(well())
 
     assert verbs == [(host, verb) for host in (STANDBY, REMOTE) for verb in ("apply", "done")]
-    assert (made.exit_code, made.waiting) == (0, [])
+    assert (rollout.exit_code, rollout.waiting) == (0, [])
 
 
 @pytest.mark.parametrize(
@@ -58,14 +58,14 @@ def test_hosts_are_patched_one_after_the_other():
 )
 def test_first_failure_ends_the_rollout(after, error, undone):
     """A lost site or a lost connection is not blamed on the patch."""
-    made, verbs = patched(after, error)
+    rollout, verbs = patch_standbys(after, error)
 
     assert verbs == [(STANDBY, "apply"), *[(STANDBY, "undo")] * undone]
-    assert (made.exit_code, len(made.waiting)) == (5, 2)
+    assert (rollout.exit_code, len(rollout.waiting)) == (5, 2)
 
 
 def test_interrupted_patch_can_still_be_undone():
     """It is not marked as done before its service was seen healthy."""
-    made, verbs = patched(well(), interrupt=True)
+    rollout, verbs = patch_standbys(well(), interrupt=True)
 
-    assert (made.exit_code, verbs) == (130, [(STANDBY, "apply")])
+    assert (rollout.exit_code, verbs) == (130, [(STANDBY, "apply")])

@@ -1,4 +1,4 @@
-"""No root disk is erased that holds data."""
+"""Tests that a host whose root disk holds data is not reimaged."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from health.probes.exporter import HostReading, SystemStatus
 from operations.maintenance.reimage import list_reimage_blockers
 from tests.inventories.recorded import quanzhou
 
-SAME = SystemStatus("bookworm")
+SAME_RELEASE = SystemStatus("bookworm")
 
 
 @pytest.mark.parametrize(
-    ("host", "told", "why"),
+    ("host", "reading", "why"),
     [
-        ("citizen-db-anxi-1", HostReading(0, "", system=SAME), ""),
-        ("citizen-db-anxi-1", HostReading(0, "", on_root=True, system=SAME), "--move-data"),
+        ("citizen-db-anxi-1", HostReading(0, "", system=SAME_RELEASE), ""),
+        ("citizen-db-anxi-1", HostReading(0, "", on_root=True, system=SAME_RELEASE), "--move-data"),
         ("citizen-db-anxi-1", HostReading(0, "", system=SystemStatus("trixie")), "govcloud migrate"),
-        ("files-anxi-1", None, "does not answer"),
+        ("files-anxi-1", None, "unreachable"),
         ("quorum-anxi-1", HostReading(0, "", system=SystemStatus("trixie")), ""),
     ],
 )
-def test_host_with_data_at_risk_is_refused(host, told, why):
-    """With what to do instead."""
+def test_host_with_data_at_risk_is_refused(host, reading, why):
+    """The reason names the alternative, if there is one."""
     hosts = quanzhou()
 
-    assert [why in text.en for text in list_reimage_blockers(hosts, hosts.by_name[host], told)] == [True] * bool(why)
+    assert [why in text.en for text in list_reimage_blockers(hosts, hosts.by_name[host], reading)] == [True] * bool(why)

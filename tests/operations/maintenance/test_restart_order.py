@@ -1,4 +1,4 @@
-"""Whose turn it is: copies before leaders, a primary after a switchover, nobody while the service is not well."""
+"""Tests the order of a rolling restart: replicas first, the primary after a switchover, none while unhealthy."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ from operations.maintenance.restart_order import (
 )
 from tests.dr_drills import city
 from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY, patroni, swapped, well
+from tests.dr_drills.error_codes import raises_code
 from topology.derived.links import link_names
 
 DATABASES = (PRIMARY, STANDBY, REMOTE)
@@ -34,66 +35,66 @@ STOPPED = swapped(read_patroni, {STANDBY: patroni(STANDBY, state="stopped")})
 MOVED = ServiceRestartState(weight={STANDBY: 2, REMOTE: 1}, primary=STANDBY, has_standby=True)
 
 
-def now(readings: Readings, service: str = "citizen-db") -> ServiceRestartState:
+def build_restart_state(readings: Readings, service: str = "citizen-db") -> ServiceRestartState:
     return extract_restart_state(
         evaluate_health(city.everyone(), readings, link_names(city.cloud())), city.everyone(), service
     )
 
 
-def test_primary_of_a_well_database_goes_last() -> None:
-    """First the synchronous copy, then the DR site's leader."""
-    seen, left, order = now(well()), list(DATABASES), []
-    while left:
-        order.append(choose_next_server(left, seen))
-        left.remove(order[-1])
+def test_primary_of_a_healthy_database_restarts_last() -> None:
+    """The synchronous standby is first, then the DR site's standby leader."""
+    state, remaining, order = build_restart_state(well()), list(DATABASES), []
+    while remaining:
+        order.append(choose_next_server(remaining, state))
+        remaining.remove(order[-1])
 
-    assert (seen.problems, seen.primary, seen.has_standby) == ((), PRIMARY, True)
+    assert (state.problems, state.primary, state.has_standby) == ((), PRIMARY, True)
     assert order == [STANDBY, REMOTE, PRIMARY]
 
 
-def test_leader_of_a_store_goes_last() -> None:
-    """An election less."""
-    members = [place.host for place in city.everyone().etcd_clusters()["quorum"]]
+def test_etcd_leader_restarts_last() -> None:
+    """This avoids one election."""
+    members = [host.host for host in city.everyone().etcd_clusters()["quorum"]]
 
-    assert choose_next_server(members, now(well(), "quorum")) != "quorum-donghai-1"
-    assert now(well(), "quorum").primary == ""
+    assert choose_next_server(members, build_restart_state(well(), "quorum")) != "quorum-donghai-1"
+    assert build_restart_state(well(), "quorum").primary == ""
 
 
-def test_what_is_wrong_elsewhere_does_not_count() -> None:
-    """A database waits for its own servers and its store, not for a repository."""
+def test_problems_of_other_services_do_not_block() -> None:
+    """A database depends on its own servers and its etcd, but not on the package repository."""
     broken = swapped(read_repository, {"packages-anxi-1": city.SHUT})
 
-    assert now(broken).problems == ()
-    assert now(swapped(read_patroni, {STANDBY: patroni(STANDBY, patroni="3.0.2")})).problems == ()
+    assert build_restart_state(broken).problems == ()
+    assert build_restart_state(swapped(read_patroni, {STANDBY: patroni(STANDBY, patroni="3.0.2")})).problems == ()
     assert {rule.id for rule in RULES} > restart_order.NON_BLOCKING_RULES
-    assert {row.where for row in now(STOPPED).problems} == {STANDBY}
-    assert now(swapped(read_etcd, {"quorum-anxi-1": city.SHUT})).problems
+    assert {finding.where for finding in build_restart_state(STOPPED).problems} == {STANDBY}
+    assert build_restart_state(swapped(read_etcd, {"quorum-anxi-1": city.SHUT})).problems
 
 
-def test_server_that_is_down_already_may_go_first() -> None:
-    """Unless it is not among those that are to go, somebody leans on it, or a second one is not well."""
-    assert find_only_unhealthy_server(DATABASES, now(STOPPED)) == STANDBY
-    assert find_only_unhealthy_server((PRIMARY, REMOTE), now(STOPPED)) == ""
-    assert find_only_unhealthy_server(DATABASES, now(city.dark("anxi"))) == ""
-    assert find_only_unhealthy_server(DATABASES, now(well())) == ""
+def test_only_unhealthy_server_may_restart_first() -> None:
+    """This does not apply if it is not due to restart, or if other servers are unhealthy too."""
+    assert find_only_unhealthy_server(DATABASES, build_restart_state(STOPPED)) == STANDBY
+    assert find_only_unhealthy_server((PRIMARY, REMOTE), build_restart_state(STOPPED)) == ""
+    assert find_only_unhealthy_server(DATABASES, build_restart_state(city.dark("anxi"))) == ""
+    assert find_only_unhealthy_server(DATABASES, build_restart_state(well())) == ""
 
 
-class Scripted(RestartCoordinator):
-    """Looks at what a test says, one after the other, the last again and again."""
+class ScriptedCoordinator(RestartCoordinator):
+    """A coordinator that observes the given states in turn and then repeats the last one."""
 
-    def __init__(self, *seen: ServiceRestartState) -> None:
+    def __init__(self, *states: ServiceRestartState) -> None:
         super().__init__(DeployedCloud(Path("city.yaml"), lambda _: None), lambda *_: None, 0.05)
         self.progress = ProgressWatch()
-        self.seen, self.handed = list(seen), list[str]()
+        self.states, self.switched_from = list(states), list[str]()
 
     def _is_configured(self, service: str) -> bool:
         return True
 
     def observe_service(self, service: str) -> ServiceRestartState:
-        return self.seen.pop(0) if len(self.seen) > 1 else self.seen[0]
+        return self.states.pop(0) if len(self.states) > 1 else self.states[0]
 
     def _request_switchover(self, service: str, primary: str) -> bool:
-        self.handed.append(primary)
+        self.switched_from.append(primary)
         return True
 
     def _watch_progress(self, service: str) -> nullcontext[ProgressWatch]:
@@ -101,50 +102,56 @@ class Scripted(RestartCoordinator):
 
 
 @pytest.fixture(autouse=True)
-def hurried(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let every limit of time be over soon."""
+def short_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shorten the wait for a healthy service."""
     monkeypatch.setattr(restart_order, "HEALTHY_TIMEOUT_S", 0.05)
 
 
-def test_primary_hands_over_before_it_goes() -> None:
-    """It is waited for until it follows in step."""
-    unsettled = now(STOPPED)
-    made = Scripted(now(well()), unsettled, unsettled, MOVED)
+def test_primary_is_switched_over_before_it_restarts() -> None:
+    """The restart waits until the service is in sync again."""
+    unsettled = build_restart_state(STOPPED)
+    coordinator = ScriptedCoordinator(build_restart_state(well()), unsettled, unsettled, MOVED)
 
-    assert made("citizen-db", (PRIMARY,), Event()) == PRIMARY
-    assert made.handed == [PRIMARY]
-
-
-def test_primary_that_keeps_leading_does_not_stop() -> None:
-    """A few switchovers are tried, then it is told."""
-    made = Scripted(now(well()))
-    with pytest.raises(OutsideFailed, match="still leads"):
-        made("citizen-db", (PRIMARY,), Event())
-    assert made.handed == [PRIMARY] * restart_order.MAX_SWITCHOVER_ATTEMPTS
+    assert coordinator("citizen-db", (PRIMARY,), Event()) == PRIMARY
+    assert coordinator.switched_from == [PRIMARY]
 
 
-def test_only_server_of_a_database_goes_without_a_switchover() -> None:
-    """There is nobody to lead instead."""
+def test_primary_is_not_stopped_if_switchovers_have_no_effect() -> None:
+    """The restart fails after MAX_SWITCHOVER_ATTEMPTS."""
+    coordinator = ScriptedCoordinator(build_restart_state(well()))
+    with raises_code(OutsideFailed, "restart-switchover-failed"):
+        coordinator("citizen-db", (PRIMARY,), Event())
+    assert coordinator.switched_from == [PRIMARY] * restart_order.MAX_SWITCHOVER_ATTEMPTS
+
+
+def test_single_server_restarts_without_a_switchover() -> None:
+    """There is no standby to promote."""
     alone = ServiceRestartState(weight={PRIMARY: 2}, primary=PRIMARY)
 
-    assert Scripted(alone)("citizen-db", (PRIMARY,), Event()) == PRIMARY
+    assert ScriptedCoordinator(alone)("citizen-db", (PRIMARY,), Event()) == PRIMARY
 
 
-@pytest.mark.parametrize(("left", "failure"), [(DATABASES, GateRefused), ((PRIMARY,), OutsideFailed)])
-def test_service_that_is_not_well_keeps_its_servers(left: Sequence[str], failure: type[Exception]) -> None:
-    """Before the first stop that is a refusal, afterwards somebody who did not come back."""
-    dark = now(city.dark("anxi"))
-    made = Scripted(dark) if len(left) > 1 else Scripted(now(well()), dark)
-    if len(left) == 1:
-        assert made("citizen-db", DATABASES, Event()) == STANDBY
+@pytest.mark.parametrize(("remaining", "failure"), [(DATABASES, GateRefused), ((PRIMARY,), OutsideFailed)])
+def test_no_server_of_an_unhealthy_service_is_stopped(remaining: Sequence[str], failure: type[Exception]) -> None:
+    """This is a refusal before the first restart, and a failure afterwards."""
+    site_lost = build_restart_state(city.dark("anxi"))
+    coordinator = (
+        ScriptedCoordinator(site_lost)
+        if len(remaining) > 1
+        else ScriptedCoordinator(build_restart_state(well()), site_lost)
+    )
+    if len(remaining) == 1:
+        assert coordinator("citizen-db", DATABASES, Event()) == STANDBY
     with pytest.raises(failure, match="citizen-db"):
-        made("citizen-db", left, Event())
+        coordinator("citizen-db", remaining, Event())
 
 
 def test_service_is_waited_for_after_its_last_server() -> None:
-    """Nobody is left, and nothing is said before all are in step; a Ctrl-C ends the wait."""
-    assert Scripted(now(STOPPED), now(well()))("citizen-db", (), Event()) == ""
+    """The call returns once all servers are in sync, or on Ctrl-C."""
+    assert (
+        ScriptedCoordinator(build_restart_state(STOPPED), build_restart_state(well()))("citizen-db", (), Event()) == ""
+    )
 
     stop = Event()
     stop.set()
-    assert Scripted(now(STOPPED))("citizen-db", DATABASES, stop) == ""
+    assert ScriptedCoordinator(build_restart_state(STOPPED))("citizen-db", DATABASES, stop) == ""
