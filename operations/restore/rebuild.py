@@ -22,6 +22,7 @@ from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, STOP_S
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
+from inventories.components import Component
 from inventories.settings.backup import list_wal_archives
 from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
@@ -220,23 +221,22 @@ def _restore_backup(service: RestoreService, host: str, source: RebuildSource) -
 
 def _replace_cluster_data(service: RestoreService, source: RebuildSource, kept: list[str]) -> None:
     """Stop every member, move its data aside, and start the restored data as the primary."""
-    hosts, variables = _list_hosts(service), service.inventory.inventory.variables
+    hosts, fleet = _list_hosts(service), service.fleet
     run, stamp = service.hosts.run, f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
     service.note(Text("stopping all cluster members; their data is kept", "正在停止所有节点；其数据将保留"))
     _call_on_all_hosts(hosts, lambda host: run(host, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS))
     for host in hosts:
         kept += (f"{host}:{folder}" for folder in _run_restore_tool(service, host, "set_aside", stamp))
-    for host in {variables[host]["patroni_scope"]: host for host in hosts}.values():
-        system = "" if variables[host]["patroni_standby_of"] else source.system
-        _run_restore_tool(
-            service, host, "reset_store", system, *(one["address"] for one in variables[host]["patroni_etcd"])
-        )
+    for host in {fleet.get_host(host).patroni.scope: host for host in hosts}.values():
+        patroni = fleet.get_host(host).patroni
+        system = "" if patroni.is_dr_standby else source.system
+        _run_restore_tool(service, host, "reset_store", system, *(member.address for member in patroni.etcd_members))
     _run_restore_tool(service, hosts[0], "install")
     service.note(Text(f"{hosts[0]}: starting as primary", f"{hosts[0]}：正在启动为主库"))
-    for proxy, own in variables.items():
+    for proxy in fleet.running(Component.PROXY):
         # A proxy has one route setting for all its databases, and the others may have their primary at the DR site.
-        if {row["service"] for row in own.get("haproxy_clusters", ())} == {service.name}:
-            run(proxy, ("sh", "-c", WRITE_ROUTE_SCRIPTS[ClusterSide.CITY]), QUERY_TIMEOUT_S)
+        if set(proxy.proxy.services) == {service.name}:
+            run(proxy.host, ("sh", "-c", WRITE_ROUTE_SCRIPTS[ClusterSide.CITY]), QUERY_TIMEOUT_S)
     run(hosts[0], ("sh", "-c", START_SCRIPT), STOP_SECONDS)
     run(hosts[0], (f"{TOOLS_DIR}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
 
@@ -277,7 +277,7 @@ def _read_replica_progress(service: RestoreService, host: str) -> str:
 def _list_hosts(service: RestoreService) -> list[str]:
     """Return the service's hosts, those at the active sites first."""
     names = (host.name for host in service.inventory.register.of_service(service.name))
-    return sorted(names, key=lambda name: bool(service.inventory.inventory.variables[name]["patroni_standby_of"]))
+    return sorted(names, key=lambda name: service.fleet.get_host(name).patroni.is_dr_standby)
 
 
 def _run_restore_tool(service: RestoreService, host: str, *argv: str, seconds: float = QUERY_TIMEOUT_S) -> Any:

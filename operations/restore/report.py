@@ -15,7 +15,8 @@ from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.evidence.approvals.approval import VerifiedApproval
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.journal.file import JOURNAL, Journal
+from dr_drills.evidence.journal.file import Journal
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import read_intact_prefix
 from dr_drills.evidence.report.files import DOCUMENT, PAGE, write_report
 from dr_drills.evidence.report.history import RESTORES_FOLDER

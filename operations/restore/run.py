@@ -103,7 +103,7 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
     with record_restore_run(service, "rehearsal") as report:
         if (primary := service.find_primary()) is None:
             raise _build_no_primary_error(service)
-        stanza = service.inventory.inventory.variables[primary]["backup_stanza"]
+        stanza = service.fleet.get_host(primary).backup.stanza
         backups = {
             host: repository_backups
             for host, repository_backups in service.list_backups().items()

@@ -19,6 +19,7 @@ from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
+from inventories.fleet import Fleet
 from inventories.hosts import build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.settings.backup import list_wal_archives
@@ -53,6 +54,11 @@ class RestoreService:
     stanzas: dict[str, list[str]]
     note: NoteCallback
 
+    @property
+    def fleet(self) -> Fleet:
+        """All hosts of the cloud, not only those of this service."""
+        return Fleet.from_variables(self.inventory.inventory.variables)
+
     def run_tool(self, host: str, tool: str, *argv: str, seconds: float = QUERY_TIMEOUT_S) -> Any:
         """Run restore_<tool>.py on a host and return its JSON output. Raises OutsideFailed."""
         return self.run_json_command(host, _build_tool_argv(tool, *argv), seconds)
@@ -72,7 +78,7 @@ class RestoreService:
 
     def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         """Return the ssh command line that runs a program as root over a dedicated connection."""
-        target, address = self.inventory.ssh_targets[host], self.inventory.inventory.variables[host]["govcloud_address"]
+        target, address = self.inventory.ssh_targets[host], self.fleet.get_host(host).address
         first, *rest = ssh_command(
             address, target, shlex.join(argv if target.user == "root" else ("sudo", "-n", *argv))
         )

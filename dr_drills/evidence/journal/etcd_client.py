@@ -143,8 +143,6 @@ def build_get_op(key: str) -> dict[str, Any]:
 
 def build_etcd_clients(fleet: Fleet, keys: ProbeCredentials) -> tuple[EtcdClient, ...]:
     """Return clients for a cloud's etcd clusters: the one shared between sites first, then the single-site ones."""
-    found = fleet.etcd_clusters()
-    shared = sorted(found, key=lambda name: len({place.site for place in found[name]}), reverse=True)
-    return tuple(
-        EtcdClient(name, tuple(str(p.variables["etcd_address"]) for p in found[name]), keys) for name in shared
-    )
+    clusters = fleet.etcd_clusters()
+    shared = sorted(clusters, key=lambda name: len({host.site for host in clusters[name]}), reverse=True)
+    return tuple(EtcdClient(name, tuple(host.etcd.address for host in clusters[name]), keys) for name in shared)

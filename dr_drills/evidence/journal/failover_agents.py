@@ -10,6 +10,7 @@ from dr_drills.evidence.journal.etcd_client import EtcdClient, build_put_op, com
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX
 from health.probes.credentials import ProbeCredentials
 from health.probes.fleet import Fleet
+from inventories.components import Component
 
 AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
 
@@ -26,18 +27,18 @@ def permit_agents(etcd: EtcdClient) -> None:
 def read_failovers(fleet: Fleet, keys: ProbeCredentials) -> list[dict[str, Any]]:
     """Return the automatic failovers of all clusters with `failover: fast`, oldest first. Raises NoAnswer."""
     clusters = {
-        cluster["scope"]: tuple(member["address"] for member in cluster["etcd"])
-        for place in fleet.hosts_with("failover_clusters")
-        for cluster in place.variables["failover_clusters"]
+        cluster.scope: tuple(member.address for member in cluster.etcd_members)
+        for host in fleet.running(Component.FAILOVER_AGENT)
+        for cluster in host.failover_agent.clusters
     }
     events = (event for scope, members in clusters.items() for event in _read_events(EtcdClient(scope, members, keys)))
     return sorted(events, key=lambda event: str(event["at"]))
 
 
 def _read_events(etcd: EtcdClient) -> Iterator[dict[str, Any]]:
-    for row in etcd.get_prefix(f"/govcloud/failover/{etcd.name}/events/"):
+    for entry in etcd.get_prefix(f"/govcloud/failover/{etcd.name}/events/"):
         try:
-            event = dict(json.loads(row.text))
+            event = dict(json.loads(entry.text))
         except (ValueError, TypeError):
             event = {}  # A damaged record still shows that a failover happened.
         yield {"service": etcd.name, **{name: event.get(name) for name in ("at", "from", "to", "by", "observers")}}

@@ -34,12 +34,16 @@ KINDS: dict[str, Text] = {
     "run-ended": Text("run ended", "演练结束"),
     "torn-tail": Text("incomplete line removed", "截去残缺行"),
     "resumed": Text("resumed", "继续执行"),
+    "store-lost": Text("etcd unreachable; journal kept locally", "etcd 不可达，日志仅写入本地"),
+    "store-back": Text("journal in etcd caught up", "etcd 中的日志已追平"),
+    "break-glass": Text("continued without etcd quorum (break-glass)", "etcd 无多数派，经紧急授权继续"),
 }
 CLIENTS: dict[str, Text] = {
     "writer": Text("writes rows", "写入"),
     "citizen": Text("submits requests to the application", "应用请求"),
     "reader": Text("reads rows", "只读查询"),
     "resolver": Text("queries DNS", "域名解析"),
+    "uploader": Text("uploads objects", "上传对象"),
 }
 ROLES: dict[str, Text] = {"active": Text("active", "双活"), "dr": Text("DR", "灾备")}
 STATES: dict[str, Text] = {"lost": Text("down", "中断"), "hit": Text("degraded", "降级"), "well": Text("", "")}

@@ -6,14 +6,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, partial
 from pathlib import Path
 
-from dr_drills.failover.actions.tools import CommandRunner
 from dr_drills.failover.detection.reach import probe_tcp_targets
 from dr_drills.failover.detection.site_loss import INSIDE_OBSERVER, OUTSIDE_OBSERVER, PROXY_OBSERVER
 from dr_drills.failover.detection.watch import SiteObserver, SiteProbe
+from dr_drills.failover.hosts.interfaces import CommandRunner
 from health.probes import etcd, patroni
 from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.proxy import read_proxy
+from inventories.components import Component
 from inventories.connections import is_forwarded, resolve_endpoint
 
 CONNECT_TIMEOUT_S = 0.3
@@ -23,37 +24,37 @@ OPERATOR_LOCATION = "operator"
 
 
 def build_site_observers(
-    fleet: Fleet, lost: Sequence[str], web: ProbeClient, hosts: CommandRunner | None
+    fleet: Fleet, lost: Sequence[str], client: ProbeClient, hosts: CommandRunner | None
 ) -> tuple[SiteObserver, ...]:
     """Return the observers of the suspected sites: one on the operator's machine and one at each other site.
 
     Without SSH access, a site's observer uses the health checks of that site's database proxy.
     """
     sites = list_probe_targets(fleet)
-    found = [SiteObserver(OUTSIDE_OBSERVER.id, OPERATOR_LOCATION, partial(_probe_locally, sites, lost))]
+    observers = [SiteObserver(OUTSIDE_OBSERVER.id, OPERATOR_LOCATION, partial(_probe_locally, sites, lost))]
     for site in fleet.sites:
         if site in lost:
             continue
         inside = _choose_probe_host(fleet, site)
         others = {name: endpoints for name, endpoints in sites.items() if name != site}
         if hosts is not None and inside is not None:
-            found.append(
+            observers.append(
                 SiteObserver(INSIDE_OBSERVER.id, site, partial(_probe_from_host, hosts, inside.host, others, lost))
             )
-        elif proxy := next((p for p in fleet.hosts_with("haproxy_clusters") if p.site == site), None):
-            found.append(SiteObserver(PROXY_OBSERVER.id, site, _build_proxy_probe(fleet, web, proxy, lost)))
-    return tuple(found)
+        elif proxy := next((host for host in fleet.running(Component.PROXY) if host.site == site), None):
+            observers.append(SiteObserver(PROXY_OBSERVER.id, site, _build_proxy_probe(fleet, client, proxy, lost)))
+    return tuple(observers)
 
 
 def list_probe_targets(fleet: Fleet) -> dict[str, tuple[str, ...]]:
     """Return the `address:port` of each Patroni and etcd listener, by site."""
-    found: dict[str, list[str]] = {}
-    for place in fleet.hosts_with("etcd_cluster"):
-        address = str(place.variables["etcd_address"])
-        found.setdefault(place.site, []).extend((f"{address}:{PEER_PORT}", f"{address}:{etcd.PORT}"))
-    for place in fleet.hosts_with("patroni_scope"):
-        found.setdefault(place.site, []).append(f"{place.address}:{patroni.PORT}")
-    return {site: tuple(endpoints) for site, endpoints in found.items()}
+    targets: dict[str, list[str]] = {}
+    for host in fleet.running(Component.ETCD):
+        address = host.etcd.address
+        targets.setdefault(host.site, []).extend((f"{address}:{PEER_PORT}", f"{address}:{etcd.PORT}"))
+    for host in fleet.running(Component.PATRONI):
+        targets.setdefault(host.site, []).append(f"{host.address}:{patroni.PORT}")
+    return {site: tuple(endpoints) for site, endpoints in targets.items()}
 
 
 def judge_reachability(
@@ -76,7 +77,9 @@ def _probe_locally(sites: Mapping[str, Sequence[str]], lost: Sequence[str]) -> d
         if not is_forwarded(address):
             end = resolve_endpoint(address, int(port))
             ends[f"{end.host}:{end.port}"] = target
-    direct = {site: [row for row in endpoints if row in ends.values()] for site, endpoints in sites.items()}
+    direct = {
+        site: [endpoint for endpoint in endpoints if endpoint in ends.values()] for site, endpoints in sites.items()
+    }
     return judge_reachability(direct, lost, {ends[end] for end in probe_tcp_targets(list(ends), CONNECT_TIMEOUT_S)})
 
 
@@ -87,22 +90,22 @@ def _probe_from_host(
     return judge_reachability(sites, lost, set(hosts.run(host, argv, SSH_TIMEOUT_S).split()))
 
 
-def _build_proxy_probe(fleet: Fleet, web: ProbeClient, proxy: Host, lost: Sequence[str]) -> SiteProbe:
+def _build_proxy_probe(fleet: Fleet, client: ProbeClient, proxy: Host, lost: Sequence[str]) -> SiteProbe:
     sites: dict[str, list[str]] = {}
-    for place in fleet.hosts_with("patroni_scope"):
-        sites.setdefault(place.site, []).append(str(place.variables["patroni_name"]))
+    for host in fleet.running(Component.PATRONI):
+        sites.setdefault(host.site, []).append(host.patroni.name)
 
-    def look() -> dict[str, bool | None]:
-        up = {server for backends in read_proxy(web, proxy.address).backends.values() for server in backends}
+    def probe() -> dict[str, bool | None]:
+        up = {server for backends in read_proxy(client, proxy.address).backends.values() for server in backends}
         return judge_reachability(sites, lost, up)
 
-    return look
+    return probe
 
 
 def _choose_probe_host(fleet: Fleet, site: str) -> Host | None:
     """Return the host from which a site probes: an etcd or database host, which may already reach the other sites."""
-    candidates = (*fleet.hosts_with("etcd_cluster"), *fleet.hosts_with("patroni_scope"))
-    return next((place for place in candidates if place.site == site), None)
+    candidates = (*fleet.running(Component.ETCD), *fleet.running(Component.PATRONI))
+    return next((host for host in candidates if host.site == site), None)
 
 
 def _list_endpoints(sites: Mapping[str, Sequence[str]]) -> list[str]:

@@ -12,7 +12,6 @@ from dr_drills.failover.detection.site_loss import ObserverReport, SiteProbeResu
 from govcloud.errors import GovcloudError
 
 PROBE_INTERVAL_S = 0.1
-LEAVE_S = 1.0
 MAX_KEPT_RESULTS = 50
 
 SiteProbe = Callable[[], Mapping[str, bool | None]]
@@ -36,7 +35,9 @@ class SiteMonitor:
         self._observers, self._stopped = tuple(observers), Event()
 
     def __enter__(self) -> Self:
-        self._threads = [Thread(target=self._probe_repeatedly, args=(one,), daemon=True) for one in self._observers]
+        self._threads = [
+            Thread(target=self._probe_repeatedly, args=(observer,), daemon=True) for observer in self._observers
+        ]
         for thread in self._threads:
             thread.start()
         return self
@@ -48,12 +49,13 @@ class SiteMonitor:
         """Return each observer's current report on a site."""
         now_s = time.monotonic()
         return tuple(
-            summarize_probes(o.witness, o.where, tuple(o.results.get(site, ())), now_s) for o in self._observers
+            summarize_probes(observer.witness, observer.where, tuple(observer.results.get(site, ())), now_s)
+            for observer in self._observers
         )
 
     def is_unreachable(self, site: str) -> bool:
         """Return whether every observer found the site unreachable in its latest probe."""
-        latest = [looks[-1].sees for o in self._observers if (looks := o.results.get(site))]
+        latest = [results[-1].sees for observer in self._observers if (results := observer.results.get(site))]
         return len(latest) == len(self._observers) > 0 and not any(reachable is not False for reachable in latest)
 
     def _probe_repeatedly(self, observer: SiteObserver) -> None:
@@ -65,8 +67,6 @@ class SiteMonitor:
                 reachable = {}
             ended_s = time.monotonic()
             for site in reachable.keys() | observer.results.keys():
-                look = SiteProbeResult(began_s, ended_s, reachable.get(site))
-                observer.results[site] = [*observer.results.get(site, ())[-MAX_KEPT_RESULTS:], look]
-            self._stopped.wait(
-                PROBE_INTERVAL_S - (ended_s - began_s)
-            )  # Time spent waiting for the probe counts as pause.
+                result = SiteProbeResult(began_s, ended_s, reachable.get(site))
+                observer.results[site] = [*observer.results.get(site, ())[-MAX_KEPT_RESULTS:], result]
+            self._stopped.wait(PROBE_INTERVAL_S - (ended_s - began_s))  # The probe's duration counts as pause.

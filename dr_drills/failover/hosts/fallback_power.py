@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from dr_drills.failover.actions.tools import PowerControl
+from dr_drills.failover.hosts.interfaces import PowerControl
 from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text

@@ -9,22 +9,23 @@ from functools import partial
 from ipaddress import IPv4Network
 from typing import Any
 
-from dr_drills.failover.actions.tools import CommandRunner
 from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
 from dr_drills.failover.hosts.fencer import FenceStatus, FenceStatusBySite
+from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.fleet import Fleet, Host
+from inventories.components import Component
 from inventories.fences import FENCE_TABLE_PREFIX, SiteNetworks, fence_table_name, render_fence_rules
 
 BlockedNetworks = dict[str, set[IPv4Network]]
 """The networks that a host blocks, by the nftables table of each fence."""
 RulesByHost = Mapping[Host, BlockedNetworks | Unknown]
-CRITICAL_HOST_VARIABLES = ("patroni_scope", "etcd_cluster")
-"""Inventory variables of hosts that elect the primary or acknowledge writes. A fence must cover all such hosts."""
-FENCING_HOST_VARIABLES = (*CRITICAL_HOST_VARIABLES, "haproxy_clusters", "app_database")
-"""Inventory variables of all hosts that a lost site connects to."""
+CRITICAL_COMPONENTS = (Component.PATRONI, Component.ETCD)
+"""The components that elect the primary or acknowledge writes. A fence must cover every host that runs one."""
+FENCING_COMPONENTS = (*CRITICAL_COMPONENTS, Component.PROXY, Component.APP)
+"""All components that a lost site connects to."""
 COMMAND_TIMEOUT_S = 4.0
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
@@ -62,9 +63,7 @@ class HostFirewallFencer:
     """Implements SiteFencer with host firewalls, so that fencing needs no access to routers."""
 
     def __init__(self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks) -> None:
-        self._places = tuple(
-            place for place in fleet.hosts if any(part in place.variables for part in FENCING_HOST_VARIABLES)
-        )
+        self._places = fleet.running(*FENCING_COMPONENTS)
         self._hosts, self._networks = hosts, networks
         self.hosts = tuple(place.host for place in self._places)
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False
@@ -194,4 +193,4 @@ def _list_responding_sites(results: RulesByHost) -> set[str]:
 
 
 def _is_critical_host(place: Host) -> bool:
-    return any(part in place.variables for part in CRITICAL_HOST_VARIABLES)
+    return place.runs(*CRITICAL_COMPONENTS)

@@ -66,7 +66,7 @@ class SshConnection:
                 code="ssh-connect-timeout",
             )
         response = self._send_request(argv, until)
-        if response["code"] is None:
+        if response is None or response["code"] is None:
             raise self._build_timeout_error(seconds)
         if response["code"]:
             output = (response["err"] or response["out"]).strip()[-MAX_ERROR_CHARACTERS:]
@@ -93,22 +93,25 @@ class SshConnection:
         """Close the connection. Commands that are running on the host continue."""
         self._ssh.kill()
 
-    def _send_request(self, argv: Sequence[str], until: float) -> dict[str, Any]:
-        answers: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
+    def _send_request(self, argv: Sequence[str], until: float) -> dict[str, Any] | None:
+        """Send a command and return the host's response, or None if there is none by the deadline."""
+        responses: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
         with self._lock:
             if self.ended_s is not None:
                 raise self._build_closed_error()
             self._count += 1
-            self._waiting[self._count] = answers
-            request = {"id": self._count, "words": list(argv), "until": until + self._ahead_s}
+            request_id = self._count
+            self._waiting[request_id] = responses
+            request = {"id": request_id, "words": list(argv), "until": until + self._ahead_s}
             assert self._ssh.stdin
             with suppress(OSError, ValueError):  # The connection has just closed; `_read_responses` reports that.
                 self._ssh.stdin.write(json.dumps(request).encode() + b"\n")
                 self._ssh.stdin.flush()
         try:
-            response = answers.get(timeout=max(0.0, until - time.monotonic()) + GRACE_S)
+            response = responses.get(timeout=max(0.0, until - time.monotonic()) + GRACE_S)
         except Empty:
-            raise self._build_timeout_error(GRACE_S) from None
+            self._waiting.pop(request_id, None)
+            return None
         if response is None:
             raise self._build_closed_error()
         return response
@@ -133,7 +136,7 @@ class SshConnection:
             self._reason = output.splitlines()[-1] if output else "the connection ended"
             self.ended_s = time.monotonic()
         self._open.set()
-        for waiting in self._waiting.values():
+        for waiting in list(self._waiting.values()):  # A caller that times out removes its entry meanwhile.
             waiting.put(None)
 
     def _build_timeout_error(self, seconds: float) -> NoAnswer:
@@ -163,12 +166,12 @@ class SshCommandRunner:
         Hosts that take much longer than the first one are not waited for, because their site may be unreachable.
         """
         began = time.monotonic()
-        until, found = began + seconds, [self._get_connection(host) for host in hosts]
-        while (now := time.monotonic()) < until and not all(connection.is_login_finished for connection in found):
-            if any(connection.was_established for connection in found):
+        until, connections = began + seconds, [self._get_connection(host) for host in hosts]
+        while (now := time.monotonic()) < until and not all(connection.is_login_finished for connection in connections):
+            if any(connection.was_established for connection in connections):
                 until = min(until, now + RECONNECT_DELAY_S + SLOW_HOST_FACTOR * (now - began))
             time.sleep(POLL_INTERVAL_S)
-        return any(connection.was_established for connection in found)
+        return any(connection.was_established for connection in connections)
 
     def run(self, host: str, argv: Sequence[str], seconds: float) -> str:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
@@ -187,13 +190,15 @@ class SshCommandRunner:
 
     def _get_connection(self, host: str) -> SshConnection:
         with self._lock:
-            found = self._connections.get(host)
-            if found is None or (found.ended_s is not None and time.monotonic() > found.ended_s + RECONNECT_DELAY_S):
-                connect_timeout_s = RECONNECT_DELAY_S if found and not found.was_established else inf
-                found = self._connections[host] = SshConnection(
+            connection = self._connections.get(host)
+            if connection is None or (
+                connection.ended_s is not None and time.monotonic() > connection.ended_s + RECONNECT_DELAY_S
+            ):
+                connect_timeout_s = RECONNECT_DELAY_S if connection and not connection.was_established else inf
+                connection = self._connections[host] = SshConnection(
                     host, build_ssh_command(*self._targets[host]), connect_timeout_s
                 )
-            return found
+            return connection
 
 
 def build_ssh_command(address: str, target: SshTarget) -> Sequence[str]:

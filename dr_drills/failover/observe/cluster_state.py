@@ -192,7 +192,7 @@ def _classify_etcd_members(
     answer = [isinstance(readings.of(read_etcd).get(place.host), EtcdReading) for place in places]
     if keys is None:
         return EtcdMemberState.UNKNOWN if places else EtcdMemberState.IN
-    belong = [place.variables["etcd_name"] in keys.members for place in places]
+    belong = [place.etcd.name in keys.members for place in places]
     if any(responds and not is_member for responds, is_member in zip(answer, belong, strict=True)):
         return EtcdMemberState.OLD
     if all(responds and is_member for responds, is_member in zip(answer, belong, strict=True)):
@@ -205,9 +205,9 @@ def _find_forced_site(database: DatabaseTopology, keys: PatroniKeys | None) -> s
 
     This is inferred from declared members missing from the cluster, so any controller sees it until all have rejoined.
     """
-    if keys is None or all(place.variables["etcd_name"] in keys.members for place in database.city.members):
+    if keys is None or all(place.etcd.name in keys.members for place in database.city.members):
         return NO_SITE
-    inside = {place.site for place in database.city.members if place.variables["etcd_name"] in keys.members}
+    inside = {place.site for place in database.city.members if place.etcd.name in keys.members}
     return inside.pop() if len(inside) == 1 else _find_lease_holder(database, keys)
 
 

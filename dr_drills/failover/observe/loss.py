@@ -8,7 +8,7 @@ from datetime import datetime
 from functools import partial
 from math import ceil
 
-from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from govcloud.parallel import Unknown, call_parallel
 from health.probes.fleet import Host

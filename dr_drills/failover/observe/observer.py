@@ -23,10 +23,11 @@ from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
 from health.status.readings import Readings, probe_fleet
+from inventories.components import Component
 from topology.planning.cluster_state import ClusterState
 
-POLLED_HOST_VARIABLES = frozenset({"patroni_scope", "etcd_cluster", "haproxy_clusters"})
-"""Only hosts with one of these inventory variables affect a database's state, so only they are polled."""
+POLLED_COMPONENTS = (Component.PATRONI, Component.ETCD, Component.PROXY)
+"""Only these components affect a database's state, so only their hosts are polled."""
 READERS = (read_patroni, read_etcd, read_proxy, read_host)
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll. Only the first poll waits this long for an unreachable site."""
@@ -47,19 +48,19 @@ class ClusterObserver:
         evidence: dict[str, StepEvidence] | None = None,
         seconds: float = POLL_TIMEOUT_S,
     ) -> None:
-        self.fleet = Fleet(tuple(place for place in fleet.hosts if POLLED_HOST_VARIABLES & set(place.variables)))
+        self.fleet = Fleet(fleet.running(*POLLED_COMPONENTS))
         self.databases = find_databases(self.fleet)
         self.borders, self.seconds = borders, seconds
         self.evidence = {} if evidence is None else evidence
         self._web = ProbeClient(keys, seconds * CALL_TIMEOUT_FRACTION)
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False
         """Returns whether all site observers find a site unreachable; its hosts are then not waited for."""
-        self._sites = {name: place.site for place in self.fleet.hosts for name in (place.host, place.address)}
+        self._sites = {name: host.site for host in self.fleet.hosts for name in (host.host, host.address)}
         # A host that responded last time gets the full timeout, so that a busy primary is not taken for unreachable.
         self._hosts, self._stores, self._members = (
             AdaptivePoller(seconds, self._is_target_unreachable) for _ in range(3)
         )
-        self._database_hosts = {place.host for place in self.fleet.hosts_with("patroni_scope")}
+        self._database_hosts = {host.host for host in self.fleet.running(Component.PATRONI)}
         self._serving: set[str] = set()
         self._before: dict[str, WalPositions] = {}
         self._last: dict[str, ClusterState] = {}
@@ -88,7 +89,7 @@ class ClusterObserver:
 
     def _poll_hosts(self, calls: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
         """Poll hosts, reading node metrics only where no service responded: they are costly and only show liveness."""
-        wanted = {key: one for key, one in calls.items() if key[0] is not read_host or key[1] not in self._serving}
+        wanted = {key: call for key, call in calls.items() if key[0] is not read_host or key[1] not in self._serving}
         results = self._hosts(wanted, seconds)
         self._serving = {
             key[1] for key, result in results.items() if self._proves_liveness(*key) and not isinstance(result, Unknown)
@@ -121,10 +122,10 @@ class ClusterObserver:
         """Return the addresses of etcd members forced into a new cluster. Only that cluster is trusted."""
         forced = {name: evidence.forced for name, evidence in self.evidence.items()}
         return frozenset(
-            str(place.variables["etcd_address"])
+            host.etcd.address
             for name, database in self.databases.items()
-            for place in database.city.members
-            if place.site == forced.get(name)
+            for host in database.city.members
+            if host.site == forced.get(name)
         )
 
     def _derive_states(self, results: Mapping[str, Any]) -> dict[str, ClusterState]:
@@ -139,11 +140,11 @@ class ClusterObserver:
         )
         fences = results["fences"] if self.borders else build_unfenced_status(self.fleet)
         fences = None if isinstance(fences, Unknown) else fences
-        found = build_cluster_states(
+        states = build_cluster_states(
             self.fleet, PollSnapshot(readings, keys, fences, dict(self.evidence), self._before, records)
         )
         self._before = {
             name: collect_wal_positions(database, readings.of(read_patroni))
             for name, database in self.databases.items()
         }
-        return found
+        return states

@@ -12,7 +12,7 @@ from math import inf
 from threading import Thread
 from typing import Any
 
-from dr_drills.failover.actions.tools import CommandRunner
+from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.hosts.postgresql import build_script_command
 from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from govcloud.parallel import Unknown, call_parallel

@@ -19,6 +19,7 @@ from dr_drills.failover.repair.state import (
 from govcloud.text import Text
 from health.status.upkeep import MIN_CERTIFICATE_DAYS
 from health.verdicts import CheckResult
+from inventories.components import Component
 from topology.planning.cluster_state import NO_SITE, Tristate
 
 MIN_FREE_BYTES = 32 << 20
@@ -151,7 +152,7 @@ def _diagnose_stopped_server(state: CloudState, host: HostState) -> RepairFindin
 def _check_server_start(state: CloudState, host: HostState) -> StartBlocker | None:
     if host.is_database:
         return check_database_start(state, host)
-    return check_etcd_start(state, host) if "etcd_cluster" in host.place.variables else None
+    return check_etcd_start(state, host) if host.place.runs(Component.ETCD) else None
 
 
 def _format_server_command(verb: str, host: HostState) -> str:

@@ -15,7 +15,7 @@ from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock, r
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
-from dr_drills.failover.actions.tools import CommandRunner, PowerControl
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
 from dr_drills.failover.repair.state import PATRONI_UNIT, Repair, RepairAction, RepairFinding
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory

@@ -47,7 +47,7 @@ def check_etcd_start(state: CloudState, host: HostState) -> StartBlocker | None:
     """Return why an etcd member must not be started, or None: restoring quorum could let an old primary write again."""
     for service, cluster in state.worlds.items():
         for database in state.list_database_hosts(service):
-            members = {member["name"] for member in database.place.variables["patroni_etcd"]}
+            members = {member.name for member in database.place.patroni.etcd_members}
             if host.name in members and _was_declared_lost(state, cluster, database) and _may_be_running(database):
                 return StartBlocker.TAKEOVER
     return None

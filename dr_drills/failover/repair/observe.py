@@ -111,7 +111,7 @@ class CloudInspector:
 
 def build_report_command(place: Host) -> tuple[str, ...]:
     """Return the command that prints a host's report. It includes the script, so it works with any deployed version."""
-    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", place.variables.get("disk_path", "/var/lib")]
+    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", place.disk.path or "/var/lib"]
     request = {"units": list_units(place), "paths": paths, "kept_down": STOP_DROP_IN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)
 

@@ -117,7 +117,7 @@ def _diagnose_empty_member(state: CloudState, host: HostState) -> RepairFinding:
     found = RepairFinding("etcd-data-lost", FailedComponent.SERVICE, host.name, lost, ETCD_UNIT)
     if any(is_takeover_active(state, service) for service in state.worlds):
         return withhold_repair(found, StartBlocker.TAKEOVER)
-    names = {member["name"] for member in host.place.variables["etcd_members"]} - {host.name}
+    names = {member.name for member in host.place.etcd.members} - {host.name}
     others = [other for other in state.hosts if other.name in names]
     # etcd would remove the old member and then refuse the new one while any other member is down.
     if down := ", ".join(one.name for one in others if not one.report or "S13" in state.list_failing_rules(one.name)):

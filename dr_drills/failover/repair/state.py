@@ -10,6 +10,7 @@ from typing import Any
 from govcloud.text import Text
 from health.probes.fleet import Host
 from health.verdicts import CheckResult
+from inventories.components import Component
 from topology.planning.cluster_state import ClusterState, Tristate
 
 PATRONI_UNIT, ETCD_UNIT, CATCHUP_UNIT = "patroni.service", "etcd.service", "govcloud-catchup.service"
@@ -77,7 +78,7 @@ class HostState:
 
     @property
     def is_database(self) -> bool:
-        return "patroni_scope" in self.place.variables
+        return self.place.runs(Component.PATRONI)
 
     @property
     def is_off(self) -> bool:

@@ -1,31 +1,29 @@
-"""The systemd units that must run on a host, by its inventory variables."""
+"""The systemd units that must run on a host, by the components that it runs."""
 
 from __future__ import annotations
 
-from health.probes.fleet import Host
+from inventories.components import Component
+from inventories.fleet import Host
 
 COMMON_UNITS = ("nftables", "chrony", "prometheus-node-exporter")
-UNITS_BY_VARIABLE_PREFIX = {
-    "etcd_": ("etcd",),
-    "patroni_": ("patroni",),
-    "patroni_pooler": ("pgbouncer",),
-    "failover_": ("govcloud-failover",),
-    "backup_": ("pgbackrest",),
-    "haproxy_": ("govcloud-lease-agent", "haproxy"),
-    "dns_": ("pdns",),
-    "app_": ("govcloud-app",),
-    "object_store_": ("haproxy", "govcloud-objects"),
-    "repository_": ("nginx",),
-    "monitoring_": ("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter"),
-    "telemetry_postgresql": ("prometheus-postgres-exporter",),
+UNITS_BY_COMPONENT = {
+    Component.ETCD: ("etcd",),
+    Component.PATRONI: ("patroni",),
+    Component.POOLER: ("pgbouncer",),
+    Component.FAILOVER_AGENT: ("govcloud-failover",),
+    Component.BACKUP: ("pgbackrest",),
+    Component.PROXY: ("govcloud-lease-agent", "haproxy"),
+    Component.DNS: ("pdns",),
+    Component.APP: ("govcloud-app",),
+    Component.OBJECT_STORE: ("haproxy", "govcloud-objects"),
+    Component.PACKAGE_REPOSITORY: ("nginx",),
+    Component.MONITORING: ("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter"),
+    Component.POSTGRESQL_EXPORTER: ("prometheus-postgres-exporter",),
 }
-"""The units a host needs, by inventory variable prefix. The host's report also covers its enabled govcloud-* units."""
+"""The units of each component, in start order. The host's report also covers its enabled govcloud-* units."""
 
 
-def list_units(place: Host) -> tuple[str, ...]:
+def list_units(host: Host) -> tuple[str, ...]:
     """Return the units of a host in the order in which to start them."""
-    names = [name for name, value in place.variables.items() if value]
-    own = (
-        units for prefix, units in UNITS_BY_VARIABLE_PREFIX.items() if any(name.startswith(prefix) for name in names)
-    )
-    return tuple(dict.fromkeys(f"{unit}.service" for units in (COMMON_UNITS, *own) for unit in units))
+    needed = (units for component, units in UNITS_BY_COMPONENT.items() if host.runs(component))
+    return tuple(dict.fromkeys(f"{unit}.service" for units in (COMMON_UNITS, *needed) for unit in units))
