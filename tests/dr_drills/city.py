@@ -1,4 +1,4 @@
-"""Quanzhou as the inventory has it, and readings of it in which everything is well."""
+"""The Quanzhou example cloud: its inventory, and probe readings in which everything is healthy."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ from health.probes.postgresql import CommitSetting, PostgresReading, Replication
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
 from health.status.readings import Readings
+from inventories.components import Component
 from inventories.derive import derive_inventory
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.settings.backup import ARCHIVE_COMMAND
@@ -47,7 +48,7 @@ SERVER = PostgresReading(
     True,
     ARCHIVE_COMMAND,
 )
-MS = {("anxi", "donghai"): 2.2, ("changle", "donghai"): 10.3, ("anxi", "changle"): 12.4}
+ROUND_TRIP_MS = {("anxi", "donghai"): 2.2, ("changle", "donghai"): 10.3, ("anxi", "changle"): 12.4}
 
 
 @cache
@@ -71,74 +72,76 @@ def everyone() -> Fleet:
 
 
 def well() -> Readings:
-    """Return readings of a city in which nothing is wrong."""
-    places = everyone().hosts
+    """Return the readings of a healthy cloud."""
+    all_hosts = everyone().hosts
     apps = everyone().of_kind("app")
     active = tuple(sorted(app.address for app in apps if app.active))
-    told: dict[Reader, Mapping[Any, Any]] = {
-        read_patroni: _databases(),
+    responses: dict[Reader, Mapping[Any, Any]] = {
+        read_patroni: _build_patroni_readings(),
         read_postgres: dict.fromkeys((PRIMARY, STANDBY, REMOTE), SERVER),
-        read_quota: {p.host: 2.0**31 for p in everyone().hosts_with("etcd_cluster")},
+        read_quota: {p.host: 2.0**31 for p in everyone().running(Component.ETCD)},
         read_etcd: {
-            p.host: _member(p.host, p.variables["etcd_members"]) for p in everyone().hosts_with("etcd_cluster")
+            p.host: _build_etcd_reading(p.host, p.variables["etcd_members"]) for p in everyone().running(Component.ETCD)
         },
         resolve_name: {(p.host, NAME): DnsReading(active, 5) for p in everyone().of_kind("dns")},
         read_health: {p.host: HealthReading("ready" if p.active else "standby", p.site, "10.64.0.9") for p in apps},
         read_proxy: {p.host: ProxyReading({"citizen-db-write": (PRIMARY,)}) for p in everyone().of_kind("dns")},
         read_repository: {p.host: RepositoryReading(31) for p in everyone().of_kind("repository")},
-        read_host: {p.host: _host(p.site, p.variables.get("backup_stanzas", [])) for p in places},
+        read_host: {p.host: _build_host_reading(p.site, p.variables.get("backup_stanzas", [])) for p in all_hosts},
     }
-    return Readings(told)
+    return Readings(responses)
 
 
-def changed(reader: Reader, **rows: Any) -> Readings:
-    """Return the good readings with some rows of a reader replaced; in names of rows, `_` stands for `-`."""
-    return swapped(reader, {name.replace("_", "-"): told for name, told in rows.items()})
+def changed(reader: Reader, **responses: Any) -> Readings:
+    """Return the healthy readings with some responses of a probe replaced; `_` in a keyword stands for `-`."""
+    return swapped(reader, {name.replace("_", "-"): response for name, response in responses.items()})
 
 
-def swapped(reader: Reader, rows: Mapping[Any, Any], base: Readings | None = None) -> Readings:
-    """Return readings with these rows of a reader replaced."""
+def swapped(reader: Reader, responses: Mapping[Any, Any], base: Readings | None = None) -> Readings:
+    """Return readings in which these responses of a probe are replaced."""
     readings = base or well()
-    return replace(readings, responses={**readings.responses, reader: {**readings.of(reader), **rows}})
+    return replace(readings, responses={**readings.responses, reader: {**readings.of(reader), **responses}})
 
 
 def dark(*sites: str) -> Readings:
-    """Return what is read while sites say nothing."""
-    lost = {place.host for place in everyone().hosts if place.site in sites}
+    """Return the readings taken while the given sites are unreachable."""
+    lost = {host.host for host in everyone().hosts if host.site in sites}
 
-    def heard(key: Any, told: Any) -> Any:
-        return SILENT if (key if isinstance(key, str) else key[0]) in lost else told
+    def mask(key: Any, response: Any) -> Any:
+        return SILENT if (key if isinstance(key, str) else key[0]) in lost else response
 
     readings = well().responses.items()
-    return Readings({reader: {key: heard(key, told) for key, told in rows.items()} for reader, rows in readings})
+    return Readings(
+        {reader: {key: mask(key, response) for key, response in responses.items()} for reader, responses in readings}
+    )
 
 
-def patroni(host: str, **more: Any) -> PatroniReading:
-    """Return the good reading of a database server with some facts changed."""
-    return replace(_databases()[host], **more)
+def patroni(host: str, **changes: Any) -> PatroniReading:
+    """Return the healthy Patroni reading of a database server with some fields changed."""
+    return replace(_build_patroni_readings()[host], **changes)
 
 
-def _databases() -> dict[str, PatroniReading]:
+def _build_patroni_readings() -> dict[str, PatroniReading]:
     base = PatroniReading(
         "citizen-db", "primary", "running", 1, "4.1.5", 150020, 1000, None, None, None, False, False, (), AT
     )
     followers = (StreamingStandby(STANDBY, "streaming", "sync"), StreamingStandby(REMOTE, "streaming", "async"))
-    copy = replace(base, role="replica", state="streaming", written=None, received=1000, replayed=1000)
-    copy = replace(copy, replayed_at=AT - timedelta(seconds=90))
+    replica = replace(base, role="replica", state="streaming", written=None, received=1000, replayed=1000)
+    replica = replace(replica, replayed_at=AT - timedelta(seconds=90))
     return {
         PRIMARY: replace(base, followers=followers),
-        STANDBY: replace(copy, synchronous=True),
-        REMOTE: replace(copy, scope="citizen-db-changle", role="standby_leader"),
+        STANDBY: replace(replica, synchronous=True),
+        REMOTE: replace(replica, scope="citizen-db-changle", role="standby_leader"),
     }
 
 
-def _member(host: str, members: list[dict[str, str]]) -> EtcdReading:
+def _build_etcd_reading(host: str, members: list[dict[str, str]]) -> EtcdReading:
     return EtcdReading(f"id of {host}", f"id of {members[0]['name']}", 3, "3.4.23", 40960, False, ())
 
 
-def _host(site: str, stanzas: list[dict[str, str]]) -> HostReading:
+def _build_host_reading(site: str, stanzas: list[dict[str, str]]) -> HostReading:
     trips = {}
-    for pair, milliseconds in MS.items():
+    for pair, milliseconds in ROUND_TRIP_MS.items():
         if site in pair:
             trips[pair[0] if pair[1] == site else pair[1]] = RoundTrip(milliseconds / 1000, 5.0)
     backups = {stanza["name"]: BackupAges(full=86_400, incremental=1200, archived=30) for stanza in stanzas}

@@ -1,4 +1,4 @@
-"""A cloud that exists only as local servers: HTTP with the cloud's certificates, and DNS, that say what a test wants."""
+"""Local HTTP(S) and DNS servers with scripted responses, and the test CA that signs their certificates."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ AUTHORITY = create_ca("testcity", NOW)
 OPERATOR = issue_certificate(AUTHORITY, "operator", ("operator",), NOW)
 KEYS = ProbeCredentials(AUTHORITY.certificate, OPERATOR.certificate, OPERATOR.key)
 Answer = tuple[int, Any]
-"""A status, and a document or the text of a page."""
+"""An HTTP status with a JSON document or a text body."""
 Handle = Callable[[str, str, Any], Answer]
-"""Answers (method, path, body as JSON)."""
+"""Returns the response to a request, given its method, path and parsed JSON body."""
 
 
 @contextmanager
@@ -38,14 +38,14 @@ def serving(
     address: str = "127.0.0.1",
     port: int = 0,
 ) -> Iterator[int]:
-    """Serve on a port (0: a free one), over TLS when there is a pair; `client` demands a certificate of callers."""
+    """Serve HTTP on a port (0 picks a free one), over TLS if `pair` is given; `client` requires mutual TLS."""
 
     class Handler(BaseHTTPRequestHandler):
         def _answer(self) -> None:
             length = int(self.headers.get("Content-Length") or 0)
             body = json.loads(self.rfile.read(length)) if length else None
-            status, said = handle(self.command, self.path, body)
-            data = said.encode() if isinstance(said, str) else json.dumps(said).encode()
+            status, content = handle(self.command, self.path, body)
+            data = content.encode() if isinstance(content, str) else json.dumps(content).encode()
             self.send_response(status)
             self.send_header("Content-Length", str(len(data)))
             self.end_headers()
@@ -59,11 +59,11 @@ def serving(
         daemon_threads = True
 
         def handle_error(self, *_: object) -> None:
-            """A client that does not trust us hangs up; that is the test."""
+            """Ignore errors: tests expect a client that distrusts the certificate to disconnect."""
 
     server = Quiet((address, port), Handler)
     if pair:
-        server.socket = _guarded(server.socket, pair, client=client)
+        server.socket = _wrap_in_tls(server.socket, pair, client=client)
     thread = Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
     thread.start()
     try:
@@ -76,16 +76,16 @@ def serving(
 
 @contextmanager
 def unreachable(address: str = "127.0.0.1", port: int = 0) -> Iterator[int]:
-    """Yield a port of which no connection is answered, as of a site that is dark."""
-    with ExitStack() as lines:
-        door = lines.enter_context(socket.socket())
-        door.bind((address, port))
-        door.listen(0)
+    """Yield a port on which connection attempts time out, as they do for an unreachable site."""
+    with ExitStack() as sockets:
+        listener = sockets.enter_context(socket.socket())
+        listener.bind((address, port))
+        listener.listen(0)
         for _ in range(3):
-            line = lines.enter_context(socket.socket())
-            line.setblocking(False)
-            line.connect_ex(door.getsockname())
-        yield door.getsockname()[1]
+            queued = sockets.enter_context(socket.socket())
+            queued.setblocking(False)
+            queued.connect_ex(listener.getsockname())
+        yield listener.getsockname()[1]
 
 
 def certified(*names: str, below: CertificatePair = AUTHORITY) -> CertificatePair:
@@ -97,33 +97,33 @@ def certified(*names: str, below: CertificatePair = AUTHORITY) -> CertificatePai
 def answering(
     addresses: dict[str, list[str]], ttl: int = 5, *, deaf: int = 0, address: str = "127.0.0.1", port: int = 0
 ) -> Iterator[int]:
-    """Answer DNS questions on a port (0: a free one); the first `deaf` datagrams are not heard."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as line:
-        line.bind((address, port))
-        line.settimeout(0.05)
+    """Serve DNS on a port (0 picks a free one), dropping the first `deaf` queries."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
+        listener.bind((address, port))
+        listener.settimeout(0.05)
         ended = False
 
         def serve() -> None:
-            heard = 0
+            received = 0
             while not ended:
                 try:
-                    data, caller = line.recvfrom(4096)
+                    data, caller = listener.recvfrom(4096)
                 except TimeoutError:
                     continue
-                heard += 1
-                if heard > deaf:
-                    line.sendto(_reply(dns.message.from_wire(data), addresses, ttl), caller)
+                received += 1
+                if received > deaf:
+                    listener.sendto(_build_dns_reply(dns.message.from_wire(data), addresses, ttl), caller)
 
         thread = Thread(target=serve, daemon=True)
         thread.start()
         try:
-            yield line.getsockname()[1]
+            yield listener.getsockname()[1]
         finally:
             ended = True
             thread.join()
 
 
-def _reply(question: dns.message.Message, addresses: dict[str, list[str]], ttl: int) -> bytes:
+def _build_dns_reply(question: dns.message.Message, addresses: dict[str, list[str]], ttl: int) -> bytes:
     name = question.question[0].name
     reply = dns.message.make_response(question)
     known = addresses.get(name.to_text().rstrip("."))
@@ -134,7 +134,7 @@ def _reply(question: dns.message.Message, addresses: dict[str, list[str]], ttl: 
     return reply.to_wire()
 
 
-def _guarded(plain: socket.socket, pair: CertificatePair, *, client: bool) -> socket.socket:
+def _wrap_in_tls(plain: socket.socket, pair: CertificatePair, *, client: bool) -> socket.socket:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     with memory_file(pair.certificate + "\n" + pair.key) as path:
         context.load_cert_chain(path)

@@ -1,4 +1,4 @@
-"""Which backup is taken, and what putting back would change."""
+"""Tests which backup a restore chooses, and which changes it plans for the live database."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from operations.restore.plan import (
     plan_changes,
     select_requested,
 )
+from tests.dr_drills.error_codes import raises_code
 
 AT = datetime.fromtimestamp(100, UTC)
 
@@ -24,8 +25,8 @@ def survey(**changed):
     return {"db": {"public.t": {"rows": 3, "checksum": "a", "columns": ["id integer"], "bytes": 8, **changed}}}
 
 
-def test_backup_from_an_abandoned_timeline_is_passed_over() -> None:
-    """Neither it nor a later backup leads to the time."""
+def test_backup_from_an_abandoned_timeline_is_skipped() -> None:
+    """Neither it nor a later backup can be recovered to the target time."""
     rows = ((10, "0/9"), (20, "0/20"), (100, "0/A"))
     backups = [BaseBackup("db", "", ended, 1, 1, lsn) for ended, lsn in rows]
 
@@ -34,7 +35,7 @@ def test_backup_from_an_abandoned_timeline_is_passed_over() -> None:
 
 
 @pytest.mark.parametrize(
-    ("live", "table", "wanted"),
+    ("live", "table", "expected"),
     [
         (survey(), "t", []),
         ({"db": {}}, "t", [("create-table", False)]),
@@ -44,24 +45,24 @@ def test_backup_from_an_abandoned_timeline_is_passed_over() -> None:
         ({"db": {}}, "", [("replace-database", True)]),
     ],
 )
-def test_changes_that_overwrite_need_a_second_person(live, table, wanted) -> None:
-    """What only adds does not."""
-    assert [(one.action, one.overwrites) for one in plan_changes(survey(), live, table)] == wanted
+def test_only_changes_that_replace_data_are_marked_as_overwriting(live, table, expected) -> None:
+    """Only those need a second person's approval."""
+    assert [(entry.action, entry.overwrites) for entry in plan_changes(survey(), live, table)] == expected
 
 
-def test_changes_of_a_table_with_other_columns_are_refused() -> None:
-    """Old rows are not forced into a new shape."""
-    with pytest.raises(GateRefused, match="columns"):
+def test_table_whose_columns_changed_is_refused() -> None:
+    """Old rows are not loaded into a different schema."""
+    with raises_code(GateRefused, "restore-schema-changed"):
         plan_changes(survey(), survey(columns=["id text"]), "t")
 
 
 def test_comparison_without_a_primary_is_unknown() -> None:
-    """Silence does not mean that the table is missing."""
-    assert [one.state for one in compare_tables(survey(), None)] == ["unknown"]
+    """An unreachable primary does not mean that the table is missing."""
+    assert [entry.state for entry in compare_tables(survey(), None)] == ["unknown"]
 
 
 def test_digest_follows_restored_rows_and_not_live_ones() -> None:
-    """Clients may write while the second person reads."""
+    """Clients may keep writing while the second person reviews the plan."""
     pairs = ((survey(), survey(rows=4)), (survey(), survey(rows=5)), (survey(checksum="b"), survey(rows=4)))
     first, later, other = (compute_plan_digest("s", AT, plan_changes(then, now, "t")) for then, now in pairs)
 
@@ -70,6 +71,6 @@ def test_digest_follows_restored_rows_and_not_live_ones() -> None:
 
 @pytest.mark.parametrize("restored", [{"db": {}}, survey() | {"other": survey()["db"]}])
 def test_table_in_no_or_several_databases_is_refused(restored) -> None:
-    """The operator says which."""
+    """The operator must name the database."""
     with pytest.raises(InputInvalid):
         select_requested(restored, "", "t")

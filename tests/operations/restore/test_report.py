@@ -1,4 +1,4 @@
-"""A restore leaves evidence like a drill's: a journal, a verdict with its reasons, and a page."""
+"""Tests that a restore leaves the same evidence as a drill: a journal, a verdict with reasons, and an HTML report."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from operations.restore.plan import TableComparison
 from operations.restore.report import RestoredCopy, record_restore_run
 from tests.inventories import clouds
 
-WRONG = Text("no", "不")
+REASON = Text("no", "不")
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def service(tmp_path, monkeypatch):
     )
 
 
-def rehearsed(service, *states: str, error: BaseException | None = None) -> Path:
+def record_rehearsal(service, *states: str, error: BaseException | None = None) -> Path:
     with record_restore_run(service, "rehearsal") as report:
         tables = [TableComparison("permits", "<deeds>", state, 3, 3) for state in states]
         report.copies.append(RestoredCopy("files-far-1", "1F", "2027-01-01T00:00:00+00:00", 2.0, tables))
@@ -49,14 +49,14 @@ def rehearsed(service, *states: str, error: BaseException | None = None) -> Path
         (["same"], None, "pass", []),
         (["same", "differs"], None, "fail", ["B02"]),
         ([], None, "unknown", ["B02"]),
-        (["same"], OutsideFailed(WRONG), "fail", ["B01"]),
-        (["same"], GateRefused(WRONG), "unknown", ["B01"]),
+        (["same"], OutsideFailed(REASON), "fail", ["B01"]),
+        (["same"], GateRefused(REASON), "unknown", ["B01"]),
         (["same"], KeyboardInterrupt(), "unknown", ["B01"]),
     ],
 )
 def test_rehearsal_passes_only_with_equal_tables_from_everywhere(service, states, error, verdict, rules) -> None:
-    """`report show` finds the run by its name, and ends as the verdict says."""
-    folder = rehearsed(service, *states, error=error)
+    """`report show` finds the run by its name, and its exit code follows the verdict."""
+    folder = record_rehearsal(service, *states, error=error)
     report = json.loads((folder / "report.json").read_text())
 
     assert (report["verdict"], [row["rule"] for row in report["reasons"] if row["verdict"] != "pass"]) == (
@@ -67,14 +67,14 @@ def test_rehearsal_passes_only_with_equal_tables_from_everywhere(service, states
     assert ("&lt;deeds&gt;" in (folder / "report.html").read_text()) is bool(states)
 
 
-def test_run_that_has_no_end_is_unknown(service) -> None:
-    """As after kill -9, with a change that may have been made."""
+def test_unfinished_run_is_unknown(service) -> None:
+    """After SIGKILL, a change may or may not have been made."""
     with record_restore_run(service, "restore") as report:
         report.changes = [{"action": "create-table", "database": "d", "table": "t", "state": "unknown", "kept": []}]
         report.save()
-        found = document_of(report.journal.folder)
+        document = document_of(report.journal.folder)
 
-    assert {row["rule"]: row["verdict"] for row in found["reasons"]} == {
+    assert {row["rule"]: row["verdict"] for row in document["reasons"]} == {
         "B01": "unknown",
         "B03": "unknown",
         "B04": "pass",
@@ -82,9 +82,9 @@ def test_run_that_has_no_end_is_unknown(service) -> None:
 
 
 @pytest.mark.parametrize("file", ["report.json", "report.html", "journal.jsonl"])
-def test_failed_rehearsal_cannot_be_made_a_pass(service, tmp_path, file) -> None:
-    """The supervising party's head vouches for it; without one nothing does."""
-    folder = rehearsed(service, "differs")
+def test_tampering_with_a_failed_rehearsal_is_detected(service, tmp_path, file) -> None:
+    """Verification needs the supervising party's head; without it the result is unknown."""
+    folder = record_rehearsal(service, "differs")
     verify = ["report", "verify", str(folder), "--head-from", f"file://{tmp_path}/office"]
     assert (run_cli(app, verify), run_cli(app, verify[:3])) == (0, 5)
 
@@ -94,7 +94,7 @@ def test_failed_rehearsal_cannot_be_made_a_pass(service, tmp_path, file) -> None
 
 
 def test_approval_used_before_restores_had_journals_stays_used(service) -> None:
-    """Unless its run changed nothing."""
+    """An approval whose run changed nothing can be used again."""
     with record_restore_run(service, "restore") as report:
         for state in ("done", "not-done"):
             old = {"approval": {"statement": state}, "changes": [{"state": state}]}

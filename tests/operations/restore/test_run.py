@@ -1,4 +1,4 @@
-"""The gate before live rows are overwritten, with real signatures and hosts that answer from a table."""
+"""Tests the approval gate before live rows are overwritten, with real signatures and fake hosts."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ from tests.operations.restore.test_plan import AT, survey
 
 
 def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """No approval, the operator's own and a used one load nothing."""
+    """Nothing is loaded without an approval, with the operator's own, or with one that was already used."""
     cloud, path, loaded = clouds.hosts().cloud, tmp_path / "city.yaml", []
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
     service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print)
-    service.primary, service.stream = lambda: "primary", lambda *words: words
-    service.call = lambda host, *_, **__: survey(checksum=host)
+    service.find_primary, service.build_tool_command = lambda: "primary", lambda *args: args
+    service.run_tool = lambda host, *_, **__: survey(checksum=host)
     service.inventory = SimpleNamespace(register=clouds.hosts())
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
     monkeypatch.setattr(run, "_flush_wal", lambda *_: None)
     monkeypatch.setattr(run, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
-    monkeypatch.setattr(run, "transfer_dump", lambda *words: loaded.append(words) or [])
+    monkeypatch.setattr(run, "transfer_dump", lambda *args: loaded.append(args) or [])
     request = run.RestoreRequest(AT, table="t", put_back=True)
     path.touch()
     unsigned = run.run_restore(service, request, print, print)
@@ -39,6 +39,6 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
         (tmp_path / f"{who}.ok").write_text(sign_approval(statement, key).text)
 
     signed = [replace(request, approval=tmp_path / f"{who}.ok") for who in ("wang.fang", "li.na", "li.na")]
-    codes = [run.run_restore(service, one, print, print).exit_code for one in signed]
+    codes = [run.run_restore(service, signed_request, print, print).exit_code for signed_request in signed]
 
     assert (unsigned.exit_code, codes, len(loaded)) == (4, [4, 0, 4], 1)

@@ -1,4 +1,4 @@
-"""The timer of the rehearsal."""
+"""Tests the systemd units that schedule restore rehearsals."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from operations.restore.timer import build_rehearsal_units
 CALLER = UnitEnvironment(Path("/bin/govcloud"), "operator", Path("/"), {})
 
 
-def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
-    """The zone reaches systemd."""
+def test_calendar_with_a_time_zone_gives_rehearsal_units() -> None:
+    """The time zone is passed on to systemd."""
     service, timer = build_rehearsal_units("c", "Sun 03:00 UTC", ["restore"], CALLER).values()
 
     assert "ExecStart=/bin/govcloud restore\n" in service
@@ -22,7 +22,7 @@ def test_units_of_a_zoned_calendar_run_the_rehearsal() -> None:
 
 
 @pytest.mark.parametrize("calendar", ["Sun 03:00", "Someday UTC", "daily\nUnit=x UTC", "2001-01-01 UTC"])
-def test_units_of_a_bad_calendar_are_refused(calendar: str) -> None:
-    """Such a timer would run at another hour, or never."""
+def test_invalid_calendar_is_refused(calendar: str) -> None:
+    """Such a timer would run at the wrong hour, or never."""
     with pytest.raises(WrongUsage):
         build_rehearsal_units("c", calendar, [], CALLER)

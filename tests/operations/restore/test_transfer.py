@@ -1,4 +1,4 @@
-"""The hosts' dump and load tools, joined by the transfer, on a real PostgreSQL."""
+"""Tests piping the hosts' dump tool into their load tool, on a real PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from restore_process import Failed
 from restore_tables import Server
 from tests.dr_drills.workloads.server import running
 
-ODD = '"Odd\'s 表 $$ *"'
+ODD_NAME = '"Odd\'s 表 $$ *"'
 SCHEMA = f"""SET search_path = public;
 CREATE TABLE people (id serial PRIMARY KEY, t text); INSERT INTO people (t) VALUES ('王'), (E'a\\n\\\\.'), (NULL);
 CREATE TABLE pets (owner int REFERENCES people ON DELETE CASCADE); INSERT INTO pets VALUES (1);
-CREATE TABLE {ODD} (n int) PARTITION BY LIST (n); CREATE TABLE part PARTITION OF {ODD} DEFAULT;
-INSERT INTO part VALUES (7); GRANT SELECT ON {ODD} TO permits;
+CREATE TABLE {ODD_NAME} (n int) PARTITION BY LIST (n); CREATE TABLE part PARTITION OF {ODD_NAME} DEFAULT;
+INSERT INTO part VALUES (7); GRANT SELECT ON {ODD_NAME} TO permits;
 ALTER DATABASE past SET search_path = "$user", public; ALTER DATABASE past SET work_mem = '5MB';
 REVOKE ALL ON DATABASE past FROM PUBLIC;
 CREATE TABLE scans (id int PRIMARY KEY, body oid, pages oid[]);
@@ -51,10 +51,10 @@ def installed() -> Iterator[Server]:
         patch.setenv("PATH", str(started.programs), prepend=":")
         patch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
         started.admin("ALTER ROLE postgres SET synchronous_commit = local")
-        found = Server(str(started.folder))
-        found.ask("CREATE DATABASE past OWNER permits")
-        found.ask(SCHEMA, "past")
-        yield found
+        server = Server(str(started.folder))
+        server.ask("CREATE DATABASE past OWNER permits")
+        server.ask(SCHEMA, "past")
+        yield server
 
 
 @pytest.fixture
@@ -75,19 +75,19 @@ def put_back(server: Server, table: str, through: str = "", **changed) -> list[s
 
 
 def load(server: Server, change, table: str = "", through: str = "", source: str = "past") -> list[str]:
-    order = asdict(change) | {"stamp": "1", "definition": restore_scratch.definition(server.socket, "past")}
+    request = asdict(change) | {"stamp": "1", "definition": restore_scratch.definition(server.socket, "past")}
     dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, source, change.action]
     dump = ["sh", "-c", f'"$@" {through}', "-", *dump, *(change.tables if table else ())]
-    return transfer_dump(dump, [sys.executable, restore_load.__file__, "load", server.socket], order, print)
+    return transfer_dump(dump, [sys.executable, restore_load.__file__, "load", server.socket], request, print)
 
 
 @pytest.mark.parametrize("accident", ["DROP TABLE", "TRUNCATE"])
 def test_lost_table_comes_back_with_partitions_and_grants(server: Server, accident: str) -> None:
-    """Its name is only data, whatever is in it."""
-    live(server, f"{accident} {ODD}")
+    """Quotes and other special characters in the table's name are handled."""
+    live(server, f"{accident} {ODD_NAME}")
 
-    assert put_back(server, ODD) == []
-    assert live(server, f"SET ROLE permits; TABLE {ODD}") == "7"
+    assert put_back(server, ODD_NAME) == []
+    assert live(server, f"SET ROLE permits; TABLE {ODD_NAME}") == "7"
 
 
 def test_replaced_rows_are_kept_and_nothing_cascades(server: Server) -> None:
@@ -96,10 +96,10 @@ def test_replaced_rows_are_kept_and_nothing_cascades(server: Server) -> None:
 
     (kept,) = put_back(server, "people")
 
-    asked = (
+    query = (
         f"SELECT t FROM people WHERE id = 1; SELECT count(*) FROM {kept}; TABLE pets; SELECT nextval('people_id_seq')"
     )
-    assert live(server, asked).split() == ["王", "4", "1", "5"]
+    assert live(server, query).split() == ["王", "4", "1", "5"]
 
 
 def test_restarted_sequence_moves_past_the_restored_rows(server: Server) -> None:
@@ -201,10 +201,10 @@ def test_rehearsal_load_finds_a_dump_that_cannot_be_loaded(server: Server, size:
     assert server.ask("SELECT datname FROM pg_database WHERE datname ~ 'restoring'") == ""
 
 
-def test_mark_makes_autovacuum_yield(server: Server) -> None:
-    """A plain lock with the same timeout does not get through."""
-    slowly = "autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1"
-    live(server, f"CREATE TABLE slow WITH ({slowly}) AS SELECT generate_series(1, 100000)")
+def test_lock_retry_makes_autovacuum_yield(server: Server) -> None:
+    """A plain lock with the same timeout fails."""
+    throttle = "autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1"
+    live(server, f"CREATE TABLE slow WITH ({throttle}) AS SELECT generate_series(1, 100000)")
     server.ask("ALTER SYSTEM SET autovacuum_naptime = 1; SELECT pg_reload_conf()")
     until = time.monotonic() + 60
     while not live(server, "SELECT pid FROM pg_stat_activity WHERE query ~ '^autovacuum: .*slow'"):
@@ -218,7 +218,7 @@ def test_mark_makes_autovacuum_yield(server: Server) -> None:
     assert tables["public.slow"]["rows"] == 100000
 
 
-def test_mark_names_the_session_that_blocks_it(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lock_failure_names_the_blocking_session(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its statement is not shown, because it may hold personal data."""
     monkeypatch.setattr("restore_locks.ATTEMPTS", 1)
     monkeypatch.setattr("restore_locks.PAUSE_SECONDS", 0)

@@ -1,4 +1,4 @@
-"""People with keys of their own, and a city whose supervising party has one."""
+"""Fixtures for approvals: an SSH key per person, and a cloud whose supervising party has a key."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from topology.model import Cloud
 
 CHEN, OFFICE = "chen.jing@digital-office", "digital-office"
 QUANZHOU = Path("topology/quanzhou.yaml")
-DAY = 'valid-before="20990101"'
+VALID_UNTIL = 'valid-before="20990101"'
 
 
 @pytest.fixture(scope="session")
 def keys(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Path]:
-    """Give each person a key."""
+    """Return a function that gives each person's private key, generating it on first use."""
     folder = tmp_path_factory.mktemp("keys")
 
     def key_of(name: str) -> Path:
         if not (folder / name).exists():
-            words = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", str(folder / name)]
-            subprocess.run(words, check=True, timeout=20)
+            argv = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", str(folder / name)]
+            subprocess.run(argv, check=True, timeout=20)
         return folder / name
 
     return key_of
@@ -39,8 +39,8 @@ def public(key: Path) -> str:
 
 
 @dataclass(frozen=True)
-class City:
-    """A cloud whose supervising party has a key; `keys` makes anybody's."""
+class SupervisedCloud:
+    """A cloud whose supervising party has a key; `keys` returns any person's key."""
 
     path: Path
     cloud: Cloud
@@ -50,25 +50,25 @@ class City:
     def file(self) -> Path:
         return self.path.with_suffix(".approvers")
 
-    def line(self, who: str, until: str = DAY) -> str:
+    def line(self, who: str, until: str = VALID_UNTIL) -> str:
         return f"{who} {until} {public(self.keys(who))}\n"
 
     def sign(self, *lines: str, by: str = OFFICE, cloud: str = "quanzhou") -> None:
-        """Write the list and sign it as the messages say, by OpenSSH alone."""
+        """Write the approvers list and sign it with plain ssh-keygen, as the error messages instruct."""
         self.file.write_text("".join(lines), encoding="utf-8")
         self.file.with_suffix(".approvers.sig").unlink(missing_ok=True)
-        words = ["ssh-keygen", "-q", "-Y", "sign", "-n", f"approvers@{cloud}", "-f", str(self.keys(by)), str(self.file)]
-        subprocess.run(words, check=True, capture_output=True, timeout=20)
+        argv = ["ssh-keygen", "-q", "-Y", "sign", "-n", f"approvers@{cloud}", "-f", str(self.keys(by)), str(self.file)]
+        subprocess.run(argv, check=True, capture_output=True, timeout=20)
 
     def approved(self, who: str = CHEN) -> VerifiedApproval:
-        made = sign_approval(ApprovalStatement.new("quanzhou", "a" * 64, "b" * 64, who), self.keys(who))
-        return verify_approval(made, load_approvers(self.path, self.cloud, self.path.parent, who))
+        approval = sign_approval(ApprovalStatement.new("quanzhou", "a" * 64, "b" * 64, who), self.keys(who))
+        return verify_approval(approval, load_approvers(self.path, self.cloud, self.path.parent, who))
 
 
 @pytest.fixture
-def city(keys: Callable[[str], Path], tmp_path: Path) -> City:
+def city(keys: Callable[[str], Path], tmp_path: Path) -> SupervisedCloud:
     text = QUANZHOU.read_text(encoding="utf-8")
     named = f"digital-office: {{keys: [{public(keys(OFFICE))}], "
     path = tmp_path / "city.yaml"
     path.write_text(text.replace("digital-office: {", named, 1), encoding="utf-8")
-    return City(path, load_cloud(path), keys)
+    return SupervisedCloud(path, load_cloud(path), keys)

@@ -1,4 +1,4 @@
-"""Approvals with real keys: what counts, and what is refused with a reason."""
+"""Tests which approvals, signed with real keys, are accepted and which are rejected."""
 
 from __future__ import annotations
 
@@ -24,67 +24,69 @@ from dr_drills.evidence.approvals.approvers_file import find_approvers_file
 from dr_drills.evidence.approvals.signing import compute_fingerprint, find_signing_key
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.errors import GateRefused, InputInvalid
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.approvals.conftest import public
 
 PLAN, TOPOLOGY = "a" * 64, "b" * 64
-DUE = ApprovalRequirement("quanzhou", PLAN, TOPOLOGY, frozenset({"lin.wei"}))
+REQUIRED = ApprovalRequirement("quanzhou", PLAN, TOPOLOGY, frozenset({"lin.wei"}))
 
 
-def signed(keys: Callable[[str], Path], who: str = "chen.jing", **changes: str) -> Approval:
+def sign_as(keys: Callable[[str], Path], who: str = "chen.jing", **changes: str) -> Approval:
     return sign_approval(replace(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, who), **changes), keys(who))
 
 
-def allowed(keys: Callable[[str], Path], *names: str) -> Approvers:
-    return listed(*(f"{name} {public(keys(name))}" for name in names))
+def list_approvers(keys: Callable[[str], Path], *names: str) -> Approvers:
+    return parse_approvers(*(f"{name} {public(keys(name))}" for name in names))
 
 
-def listed(*lines: str) -> Approvers:
+def parse_approvers(*lines: str) -> Approvers:
     return Approvers("".join(f"{line}\n" for line in lines).encode())
 
 
-def checked(keys: Callable[[str], Path], approval: Approval) -> VerifiedApproval:
-    return verify_approval(approval, allowed(keys, "chen.jing", "lin.wei"))
+def verify(keys: Callable[[str], Path], approval: Approval) -> VerifiedApproval:
+    return verify_approval(approval, list_approvers(keys, "chen.jing", "lin.wei"))
 
 
-def test_approval_of_a_second_person_counts_and_names_the_key(keys: Callable[[str], Path], tmp_path: Path) -> None:
-    """What is written into a file and read again is the same, down to the key's fingerprint."""
+def test_valid_approval_is_accepted_and_names_its_key(keys: Callable[[str], Path], tmp_path: Path) -> None:
+    """An approval read back from a file keeps its signer, key fingerprint and plan digest."""
     path = tmp_path / "a.approval"
-    path.write_text(signed(keys).text, encoding="utf-8")
-    found = checked(keys, read_approval(path))
+    path.write_text(sign_as(keys).text, encoding="utf-8")
+    verified = verify(keys, read_approval(path))
 
-    require_valid_approval(found, DUE, datetime.now(UTC))
-    assert found.who == "chen.jing"
-    assert found.key == compute_fingerprint(public(keys("chen.jing")))
-    assert found.document()["plan_sha256"] == PLAN
+    require_valid_approval(verified, REQUIRED, datetime.now(UTC))
+    assert verified.who == "chen.jing"
+    assert verified.key == compute_fingerprint(public(keys("chen.jing")))
+    assert verified.document()["plan_sha256"] == PLAN
 
 
 @pytest.mark.parametrize(
-    ("due", "later", "word"),
+    ("required", "later", "keyword"),
     [
-        (replace(DUE, plan_sha256="c" * 64), timedelta(), "another plan"),
-        (replace(DUE, topology_sha256="c" * 64), timedelta(), "another topology"),
-        (replace(DUE, cloud="fuzhou"), timedelta(), "for the cloud quanzhou"),
-        (replace(DUE, operators=frozenset({"chen.jing"})), timedelta(), "the operator"),
-        (DUE, timedelta(hours=25), "good for 24 h"),
-        (DUE, timedelta(hours=-1), "good for 24 h"),
+        (replace(REQUIRED, plan_sha256="c" * 64), timedelta(), "plan"),
+        (replace(REQUIRED, topology_sha256="c" * 64), timedelta(), "topology"),
+        (replace(REQUIRED, cloud="fuzhou"), timedelta(), "quanzhou"),
+        (replace(REQUIRED, operators=frozenset({"chen.jing"})), timedelta(), "operator"),
+        (REQUIRED, timedelta(hours=25), "24"),
+        (REQUIRED, timedelta(hours=-1), "24"),
     ],
 )
-def test_approval_that_is_stale_or_the_operators_own_is_refused(
-    keys: Callable[[str], Path], due: ApprovalRequirement, later: timedelta, word: str
+def test_stale_or_self_signed_approval_is_rejected(
+    keys: Callable[[str], Path], required: ApprovalRequirement, later: timedelta, keyword: str
 ) -> None:
-    """The message says what it is, and the way out names the plan that is due."""
-    with pytest.raises(GateRefused, match=word) as refused:
-        require_valid_approval(checked(keys, signed(keys)), due, datetime.now(UTC) + later)
+    """The error gives the reason, and its fix names the plan that needs approval."""
+    with pytest.raises(GateRefused, match=f": .*{keyword}") as refused:
+        require_valid_approval(verify(keys, sign_as(keys)), required, datetime.now(UTC) + later)
 
-    assert due.plan_sha256 in refused.value.fix.en
+    assert refused.value.code == "approval-rejected"
+    assert required.plan_sha256 in refused.value.fix.en
 
 
-def test_approval_with_a_key_of_the_operators_own_is_refused(keys: Callable[[str], Path]) -> None:
-    """Another name in the approvers file does not make a second person of him."""
-    found = checked(keys, signed(keys))
+def test_approval_signed_with_the_operators_key_is_rejected(keys: Callable[[str], Path]) -> None:
+    """Listing the operator's key under another name does not make a second person."""
+    verified = verify(keys, sign_as(keys))
 
-    with pytest.raises(GateRefused, match="own"):
-        require_valid_approval(found, replace(DUE, own_keys=frozenset({found.key})), None)
+    with raises_code(GateRefused, "approval-rejected", match="key"):
+        require_valid_approval(verified, replace(REQUIRED, own_keys=frozenset({verified.key})), None)
 
 
 @pytest.mark.parametrize(
@@ -95,78 +97,80 @@ def test_approval_with_a_key_of_the_operators_own_is_refused(keys: Callable[[str
         ("lin.wei@office {lin}", "lin.wei@bureau {lin}"),
     ],
 )
-def test_approval_by_the_operator_under_another_line_is_refused(
+def test_approval_by_the_operator_under_another_entry_is_rejected(
     lines: tuple[str, ...], keys: Callable[[str], Path]
 ) -> None:
-    """However many keys and lines he has, he is one person."""
+    """Entries that share a name or a key belong to one person."""
     people = {"lin": public(keys("lin.wei")), "other": public(keys("other"))}
-    found = listed(*(line.format(**people) for line in lines))
-    who = found.entries[-1].names[0]
-    made = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, who), keys("lin.wei"))
+    approvers = parse_approvers(*(line.format(**people) for line in lines))
+    who = approvers.entries[-1].names[0]
+    approval = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, who), keys("lin.wei"))
 
-    with pytest.raises(GateRefused, match="the operator"):
-        require_valid_approval(verify_approval(made, found), DUE, datetime.now(UTC))
+    with raises_code(GateRefused, "approval-rejected", match="operator"):
+        require_valid_approval(verify_approval(approval, approvers), REQUIRED, datetime.now(UTC))
 
 
-def test_approvers_by_a_pattern_count_as_openssh_has_it(keys: Callable[[str], Path]) -> None:
-    """A list that names people by a pattern, or in quotes, goes on working."""
-    made = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen@gov.example"), keys("chen.jing"))
+def test_approver_patterns_match_as_in_openssh(keys: Callable[[str], Path]) -> None:
+    """The list may name people by a pattern or in quotes."""
+    approval = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen@gov.example"), keys("chen.jing"))
 
     require_valid_approval(
-        verify_approval(made, listed(f'"*@gov.example" {public(keys("chen.jing"))}')), DUE, datetime.now(UTC)
+        verify_approval(approval, parse_approvers(f'"*@gov.example" {public(keys("chen.jing"))}')),
+        REQUIRED,
+        datetime.now(UTC),
     )
-    with pytest.raises(GateRefused, match="not one of"):
-        verify_approval(made, listed(f"*@other.example {public(keys('chen.jing'))}"))
+    with raises_code(GateRefused, "approver-not-authorized"):
+        verify_approval(approval, parse_approvers(f"*@other.example {public(keys('chen.jing'))}"))
 
 
-def test_approval_whose_key_belongs_to_the_operator_too_is_refused(keys: Callable[[str], Path]) -> None:
-    """A key that two names share is one person."""
-    shared = listed(f"chen.jing,lin.wei {public(keys('chen.jing'))}")
+def test_approval_with_a_key_shared_with_the_operator_is_rejected(keys: Callable[[str], Path]) -> None:
+    """Two names that share a key count as one person."""
+    shared = parse_approvers(f"chen.jing,lin.wei {public(keys('chen.jing'))}")
 
-    with pytest.raises(GateRefused, match="the operator"):
-        require_valid_approval(verify_approval(signed(keys), shared), DUE, datetime.now(UTC))
-
-
-def test_approval_that_another_run_had_is_refused(keys: Callable[[str], Path]) -> None:
-    """One signature is for one run."""
-    found = checked(keys, signed(keys))
-
-    with pytest.raises(GateRefused, match="another run"):
-        require_valid_approval(found, replace(DUE, used=[found.approval.statement]), datetime.now(UTC))
+    with raises_code(GateRefused, "approval-rejected", match="operator"):
+        require_valid_approval(verify_approval(sign_as(keys), shared), REQUIRED, datetime.now(UTC))
 
 
-def test_approval_with_a_changed_word_is_forged(keys: Callable[[str], Path]) -> None:
-    """A plan that was put in place of the signed one does not pass."""
-    made = signed(keys, plan_sha256="d" * 64)
-    forged = replace(made, statement=made.statement.replace("d" * 64, PLAN))
+def test_approval_used_by_another_run_is_rejected(keys: Callable[[str], Path]) -> None:
+    """An approval is valid for one run only."""
+    verified = verify(keys, sign_as(keys))
 
-    assert find_signing_key(made.statement, made.signature) is not None
+    with raises_code(GateRefused, "approval-rejected", match="used"):
+        require_valid_approval(verified, replace(REQUIRED, used=[verified.approval.statement]), datetime.now(UTC))
+
+
+def test_approval_with_a_modified_statement_is_rejected(keys: Callable[[str], Path]) -> None:
+    """Replacing the plan digest invalidates the signature."""
+    approval = sign_as(keys, plan_sha256="d" * 64)
+    forged = replace(approval, statement=approval.statement.replace("d" * 64, PLAN))
+
+    assert find_signing_key(approval.statement, approval.signature) is not None
     assert find_signing_key(forged.statement, forged.signature) is None
-    with pytest.raises(GateRefused, match="forged"):
-        checked(keys, forged)
+    with raises_code(GateRefused, "approval-signature-invalid"):
+        verify(keys, forged)
 
 
-def test_approval_by_a_strangers_key_is_refused(keys: Callable[[str], Path]) -> None:
-    """Neither a name that is not listed nor a listed name with another key counts."""
+def test_approval_with_an_unlisted_key_is_rejected(keys: Callable[[str], Path]) -> None:
+    """Neither an unlisted name nor a listed name with another key is accepted."""
     stranger = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "mallory"), keys("mallory"))
-    posing = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen.jing"), keys("mallory"))
+    impostor = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen.jing"), keys("mallory"))
 
-    for made in (stranger, posing):
-        with pytest.raises(GateRefused, match="not one of"):
-            checked(keys, made)
+    for approval in (stranger, impostor):
+        with raises_code(GateRefused, "approver-not-authorized"):
+            verify(keys, approval)
 
 
-def test_approval_after_the_keys_time_is_refused(keys: Callable[[str], Path]) -> None:
-    """The approvers file says until when a key counts."""
-    over = listed(f'chen.jing valid-before="20200101" {public(keys("chen.jing"))}')
+def test_approval_with_an_expired_key_is_rejected(keys: Callable[[str], Path]) -> None:
+    """The approvers file sets the expiry date of each key."""
+    expired = parse_approvers(f'chen.jing valid-before="20200101" {public(keys("chen.jing"))}')
 
-    with pytest.raises(GateRefused, match="counted until 2020-01-01"):
-        verify_approval(signed(keys), over)
+    with raises_code(GateRefused, "approver-not-authorized", match="2020-01-01"):
+        verify_approval(sign_as(keys), expired)
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", "\xff", json.dumps({"statement": 1}), "[" * 100000])
-def test_approval_file_with_anything_else_is_invalid(tmp_path: Path, text: str) -> None:
-    """What is no approval is told apart from one that does not count."""
+def test_malformed_approval_file_is_invalid_input(tmp_path: Path, text: str) -> None:
+    """A file that is not an approval raises another error than a rejected approval."""
     path = tmp_path / "a.approval"
     path.write_text(text, encoding="latin-1")
 
@@ -174,23 +178,23 @@ def test_approval_file_with_anything_else_is_invalid(tmp_path: Path, text: str) 
         read_approval(path)
 
 
-def test_approval_of_no_digest_or_no_name_is_invalid() -> None:
-    """A slip of the hand is told before anything is signed."""
+def test_statement_with_a_bad_digest_or_name_is_invalid() -> None:
+    """A typing error is reported before anything is signed."""
     for plan, who in (("a1b2", "chen.jing"), (PLAN, "*"), (PLAN, "-f")):
         with pytest.raises(InputInvalid):
             ApprovalStatement.new("quanzhou", plan, TOPOLOGY, who)
 
 
-def test_approvers_file_lies_with_the_topology_before_the_home(tmp_path: Path) -> None:
-    """The reviewed one counts first; one that others may write counts nothing, and none at all says how to make one."""
+def test_approvers_file_next_to_the_topology_takes_precedence(tmp_path: Path) -> None:
+    """A missing file and a file that others can write are both refused."""
     topology, home = tmp_path / "city.yaml", tmp_path / "home"
     home.mkdir()
-    with pytest.raises(GateRefused, match="no approvers file"):
+    with raises_code(GateRefused, "approvers-file-missing"):
         find_approvers_file(topology, home)
     (home / "approvers").touch(0o600)
     assert find_approvers_file(topology, home) == home / "approvers"
     (tmp_path / "city.approvers").touch(0o644)
     assert find_approvers_file(topology, home) == tmp_path / "city.approvers"
     (tmp_path / "city.approvers").chmod(0o666)
-    with pytest.raises(GateRefused, match="others"):
+    with raises_code(GateRefused, "approvers-file-writable"):
         find_approvers_file(topology, home)

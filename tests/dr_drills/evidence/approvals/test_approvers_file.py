@@ -1,4 +1,4 @@
-"""A list of approvers that the supervising party signed with a real key, and everything that is not one."""
+"""Tests that only an approvers list signed by the supervising party is trusted."""
 
 from __future__ import annotations
 
@@ -6,67 +6,77 @@ import pytest
 
 from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest, load_approvers
 from govcloud.errors import GateRefused
-from tests.dr_drills.evidence.approvals.conftest import CHEN, DAY, OFFICE, QUANZHOU, City, public
+from tests.dr_drills.error_codes import raises_code
+from tests.dr_drills.evidence.approvals.conftest import (
+    CHEN,
+    OFFICE,
+    QUANZHOU,
+    VALID_UNTIL,
+    SupervisedCloud,
+    public,
+)
 from topology.load import load_cloud
 
 
-def test_approver_whom_the_supervising_party_listed_counts(city: City) -> None:
-    """The run keeps who vouches for him, and the list with its signature."""
+def test_approver_on_the_signed_list_is_accepted(city: SupervisedCloud) -> None:
+    """The run records the signing party and the list itself."""
     city.sign(city.line(CHEN))
-    kept = city.approved().document()["approvers"]
+    recorded = city.approved().document()["approvers"]
 
-    assert (kept["party"], kept["list"]) == (OFFICE, city.line(CHEN))
-    assert kept["sha256"] == get_signed_approvers_digest(city.path, city.cloud, city.path.parent)
+    assert (recorded["party"], recorded["list"]) == (OFFICE, city.line(CHEN))
+    assert recorded["sha256"] == get_signed_approvers_digest(city.path, city.cloud, city.path.parent)
 
 
-def test_approver_whom_the_operator_added_is_refused_by_name(city: City) -> None:
-    """A fresh key on a further line counts for nobody, nor does a list without a signature."""
+def test_approver_added_by_the_operator_is_refused(city: SupervisedCloud) -> None:
+    """Neither a list changed after signing nor an unsigned list is accepted."""
     city.sign(city.line(CHEN))
     with city.file.open("a", encoding="utf-8") as file:
         file.write(city.line("li.na@digital-office"))
 
-    with pytest.raises(GateRefused, match=r"li.na@digital-office may not approve: .* not the one that digital-office"):
+    with raises_code(GateRefused, "approvers-list-unsigned", match=r"li.na@digital-office .* differs .*digital-office"):
         city.approved("li.na@digital-office")
     assert not get_signed_approvers_digest(city.path, city.cloud, city.path.parent)
     city.file.with_suffix(".approvers.sig").unlink()
-    with pytest.raises(GateRefused, match="digital-office has not signed"):
+    with raises_code(GateRefused, "approvers-list-unsigned", match="not signed"):
         city.approved()
 
 
-@pytest.mark.parametrize(("by", "cloud", "why"), [("lin.wei", "quanzhou", "signed the list"), (OFFICE, "x", "not the")])
-def test_list_signed_by_the_operator_or_for_another_cloud_is_refused(by: str, cloud: str, why: str, city: City) -> None:
-    """Whose signature it is counts, and what it was given for."""
+@pytest.mark.parametrize(("by", "cloud", "detail"), [("lin.wei", "quanzhou", "SHA256:"), (OFFICE, "x", "differs")])
+def test_list_signed_by_the_operator_or_for_another_cloud_is_refused(
+    by: str, cloud: str, detail: str, city: SupervisedCloud
+) -> None:
+    """Both the signing key and the signature's namespace are checked."""
     city.sign(city.line(CHEN), by=by, cloud=cloud)
 
-    with pytest.raises(GateRefused, match=why):
+    with raises_code(GateRefused, "approvers-list-unsigned", match=detail):
         city.approved()
 
 
 @pytest.mark.parametrize(
-    ("who", "until", "why"),
+    ("who", "until", "detail"),
     [
-        (CHEN, 'valid-before="20200101Z"', "counted until 2020-01-01"),
-        (CHEN, "", "without a last day"),
-        ("wang.fang@cloud-provider", DAY, "no party that supervises or uses"),
-        ("wang.fang", DAY, "no party that supervises or uses"),
+        (CHEN, 'valid-before="20200101Z"', "2020-01-01"),
+        (CHEN, "", "valid-before"),
+        ("wang.fang@cloud-provider", VALID_UNTIL, "NAME@PARTY"),
+        ("wang.fang", VALID_UNTIL, "NAME@PARTY"),
     ],
 )
 def test_approver_who_is_expired_or_of_the_operating_party_is_refused(
-    who: str, until: str, why: str, city: City
+    who: str, until: str, detail: str, city: SupervisedCloud
 ) -> None:
-    """Also where the supervising party signed it."""
+    """This holds even if the supervising party signed the list."""
     city.sign(city.line(who, until))
 
-    with pytest.raises(GateRefused, match=why):
+    with raises_code(GateRefused, "approver-not-authorized", match=detail):
         city.approved(who)
 
 
-def test_list_where_the_topology_names_no_key_counts_as_before(city: City) -> None:
-    """An unsigned file of plain names goes on working, and its worth is told."""
+def test_unsigned_list_is_accepted_if_the_topology_names_no_key(city: SupervisedCloud) -> None:
+    """A note says that the list is unsigned."""
     city.file.write_text(f"chen.jing {public(city.keys('chen.jing'))}", encoding="utf-8")
-    unnamed = City(city.path, load_cloud(QUANZHOU), city.keys)
+    unnamed = SupervisedCloud(city.path, load_cloud(QUANZHOU), city.keys)
 
     assert unnamed.approved("chen.jing").approvers["party"] == ""
-    found = load_approvers(city.path, unnamed.cloud, city.path.parent, "chen.jing")
-    assert "nobody vouches" in found.trust_note.en
+    approvers = load_approvers(city.path, unnamed.cloud, city.path.parent, "chen.jing")
+    assert "#who-may-approve" in approvers.trust_note.en
     assert not get_signed_approvers_digest(city.path, unnamed.cloud, city.path.parent)

@@ -1,4 +1,4 @@
-"""Who runs a command, whatever he calls himself."""
+"""Tests how the operator who runs a command is identified."""
 
 from __future__ import annotations
 
@@ -9,36 +9,37 @@ import pytest
 from dr_drills.evidence.approvals import operator_identity
 from dr_drills.evidence.approvals.operator_identity import get_operator_name, get_operator_names, require_named_operator
 from govcloud.errors import GateRefused
+from tests.dr_drills.error_codes import raises_code
 
 
 @pytest.fixture(autouse=True)
 def as_root(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Be root at a console to which nobody logged in by name."""
+    """Run as root, without a login UID or a sudo user."""
     monkeypatch.setattr("os.getuid", lambda: 0)
     monkeypatch.setattr(operator_identity, "LOGINUID_FILE", tmp_path / "loginuid")
     monkeypatch.setenv("LOGNAME", "root")
     monkeypatch.delenv("SUDO_USER", raising=False)
 
 
-def test_root_without_a_name_is_refused_and_told_how() -> None:
-    """What it says to do is enough."""
-    with pytest.raises(GateRefused, match="not a person") as refused:
+def test_anonymous_root_is_refused_with_a_fix() -> None:
+    """The fix names the variable to set."""
+    with raises_code(GateRefused, "operator-anonymous") as refused:
         require_named_operator()
 
     assert "LOGNAME=" in refused.value.fix.en
 
 
 @pytest.mark.parametrize("variable", ["SUDO_USER", "LOGNAME"])
-def test_root_who_says_who_he_is_has_that_name(variable: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """By sudo, or by his word."""
+def test_root_is_named_by_sudo_user_or_logname(variable: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Either variable is enough."""
     monkeypatch.setenv(variable, "lin.wei")
 
     require_named_operator()
     assert get_operator_name() == "lin.wei"
 
 
-def test_name_that_somebody_logged_in_by_cannot_be_chosen_away(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """The kernel's word goes before his own; both are his."""
+def test_login_uid_takes_precedence_over_the_environment(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """All of the names still count as the operator's."""
     (tmp_path / "loginuid").write_text("1", encoding="ascii")
     monkeypatch.setenv("LOGNAME", "chen.jing")
 

@@ -1,4 +1,4 @@
-"""A real store of three members on this machine's loopback addresses, which tests may stop one by one."""
+"""A real three-member etcd cluster on loopback addresses, whose members tests can stop individually."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ TTL_S = 3
 
 
 class Trio:
-    """Three members; each has the number of its site."""
+    """Three etcd members, numbered 0 to 2 like the sites they represent."""
 
     def __init__(self, program: str, folder: Path) -> None:
         self.folder, self._program = folder, program
@@ -37,11 +37,11 @@ class Trio:
     def start(self, number: int) -> None:
         running = self._running.get(number)
         if running is None or running.poll() is not None:
-            words = [self._program, *self._words(number)]
-            self._running[number] = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            argv = [self._program, *self._build_options(number)]
+            self._running[number] = subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def stop(self, *numbers: int) -> None:
-        """Kill members as the loss of their sites does."""
+        """Kill members, as the loss of their sites would."""
         for number in numbers:
             if number in self._running:
                 process = self._running.pop(number)
@@ -49,7 +49,7 @@ class Trio:
                 process.wait(10)
 
     def heal(self) -> None:
-        """Start all and wait for a majority."""
+        """Start all members and wait for quorum."""
         for number in range(3):
             self.start(number)
         until = time.monotonic() + 30
@@ -69,37 +69,37 @@ class Trio:
     def elsewhere(self) -> ReplicationTargets:
         return ReplicationTargets(self.quorum(), ttl_s=TTL_S)
 
-    def _words(self, number: int) -> list[str]:
-        here = ADDRESSES[number]
-        said = {
+    def _build_options(self, number: int) -> list[str]:
+        address = ADDRESSES[number]
+        options = {
             "name": f"member-{number}",
             "data-dir": self.folder / f"data-{number}",
-            "listen-client-urls": f"https://{here}:{self.client}",
-            "advertise-client-urls": f"https://{here}:{self.client}",
-            "listen-peer-urls": f"http://{here}:{self._peer}",
-            "initial-advertise-peer-urls": f"http://{here}:{self._peer}",
+            "listen-client-urls": f"https://{address}:{self.client}",
+            "advertise-client-urls": f"https://{address}:{self.client}",
+            "listen-peer-urls": f"http://{address}:{self._peer}",
+            "initial-advertise-peer-urls": f"http://{address}:{self._peer}",
             "initial-cluster": ",".join(f"member-{n}=http://{ADDRESSES[n]}:{self._peer}" for n in range(3)),
             "client-cert-auth": "true",
             "trusted-ca-file": self.folder / "ca",
             "cert-file": self.folder / "host",
             "key-file": self.folder / "key",
         }
-        return [f"--{name}={value}" for name, value in said.items()]
+        return [f"--{name}={value}" for name, value in options.items()]
 
 
 @pytest.fixture(scope="session")
 def members(etcd_program: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Trio]:
-    """Return the members; they end with the tests."""
-    made = Trio(etcd_program, tmp_path_factory.mktemp("trio"))
+    """Return the etcd cluster, which is stopped when the test session ends."""
+    cluster = Trio(etcd_program, tmp_path_factory.mktemp("trio"))
     try:
-        yield made
+        yield cluster
     finally:
-        made.stop(0, 1, 2)
+        cluster.stop(0, 1, 2)
 
 
 @pytest.fixture
 def trio(members: Trio, monkeypatch: pytest.MonkeyPatch) -> Trio:
-    """Return the members, all up and without any run."""
+    """Return the etcd cluster with all members running and no drill keys."""
     monkeypatch.setattr(etcd, "PORT", members.client)
     members.heal()
     everything = {"key": etcd.encode_base64(DRILLS_PREFIX), "range_end": etcd.encode_base64(DRILLS_PREFIX[:-1] + "0")}

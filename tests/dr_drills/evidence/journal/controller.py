@@ -1,4 +1,4 @@
-"""A controller in a process of its own: begins or resumes a run, says so, then dies as told; argv is its orders."""
+"""A drill controller that tests run as a subprocess: it starts a journal, prints a line, then dies or waits."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from health.probes import etcd
 from health.probes.credentials import ProbeCredentials
 
 
-def main(folder: str, keys: str, port: str, addresses: str, ttl: str, boot: str, fate: str) -> None:
-    """Write a fault's intent; then `die` by kill -9, or `stay`. A `boot` of its own makes it another machine."""
+def main(folder: str, keys: str, port: str, addresses: str, ttl: str, boot: str, ending: str) -> None:
+    """Journal a fault intent, then `die` by SIGKILL or `stay`. A `boot` id simulates another machine."""
     etcd.PORT = int(port)
     if boot:
         setattr(lock_holder, "read_boot_id", lambda: boot)  # noqa: B010 - the name is one that the module only imports
     authority, certificate, key = (
         Path(keys, name).read_text(encoding="ascii") for name in ("ca", "operator", "operator-key")
     )
-    elsewhere = ReplicationTargets(
+    targets = ReplicationTargets(
         EtcdClient("quorum", tuple(addresses.split(",")), ProbeCredentials(authority, certificate, key)), ttl_s=int(ttl)
     )
-    journal = Journal.begin(Path(folder), Path(folder).name, {}, targets=elsewhere)
+    journal = Journal.begin(Path(folder), Path(folder).name, {}, targets=targets)
     journal.append(EventKind.FAULT_INTENT, "cut-site", fault="cut", target={"kind": "site", "name": "donghai"})
     sys.stdout.write("written\n")
     sys.stdout.flush()
-    if fate == "die":
+    if ending == "die":
         os.kill(os.getpid(), 9)
     time.sleep(120)
 

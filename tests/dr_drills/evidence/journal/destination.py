@@ -1,4 +1,4 @@
-"""A place at another site that is a folder of this machine."""
+"""A local directory that stands in for a journal head destination at another site."""
 
 from __future__ import annotations
 

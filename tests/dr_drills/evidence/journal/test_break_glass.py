@@ -1,4 +1,4 @@
-"""Going on without a majority: from what one real member remembers, and only if two persons signed that."""
+"""Tests resuming without etcd quorum: from one member's data, and only with two people's signatures."""
 
 from __future__ import annotations
 
@@ -12,8 +12,16 @@ from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import JOURNAL
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.journal.conftest import ADDRESSES, Trio
-from tests.dr_drills.evidence.journal.test_etcd_store import CUT, RUN, begun, kept, kinds, resumed
+from tests.dr_drills.evidence.journal.test_etcd_store import (
+    CUT,
+    RUN,
+    begin_journal,
+    list_etcd_kinds,
+    list_file_kinds,
+    resume_journal,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -25,16 +33,16 @@ class Signature:
     key: str
 
 
-def test_break_glass_with_a_majority_is_refused(trio: Trio, tmp_path: Path) -> None:
-    """Nothing is broken where nothing is stuck."""
-    begun(tmp_path, trio).close()
+def test_break_glass_with_quorum_is_refused(trio: Trio, tmp_path: Path) -> None:
+    """The normal way to resume still works then."""
+    begin_journal(tmp_path, trio).close()
 
-    with pytest.raises(GateRefused, match="majority of the store answers"):
+    with raises_code(GateRefused, "break-glass-unnecessary"):
         resume_without_quorum(tmp_path / RUN, trio.quorum(), (), {})
 
 
 @pytest.mark.parametrize(
-    "by",
+    "signers",
     [
         (),
         (("lin", "k1"),),
@@ -43,65 +51,67 @@ def test_break_glass_with_a_majority_is_refused(trio: Trio, tmp_path: Path) -> N
         (("lin", "k1"), ("", "k2")),
     ],
 )
-def test_break_glass_without_two_persons_is_refused(
-    by: tuple[tuple[str, str], ...], trio: Trio, tmp_path: Path
+def test_break_glass_without_two_people_is_refused(
+    signers: tuple[tuple[str, str], ...], trio: Trio, tmp_path: Path
 ) -> None:
-    """One person is not two, whatever they sign twice and under whose name; nothing is written."""
-    with begun(tmp_path / "a", trio) as journal:
+    """A repeated name or key counts once, and no journal is written."""
+    with begin_journal(tmp_path / "a", trio) as journal:
         digest = digest_to_sign(RUN, journal.events[-1])
     trio.stop(0, 1)
 
-    with pytest.raises(GateRefused, match="two persons must sign"):
-        resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), [Signature(who, digest, key) for who, key in by], {})
+    with raises_code(GateRefused, "break-glass-signatures-missing"):
+        resume_without_quorum(
+            tmp_path / "b" / RUN, trio.quorum(), [Signature(who, digest, key) for who, key in signers], {}
+        )
     assert not (tmp_path / "b" / RUN / JOURNAL).exists()
 
 
-def test_break_glass_goes_on_from_what_one_member_has_seen(trio: Trio, tmp_path: Path) -> None:
-    """From the last survivor's memory, signed by two over that very event; later the store takes the longer chain."""
-    with begun(tmp_path / "a", trio) as journal:
+def test_break_glass_resumes_from_the_surviving_member(trio: Trio, tmp_path: Path) -> None:
+    """Two people sign its last event, and etcd later receives the longer journal."""
+    with begin_journal(tmp_path / "a", trio) as journal:
         journal.append(EventKind.FAULT_INTENT, "cut-site", **CUT)
         head = journal.head
     trio.stop(0, 1)
-    seen = read_newest_member_journal(trio.quorum(), RUN)
-    signed = [Signature(who, digest_to_sign(RUN, seen.events[-1]), f"key of {who}") for who in ("lin", "chen")]
-    with resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {"operator": "lin"}) as here:
-        told = here.events[2]
-        here.append(EventKind.STEP_DONE, "promote-dr", step="promote-dr")
+    surviving = read_newest_member_journal(trio.quorum(), RUN)
+    signed = [Signature(who, digest_to_sign(RUN, surviving.events[-1]), f"key of {who}") for who in ("lin", "chen")]
+    with resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {"operator": "lin"}) as resumed:
+        event = resumed.events[2]
+        resumed.append(EventKind.STEP_DONE, "promote-dr", step="promote-dr")
 
-    assert seen.events[-1].digest == head.digest
-    assert (told.kind, told.data["signed"], told.data["member"]) == (
+    assert surviving.events[-1].digest == head.digest
+    assert (event.kind, event.data["signed"], event.data["member"]) == (
         EventKind.BREAK_GLASS,
         ["lin", "chen"],
         ADDRESSES[2],
     )
     trio.heal()
-    with resumed(tmp_path / "b", trio):
+    with resume_journal(tmp_path / "b", trio):
         pass
-    assert kept(trio) == kinds(tmp_path / "b")
+    assert list_etcd_kinds(trio) == list_file_kinds(tmp_path / "b")
 
 
-def test_break_glass_outranks_what_the_city_wrote_meanwhile(trio: Trio, tmp_path: Path) -> None:
-    """Two persons decided: the city's controller is superseded, its events stay as evidence, its fault is healed."""
-    journal = begun(tmp_path / "a", trio)
+def test_break_glass_supersedes_the_original_controller(trio: Trio, tmp_path: Path) -> None:
+    """A fault that the original controller journaled meanwhile is carried over so that it gets healed."""
+    journal = begin_journal(tmp_path / "a", trio)
     assert journal.flush()
     trio.stop(0, 1)
-    seen = read_newest_member_journal(trio.quorum(), RUN)
-    signed = [Signature(who, digest_to_sign(RUN, seen.events[-1]), f"key of {who}") for who in ("lin", "chen")]
+    surviving = read_newest_member_journal(trio.quorum(), RUN)
+    signed = [Signature(who, digest_to_sign(RUN, surviving.events[-1]), f"key of {who}") for who in ("lin", "chen")]
     resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {}).close()
     journal.append(EventKind.FAULT_INTENT, "cut-site", **CUT)
     trio.heal()
     assert journal.flush(15)
     journal.close()
-    with resumed(tmp_path / "b", trio) as here:
-        fault = here.events[-1]
+    with resume_journal(tmp_path / "b", trio) as resumed:
+        fault = resumed.events[-1]
 
     assert (fault.kind, fault.data["target"]) == (EventKind.FAULT_INTENT, CUT["target"])
-    assert kept(trio) == kinds(tmp_path / "b")
+    assert list_etcd_kinds(trio) == list_file_kinds(tmp_path / "b")
 
 
-def test_last_seen_without_any_member_is_no_answer(trio: Trio) -> None:
-    """Where all is dark nothing is invented."""
+def test_reading_the_journal_fails_if_no_member_responds(trio: Trio) -> None:
+    """No journal is returned when all members are down."""
     trio.stop(0, 1, 2)
 
-    with pytest.raises(NoAnswer, match="no member"):
+    with raises_code(NoAnswer, "journal-etcd-unavailable"):
         read_newest_member_journal(trio.quorum(), RUN)

@@ -1,4 +1,4 @@
-"""Heads where an operator can add and not change: real places, and what he may try there."""
+"""Tests append-only archives of journal heads on a real directory, PostgreSQL table and S3 bucket."""
 
 from __future__ import annotations
 
@@ -32,27 +32,27 @@ FACTS = {"run": RUN, "cloud": "quanzhou"}
 
 
 @contextmanager
-def only_added_to(folder: Path) -> Iterator[None]:
-    """Let nothing in a folder be removed or renamed, as the machine that serves it can."""
+def append_only(folder: Path) -> Iterator[None]:
+    """Make a directory append-only, as the server that exports it can."""
     if subprocess.run(["chattr", "+a", str(folder)], capture_output=True, timeout=20, check=False).returncode:
-        pytest.skip("this file system, or this account, can't make a folder that is only added to")
+        pytest.skip("this file system, or this account, cannot make a directory append-only")
     try:
         yield
     finally:
         subprocess.run(["chattr", "-a", str(folder)], timeout=20, check=True)
 
 
-def begun(folder: Path, place: HeadArchive) -> None:
-    """Leave a run that failed, its heads laid down at a place."""
-    with Journal.begin(folder, RUN, FACTS, targets=ReplicationTargets.from_clusters((), [place])) as journal:
+def record_failed_run(folder: Path, archive: HeadArchive) -> None:
+    """Journal a failed run and store its heads in an archive."""
+    with Journal.begin(folder, RUN, FACTS, targets=ReplicationTargets.from_clusters((), [archive])) as journal:
         journal.append(EventKind.PHASE_ENDED, "gate", phase="gate")
-        assert journal.flush() == (place.name,)
+        assert journal.flush() == (archive.name,)
         journal.append(EventKind.RUN_ENDED, "", verdict="fail")
-        assert journal.flush() == (place.name,)
+        assert journal.flush() == (archive.name,)
 
 
 def forge(folder: Path) -> JournalHead:
-    """Write the journal anew, whole in itself, with the head beside it."""
+    """Replace the journal and its head with a consistent forgery of a passed run."""
     first = build_next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", FACTS)
     forged = [first, build_next_event(first, first.at, 2.0, EventKind.RUN_ENDED, "", {"verdict": "pass"})]
     (folder / JOURNAL).write_bytes(encode_events(forged))
@@ -60,39 +60,37 @@ def forge(folder: Path) -> JournalHead:
     return build_head(forged)
 
 
-def test_folder_of_the_supervising_party_vouches_for_a_run(tmp_path: Path) -> None:
-    """The honest run passes; written anew it fails, also after its forger has laid its head down there."""
+def test_archived_heads_expose_a_rewritten_journal(tmp_path: Path) -> None:
+    """The original passes, and the forgery fails even after its head is added to the archive."""
     (tmp_path / "mail").mkdir()
-    place = HeadArchive(f"file://{tmp_path}/mail", "quanzhou")
-    begun(tmp_path / "run", place)
-    assert [head.seq for head in place.list_heads(RUN)] == [1, 2]
-    assert audit(tmp_path / "run", kept=place.list_heads(RUN)) == ()
+    archive = HeadArchive(f"file://{tmp_path}/mail", "quanzhou")
+    record_failed_run(tmp_path / "run", archive)
+    assert [head.seq for head in archive.list_heads(RUN)] == [1, 2]
+    assert audit(tmp_path / "run", kept=archive.list_heads(RUN)) == ()
 
     forged = forge(tmp_path / "run")
     assert [finding.verdict for finding in audit(tmp_path / "run")] == [Verdict.UNKNOWN]
-    assert put_head(place, forged) is None
-    assert Verdict.FAIL in {finding.verdict for finding in audit(tmp_path / "run", kept=place.list_heads(RUN))}
+    assert put_head(archive, forged) is None
+    assert Verdict.FAIL in {finding.verdict for finding in audit(tmp_path / "run", kept=archive.list_heads(RUN))}
 
 
-def test_folder_that_is_only_added_to_takes_heads_and_gives_none_back(tmp_path: Path) -> None:
-    """Not even root can take one away while the machine that serves the folder says so."""
+def test_heads_in_an_append_only_folder_cannot_be_removed(tmp_path: Path) -> None:
+    """Not even root can delete or rename them."""
     (tmp_path / "mail").mkdir()
-    place = HeadArchive(f"file://{tmp_path}/mail", "quanzhou")
-    with only_added_to(tmp_path / "mail"):
-        begun(tmp_path / "run", place)
+    archive = HeadArchive(f"file://{tmp_path}/mail", "quanzhou")
+    with append_only(tmp_path / "mail"):
+        record_failed_run(tmp_path / "run", archive)
         for file in (tmp_path / "mail").iterdir():
             with pytest.raises(PermissionError):
                 file.unlink()
             with pytest.raises(PermissionError):
                 file.rename(tmp_path / "gone")
 
-        assert audit(tmp_path / "run", kept=place.list_heads(RUN)) == ()
+        assert audit(tmp_path / "run", kept=archive.list_heads(RUN)) == ()
 
 
-def test_table_that_operators_may_only_insert_into_keeps_every_head(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """With INSERT and SELECT alone a drill lays its heads down, and its operator can neither change nor remove them."""
+def test_heads_in_an_insert_only_table_cannot_be_changed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """INSERT and SELECT are enough for a drill and allow no update or delete."""
     with running(certified("127.0.0.1")) as server:
         server.admin("CREATE ROLE drills LOGIN PASSWORD 'of a test'")
         server.admin("ALTER ROLE drills SET synchronous_commit = 'local'")
@@ -103,43 +101,43 @@ def test_table_that_operators_may_only_insert_into_keeps_every_head(
         server.admin("GRANT SELECT, INSERT ON govcloud_store TO drills")
         monkeypatch.setenv("PGPASSWORD", "of a test")
         address = f"postgresql://drills@127.0.0.1:{server.port}/{DATABASE}"
-        place = HeadArchive(address, "quanzhou")
-        begun(tmp_path / "run", place)
+        archive = HeadArchive(address, "quanzhou")
+        record_failed_run(tmp_path / "run", archive)
         with psycopg.connect(address, autocommit=True) as operator:
-            for words in (b"DELETE FROM govcloud_store", b"UPDATE govcloud_store SET name = 'x'"):
+            for statement in (b"DELETE FROM govcloud_store", b"UPDATE govcloud_store SET name = 'x'"):
                 with pytest.raises(psycopg.errors.InsufficientPrivilege):
-                    operator.execute(words)
+                    operator.execute(statement)
 
-        assert audit(tmp_path / "run", kept=place.list_heads(RUN)) == ()
+        assert audit(tmp_path / "run", kept=archive.list_heads(RUN)) == ()
 
 
 @pytest.mark.slow
-def test_bucket_with_versions_tells_heads_that_were_deleted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Who may delete, as operators of a shared store must, hides a head from a list and not from the one who verifies."""
-    with bucket(tmp_path) as found:
-        for name, value in found.settings.items():
+def test_versioned_bucket_still_lists_deleted_heads(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An operator who may delete objects cannot hide a head from the verifier."""
+    with bucket(tmp_path) as s3:
+        for name, value in s3.settings.items():
             monkeypatch.setenv(name, value)
-        versioned = f"{found.settings['AWS_ENDPOINT_URL']}/govcloud?versioning"
+        versioned = f"{s3.settings['AWS_ENDPOINT_URL']}/govcloud?versioning"
         on = '<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Status>Enabled</Status>'
-        answer = requests.put(versioned, data=f"{on}</VersioningConfiguration>", timeout=20)
-        assert answer.ok, answer.text
-        place, store = (
-            HeadArchive(f"{found.address}?checksum=SHA256", "quanzhou"),
-            open_state_backend(found.address, os.environ),
+        response = requests.put(versioned, data=f"{on}</VersioningConfiguration>", timeout=20)
+        assert response.ok, response.text
+        archive, store = (
+            HeadArchive(f"{s3.address}?checksum=SHA256", "quanzhou"),
+            open_state_backend(s3.address, os.environ),
         )
-        begun(tmp_path / "run", place)
+        record_failed_run(tmp_path / "run", archive)
         names = store.names("heads/")
         for name in names:
             store.delete(name)
-        put_head(place, forge(tmp_path / "run"))
+        put_head(archive, forge(tmp_path / "run"))
 
         assert len(names) == 2
         assert len(store.names("heads/")) == 1
-        assert Verdict.FAIL in {finding.verdict for finding in audit(tmp_path / "run", kept=place.list_heads(RUN))}
+        assert Verdict.FAIL in {finding.verdict for finding in audit(tmp_path / "run", kept=archive.list_heads(RUN))}
 
 
-def test_folder_that_is_not_mounted_is_told_and_not_made(tmp_path: Path) -> None:
-    """An empty folder in its place would take heads that nobody ever sees."""
+def test_missing_archive_folder_is_reported_and_not_created(tmp_path: Path) -> None:
+    """It may be an unmounted share, and nobody would see heads written there."""
     failed = put_head(HeadArchive(f"file://{tmp_path}/away", "quanzhou"), JournalHead(RUN, 1, "a" * 64, ""))
 
     assert isinstance(failed, OutsideFailed)

@@ -1,12 +1,12 @@
-"""The newest head reaches every place that takes it; one that misses a call is asked again."""
+"""Tests that the newest journal head is sent to each destination, with a limited number of retries."""
 
 from dr_drills.evidence.journal.head_replicator import ATTEMPTS, HeadReplicator
 from dr_drills.evidence.journal.heads import build_head
-from tests.dr_drills.evidence.journal.test_verify import chain
+from tests.dr_drills.evidence.journal.test_verify import build_chain
 
 
-class Busy:
-    """A place that fails its first calls."""
+class FlakyDestination:
+    """A head destination whose first calls fail."""
 
     name = "busy"
 
@@ -19,25 +19,25 @@ class Busy:
             raise TimeoutError("timed out")
 
 
-def settled(place: Busy) -> tuple[str, ...]:
-    """Return who has the head after all attempts."""
-    copies = HeadReplicator([place])
-    copies.put(build_head(chain(3)))
+def replicate_head(destination: FlakyDestination) -> tuple[str, ...]:
+    """Return the destinations that have the head after all attempts."""
+    replicator = HeadReplicator([destination])
+    replicator.put(build_head(build_chain(3)))
     try:
-        return copies.flush(10)
+        return replicator.flush(10)
     finally:
-        copies.close(0)
+        replicator.close(0)
 
 
-def test_place_that_misses_calls_is_asked_again() -> None:
-    """The newest head arrives in the end."""
-    place = Busy(ATTEMPTS - 1)
-    assert settled(place) == ("busy",)
-    assert place.calls == ATTEMPTS
+def test_failing_destination_is_retried() -> None:
+    """The head arrives on the last attempt."""
+    destination = FlakyDestination(ATTEMPTS - 1)
+    assert replicate_head(destination) == ("busy",)
+    assert destination.calls == ATTEMPTS
 
 
-def test_place_that_never_answers_is_given_up() -> None:
-    """Nobody waits for it any longer."""
-    place = Busy(ATTEMPTS + 1)
-    assert settled(place) == ()
-    assert place.calls == ATTEMPTS
+def test_destination_that_keeps_failing_is_given_up() -> None:
+    """It is tried ATTEMPTS times."""
+    destination = FlakyDestination(ATTEMPTS + 1)
+    assert replicate_head(destination) == ()
+    assert destination.calls == ATTEMPTS

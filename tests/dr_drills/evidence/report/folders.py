@@ -1,4 +1,4 @@
-"""Folders of runs that never were."""
+"""Writes the run directories of synthetic drills."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from dr_drills.workloads.attempts import Attempt
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
 
 
-def lay(folder: Path, events: Sequence[Event], tried: Sequence[Attempt]) -> Path:
-    """Write a run's folder as an executor leaves it, its report included."""
+def write_run(folder: Path, events: Sequence[Event], tried: Sequence[Attempt]) -> Path:
+    """Write a run directory as a drill leaves it, including the report."""
     folder.mkdir(parents=True)
     (folder / JOURNAL).write_bytes(encode_events(events))
     write_json_atomically(folder / HEAD, build_head(events).document())
-    (folder / ATTEMPTS_FILE).write_bytes(recorded(tried))
+    (folder / ATTEMPTS_FILE).write_bytes(encode_attempts(tried))
     write_report(folder, ["anxi"])
     return folder
 
 
-def recorded(tried: Sequence[Attempt]) -> bytes:
-    return b"".join(json.dumps(asdict(one)).encode() + b"\n" for one in tried)
+def encode_attempts(tried: Sequence[Attempt]) -> bytes:
+    return b"".join(json.dumps(asdict(attempt)).encode() + b"\n" for attempt in tried)
 
 
 def good_run(folder: Path, **changes: Any) -> Path:
-    """Write a run that passes, its attempts told by their digest."""
-    digest = hashlib.sha256(recorded(attempts())).hexdigest()
-    return lay(folder, site_lost({"attempts_sha256": digest, **changes}), attempts())
+    """Write a passing run whose journal has the digest of its attempts file."""
+    digest = hashlib.sha256(encode_attempts(attempts())).hexdigest()
+    return write_run(folder, site_lost({"attempts_sha256": digest, **changes}), attempts())

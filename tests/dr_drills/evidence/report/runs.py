@@ -1,4 +1,4 @@
-"""Event logs of runs that never were, built as an executor would write them."""
+"""Builds the journal events and client attempts of synthetic drills."""
 
 from __future__ import annotations
 
@@ -80,8 +80,8 @@ MgAAAFMAAAALc3NoLWVkMjU1MTkAAABAGRgK8x5Qi+4HcFOwvkrrCVU3GG80pGTmKSY2Vv
 oaSwvr1VhttPIibhWvJ2CLqljifMTaLa9LSpsr8wSfcOFVBw==
 -----END SSH SIGNATURE-----
 """
-SAID = ApprovalStatement("quanzhou", "a91c" * 16, "3b5d" * 16, "chen.jing", "2026-11-22T01:50:00+00:00", "5e" * 16)
-AGREED: dict[str, Any] = VerifiedApproval(Approval(SAID.text, SIGNATURE), KEY, ("chen.jing",)).document()
+STATEMENT = ApprovalStatement("quanzhou", "a91c" * 16, "3b5d" * 16, "chen.jing", "2026-11-22T01:50:00+00:00", "5e" * 16)
+AGREED: dict[str, Any] = VerifiedApproval(Approval(STATEMENT.text, SIGNATURE), KEY, ("chen.jing",)).document()
 FAULT: dict[str, Any] = {
     "fault": "cut",
     "target": {"kind": "site", "name": "donghai"},
@@ -101,14 +101,14 @@ FAULT_T, HOLD_END = 14.0, 96.0
 
 @dataclass
 class Builder:
-    """Writes events at times that are told in seconds since the run began."""
+    """Appends journal events at times given in seconds since the start of the run."""
 
     events: list[Event] = field(default_factory=list)
 
     def at(self, t: float, kind: EventKind, row: str = "", /, **data: Any) -> None:
-        told = (START + timedelta(seconds=t)).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        timestamp = (START + timedelta(seconds=t)).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         last = self.events[-1] if self.events else None
-        self.events.append(build_next_event(last, told, CLOCK_S + t, kind, row, data))
+        self.events.append(build_next_event(last, timestamp, CLOCK_S + t, kind, row, data))
 
     def phase(self, name: str, began: float, ended: float) -> None:
         self.at(began, EventKind.PHASE_BEGAN, name, phase=name)
@@ -116,7 +116,7 @@ class Builder:
 
 
 def outage(client: tuple[str, str, str, float], hz: float = 10.0) -> dict[str, Any]:
-    """Return what is measured of a client that was without service for so many seconds after the fault."""
+    """Return the measurement of a client whose outage lasted the given seconds after the fault."""
     name, service, kind, seconds = client
     tried = round(HOLD_END * hz)
     return {
@@ -159,10 +159,7 @@ def measured(clients: Iterable[tuple[str, str, str, float]] = CLIENTS) -> dict[s
 def site_lost(
     changes: Mapping[str, Any] | None = None, agreed: Mapping[str, Any] | None = None, **facts: Any
 ) -> tuple[Event, ...]:
-    """Return the events of a site lost and found again; `changes` are of what was measured, `facts` of the run.
-
-    `agreed` is what the approval says otherwise.
-    """
+    """Return the events of a site-loss drill; `changes`, `agreed` and `facts` override measurements, approval, start."""
     run = Builder()
     run.at(0.0, EventKind.RUN_BEGAN, **{**FACTS, **facts})
     run.phase("gate", 0.02, 2.9)
@@ -172,7 +169,7 @@ def site_lost(
     run.at(13.2, EventKind.FAULT_INTENT, "cut-site", **FAULT)
     run.at(FAULT_T, EventKind.FAULT_INJECTED, "cut-site", **FAULT)
     run.at(14.1, EventKind.PHASE_ENDED, "inject", phase="inject", seconds=1.0, verdict="pass")
-    _recovered(run)
+    _add_recovery_events(run)
     run.phase("hold", 38.4, HOLD_END)
     run.at(96.1, EventKind.PHASE_BEGAN, "heal", phase="heal")
     run.at(96.2, EventKind.HEAL_INTENT, "cut-site", **FAULT)
@@ -185,7 +182,7 @@ def site_lost(
     return tuple(run.events)
 
 
-def _recovered(run: Builder) -> None:
+def _add_recovery_events(run: Builder) -> None:
     lease, write = ({k: v for k, v in step.items() if k not in {"id", "timeout_s", "reason"}} for step in STEPS)
     run.phase("detect", 14.2, 15.6)
     run.phase("decide", 15.6, 15.9)
@@ -200,7 +197,7 @@ def _recovered(run: Builder) -> None:
 
 
 def without(events: Iterable[Event], *kinds: EventKind) -> tuple[Event, ...]:
-    """Return the run chained anew without events of some kinds."""
+    """Return the run without events of the given kinds, with a valid hash chain."""
     left: list[Event] = []
     for event in events:
         if event.kind not in kinds:
@@ -214,8 +211,8 @@ def without(events: Iterable[Event], *kinds: EventKind) -> tuple[Event, ...]:
 def attempts(
     clients: Iterable[tuple[str, str, str, float]] = CLIENTS, until: float = HOLD_END + 1
 ) -> tuple[Attempt, ...]:
-    """Return ten attempts a second of each client, refused or in doubt while it had no service."""
-    made = []
+    """Return ten attempts per second for each client; those during its outage are refused or indeterminate."""
+    result = []
     for name, _service, _kind, seconds in clients:
         for number in range(30, round(until * 10)):
             t, back = number / 10, FAULT_T + seconds
@@ -223,5 +220,5 @@ def attempts(
             if FAULT_T <= t < back:
                 outcome = AttemptOutcome.INDETERMINATE if t < FAULT_T + 0.9 else AttemptOutcome.REFUSED
             began = CLOCK_S + t
-            made.append(Attempt(name, f"{name}-{number}", began, began + 0.02, outcome, "anxi"))
-    return tuple(made)
+            result.append(Attempt(name, f"{name}-{number}", began, began + 0.02, outcome, "anxi"))
+    return tuple(result)

@@ -13,7 +13,7 @@ def judge(down_s: float, pause: tuple[float, float], *, is_legacy: bool = False)
     """Return verdict and bounds of a run with an RTO of 60 s; one client is silent between two times after the fault."""
     fault_s = CLOCK_S + FAULT_T
     tried = attempts([("writer", "db", "writer", down_s)])
-    tried = tuple(one for one in tried if not pause[0] < one.began_s - fault_s < pause[1])
+    tried = tuple(attempt for attempt in tried if not pause[0] < attempt.began_s - fault_s < pause[1])
     measured = combine_outages([compute_client_outage(tried, fault_s, 10.0)]).document()
     if is_legacy:
         del measured["observed"]

@@ -1,4 +1,4 @@
-"""Drills and rehearsed restores as metrics, and their way to the monitoring servers."""
+"""Tests the metrics of drills and restore rehearsals, and their upload to the monitoring servers."""
 
 from __future__ import annotations
 
@@ -25,17 +25,19 @@ REPORTS = {
 
 
 @pytest.fixture
-def home(tmp_path):
-    found = get_state_directory("town", {"GOVCLOUD_HOME": str(tmp_path)})
+def state_directory(tmp_path):
+    directory = get_state_directory("town", {"GOVCLOUD_HOME": str(tmp_path)})
     for run, report in REPORTS.items():
-        (found.folder / run).mkdir(parents=True)
-        (found.folder / run / "report.json").write_text(json.dumps(report))
-    return found
+        (directory.folder / run).mkdir(parents=True)
+        (directory.folder / run / "report.json").write_text(json.dumps(report))
+    return directory
 
 
-def test_last_run_that_ended_counts(home):
-    """An unknown verdict is no pass, rows that were not counted are not zero, and a restore is no rehearsal."""
-    assert [line.split() for line in render_report_metrics(home).splitlines() if not line.startswith("#")] == [
+def test_metrics_describe_the_last_finished_run(state_directory):
+    """An unknown verdict is not a pass, uncounted rows are not zero, and real restores are ignored."""
+    assert [
+        line.split() for line in render_report_metrics(state_directory).splitlines() if not line.startswith("#")
+    ] == [
         ['govcloud_drill_passed{scenario="cut"}', "0"],
         ['govcloud_drill_timestamp_seconds{scenario="cut"}', "86400.0"],
         ['govcloud_drill_outage_seconds{scenario="cut"}', "4.5"],
@@ -45,17 +47,17 @@ def test_last_run_that_ended_counts(home):
     ]
 
 
-def test_monitoring_server_that_is_away_holds_up_no_other(home, tmp_path, monkeypatch):
-    """It is named; the other has the file, readable by its exporter."""
-    file, said = tmp_path / "drills.prom", []
+def test_unreachable_monitoring_server_does_not_block_the_others(state_directory, tmp_path, monkeypatch):
+    """It is reported, and the other server gets a file that its exporter can read."""
+    file, notes = tmp_path / "drills.prom", []
     monkeypatch.setattr(publish, "FILE", str(file))
 
-    def run(host, words, seconds):
+    def run(host, argv, seconds):
         if host == "away":
-            raise NoAnswer(Text("dark", "无应答"))
-        subprocess.run(words, timeout=seconds, check=True, umask=0o077)
+            raise NoAnswer(Text("no route", "无应答"))
+        subprocess.run(argv, timeout=seconds, check=True, umask=0o077)
 
-    publish.publish_metrics(home, SimpleNamespace(run=run), ("away", "here"), said.append)
+    publish.publish_metrics(state_directory, SimpleNamespace(run=run), ("away", "here"), notes.append)
 
-    assert (file.read_text(), file.stat().st_mode & 0o777) == (render_report_metrics(home), 0o644)
-    assert [one.en for one in said] == ["away did not get the result: dark"]
+    assert (file.read_text(), file.stat().st_mode & 0o777) == (render_report_metrics(state_directory), 0o644)
+    assert ["away: no route" in note.en for note in notes] == [True]

@@ -1,4 +1,4 @@
-"""The page: whole by itself, safe whatever the names are, readable in a browser and on paper."""
+"""Tests that the HTML report is self-contained, escapes all input, and renders in a browser and in print."""
 
 from __future__ import annotations
 
@@ -15,9 +15,11 @@ import pytest
 
 from dr_drills.evidence import phases
 from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.report import words
 from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.page import compute_style_hash, render_report_html
 from dr_drills.evidence.report.words import PHASES
+from dr_drills.workloads.attempts import ClientKind
 from tests.dr_drills.evidence.report.runs import FAULT, SITES, attempts, measured, site_lost, without
 
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome")
@@ -25,14 +27,14 @@ NASTY = "</style><script>alert(1)</script><img src=x onerror=alert(1)>\"'{{ 7*7 
 
 
 class Elements(HTMLParser):
-    """Collects names of elements, their attributes and the text between."""
+    """An HTML parser that collects element names and attributes and checks that tags are balanced."""
 
-    def __init__(self, page: str) -> None:
+    def __init__(self, render_page: str) -> None:
         super().__init__()
         self.names: list[str] = []
         self.attributes: list[tuple[str, str | None]] = []
         self.open: list[str] = []
-        self.feed(page)
+        self.feed(render_page)
         self.close()
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
@@ -49,15 +51,15 @@ class Elements(HTMLParser):
         assert self.open.pop() == tag
 
 
-def page(events: Any = None, tried: Any = None) -> str:
+def render_page(events: Any = None, tried: Any = None) -> str:
     return render_report_html(
         build_drill_report(events or site_lost(), (), attempts() if tried is None else tried, ["anxi", "changle"])
     )
 
 
-def test_page_of_a_run_loads_nothing_from_anywhere() -> None:
-    """No script, no link, no picture, no address, no style that its policy does not name."""
-    shown = page()
+def test_page_loads_no_external_resources() -> None:
+    """It has no scripts, links or images, and only the style that its security policy names."""
+    shown = render_page()
     elements = Elements(shown)
     names = {name for name, _ in elements.attributes}
 
@@ -69,18 +71,18 @@ def test_page_of_a_run_loads_nothing_from_anywhere() -> None:
     assert elements.open == []
 
 
-def test_page_of_hostile_names_shows_them_as_text() -> None:
-    """What stands in a topology or a journal never becomes markup, nor a template."""
+def test_markup_in_names_is_shown_as_text() -> None:
+    """Text from a topology or a journal is never treated as HTML or as a template."""
     sites = {**SITES, "donghai": {**SITES["donghai"], "title": {"zh": NASTY, "en": NASTY}, "city": NASTY}}
     facts: dict[str, Any] = dict.fromkeys(("operator", "host", "cloud", "scenario", "level"), NASTY)
-    shown = page(site_lost(sites=sites, title={"zh": NASTY, "en": NASTY}, versions={NASTY: NASTY}, **facts))
+    shown = render_page(site_lost(sites=sites, title={"zh": NASTY, "en": NASTY}, versions={NASTY: NASTY}, **facts))
 
     assert not {"script", "img"} & set(Elements(shown).names)
     assert NASTY in html.unescape(shown)
 
 
-def test_page_of_a_run_convinces_by_its_facts() -> None:
-    """Verdict, people, hashes, bounds, ledger and chain head stand in it, in both languages."""
+def test_page_shows_the_facts_of_the_run() -> None:
+    """It has the verdict, people, digests, outage bounds, write counts and journal head."""
     document = build_drill_report(site_lost(), (), attempts(), ["anxi", "changle"])
     shown = render_report_html(document)
 
@@ -103,10 +105,10 @@ def test_page_of_a_run_convinces_by_its_facts() -> None:
         assert fact in shown
 
 
-def test_page_of_a_bad_run_tells_why_first() -> None:
-    """Each rule that does not pass is above the figures; nothing unknown is shown as a number."""
+def test_page_of_a_failed_run_shows_the_reasons_first() -> None:
+    """The failed rules precede the figures, and no unknown value is shown as a number."""
     bad = site_lost({"whole": {**measured()["whole"], "seconds": None, "high_s": None}})
-    shown = page(without(bad, EventKind.HEALED, EventKind.RUN_ENDED))
+    shown = render_page(without(bad, EventKind.HEALED, EventKind.RUN_ENDED))
 
     assert "FAIL" in shown
     assert shown.index("观测期内服务未恢复") < shown.index('class="cards"')
@@ -115,9 +117,9 @@ def test_page_of_a_bad_run_tells_why_first() -> None:
 
 
 @pytest.mark.parametrize("count", [0, 1, 12])
-def test_page_of_a_run_cut_short_is_still_a_page(count: int) -> None:
-    """Whatever the events that there are: a page, and never a pass."""
-    shown = page(site_lost()[:count] or without(site_lost(), *EventKind), ())
+def test_page_of_an_incomplete_run_renders_without_a_pass(count: int) -> None:
+    """Any prefix of the journal can be rendered."""
+    shown = render_page(site_lost()[:count] or without(site_lost(), *EventKind), ())
 
     assert "PASS" not in shown.split("</h1>")[1].split("</header>")[0]
 
@@ -131,19 +133,25 @@ def test_page_of_a_run_cut_short_is_still_a_page(count: int) -> None:
         ({"kind": "host", "name": "citizen-db-donghai-1"}, 0, 0),
     ],
 )
-def test_page_map_marks_the_lines_that_broke(target: dict[str, str], lost: int, slow: int) -> None:
-    """A site takes its lines with it, a carrier all of its own, a host none."""
-    events = [e if "fault" not in e.data else _aimed(e, target) for e in site_lost()]
-    shown = page(tuple(events))
+def test_site_map_marks_the_links_that_failed(target: dict[str, str], lost: int, slow: int) -> None:
+    """A site fault marks the site's links, a carrier fault the carrier's, and a host fault none."""
+    events = [e if "fault" not in e.data else _with_target(e, target) for e in site_lost()]
+    shown = render_page(tuple(events))
 
     assert shown.count('class="line lost"') == lost
     assert shown.count('class="line well"') == 4 - lost
     assert shown.count('class="line slow"') == slow
 
 
+def test_every_event_kind_and_client_kind_has_a_label() -> None:
+    """The page would otherwise show the raw id."""
+    assert set(words.KINDS) == set(EventKind)
+    assert set(words.CLIENTS) == set(ClientKind)
+
+
 @pytest.mark.slow
 def test_every_phase_has_a_name_and_a_colour_on_the_page() -> None:
-    """A phase that the page does not know would be drawn black."""
+    """A phase without a style would be drawn black."""
     style = html.unescape(render_report_html(build_drill_report(site_lost(), (), attempts())))
 
     assert list(PHASES) == [phase.id for phase in phases.PHASES]
@@ -151,30 +159,30 @@ def test_every_phase_has_a_name_and_a_colour_on_the_page() -> None:
 
 
 def test_page_in_a_browser_has_no_errors_and_prints(tmp_path: Path) -> None:
-    """Chromium draws it, its policy blocks nothing of it, and it becomes a document of a few pages."""
-    told, picture = drawn_by_a_browser(tmp_path, page(), "--window-size=1120,2600")
+    """Chromium renders it without console messages and prints it on a few pages."""
+    log, picture = drawn_by_a_browser(tmp_path, render_page(), "--window-size=1120,2600")
     pdf = picture.with_name("page.pdf").read_bytes()
 
-    assert "CONSOLE" not in told
+    assert "CONSOLE" not in log
     assert picture.stat().st_size > 50_000
     assert 2 <= len(re.findall(rb"/Type\s*/Page\b", pdf)) <= 8
 
 
 def drawn_by_a_browser(folder: Path, text: str, size: str) -> tuple[str, Path]:
-    """Return what a browser complains of, and its picture of a page; page.pdf lies beside it."""
+    """Return the browser's log and its screenshot of a page; page.pdf is written next to the screenshot."""
     browser = next(filter(None, map(shutil.which, BROWSERS)), None)
     if browser is None:
         pytest.skip(f"no browser to look at the page with: none of {', '.join(BROWSERS)} is on PATH")
     file = folder / "report.html"
     file.write_text(text, encoding="utf-8")
-    plain = [browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"]
-    plain += [f"--user-data-dir={folder / 'profile'}", "--enable-logging=stderr", size]
-    told = ""
+    argv = [browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"]
+    argv += [f"--user-data-dir={folder / 'profile'}", "--enable-logging=stderr", size]
+    log = ""
     for wanted in (f"--screenshot={folder / 'page.png'}", f"--print-to-pdf={folder / 'page.pdf'}"):
-        done = subprocess.run([*plain, wanted, file.as_uri()], capture_output=True, text=True, timeout=120, check=True)
-        told += done.stderr
-    return told, folder / "page.png"
+        done = subprocess.run([*argv, wanted, file.as_uri()], capture_output=True, text=True, timeout=120, check=True)
+        log += done.stderr
+    return log, folder / "page.png"
 
 
-def _aimed(event: Any, target: dict[str, str]) -> Any:
+def _with_target(event: Any, target: dict[str, str]) -> Any:
     return replace(event, data={**event.data, **FAULT, "target": target})

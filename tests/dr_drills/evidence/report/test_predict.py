@@ -1,4 +1,4 @@
-"""Past runs foretell the next."""
+"""Tests the prediction of step durations from past runs."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ def run(*steps: tuple[str, float | None, str]) -> dict[str, Any]:
     return {"steps": [{"rule": rule, "measured_s": seconds, "answer": answer} for rule, seconds, answer in steps]}
 
 
-def test_learn_from_past_runs_is_the_median_with_its_number() -> None:
-    """One slow run does not move the prediction far; how many there were is told."""
+def test_prediction_is_the_median_with_the_sample_size() -> None:
+    """One slow run does not move the prediction far."""
     past = [
         run(("switch", 2.4, "yes")),
         run(("switch", 2.6, "yes"), ("fence", 0.3, "yes")),
@@ -25,6 +25,6 @@ def test_learn_from_past_runs_is_the_median_with_its_number() -> None:
     }
 
 
-def test_learn_from_steps_not_proven_is_nothing() -> None:
-    """A step that ended in doubt took its timeout, not its time."""
+def test_unconfirmed_steps_give_no_prediction() -> None:
+    """The duration of a step with an unknown outcome is only its timeout."""
     assert predict_step_durations([run(("switch", 30.0, "unknown"), ("fence", None, "yes")), {}]) == {}

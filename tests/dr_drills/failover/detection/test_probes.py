@@ -1,4 +1,4 @@
-"""Who looks at a site of Quanzhou, at what, and whose silence counts."""
+"""Tests which observers probe a site, and when a missing response counts as unreachable."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ def quanzhou() -> Fleet:
     return Fleet.from_variables(city.variables())
 
 
-class AllHosts:
-    """Hosts from which everything answers that is in `seen`."""
+class FakeHosts:
+    """A command runner whose probes reach exactly the endpoints in `seen`."""
 
     def __init__(self, seen: Sequence[str]) -> None:
         self.seen, self.asked = " ".join(seen), set[str]()
@@ -33,26 +33,26 @@ class AllHosts:
         return self.seen
 
 
-def test_observers_of_a_site_are_the_seat_and_one_host_at_each_other_site() -> None:
-    """Nobody at the lost site is asked."""
-    found = build_site_observers(quanzhou(), ["donghai"], ProbeClient(None, 0.1), AllHosts(()))
+def test_observers_are_the_operator_and_one_host_per_other_site() -> None:
+    """No observer is at the suspected site."""
+    observers = build_site_observers(quanzhou(), ["donghai"], ProbeClient(None, 0.1), FakeHosts(()))
 
-    assert [(one.witness, one.where) for one in found] == [
+    assert [(observer.witness, observer.where) for observer in observers] == [
         ("outside", "operator"),
         ("inside", "anxi"),
         ("inside", "changle"),
     ]
 
 
-def test_observers_without_a_way_into_hosts_are_proxies() -> None:
-    """A proxy looks at the databases by itself, at its own pace."""
-    found = build_site_observers(quanzhou(), ["donghai"], ProbeClient(None, 0.1), None)
+def test_proxies_observe_when_there_is_no_ssh_access() -> None:
+    """A proxy runs its own health checks on the databases."""
+    observers = build_site_observers(quanzhou(), ["donghai"], ProbeClient(None, 0.1), None)
 
-    assert {one.witness for one in found} == {"outside", "proxy"}
+    assert {observer.witness for observer in observers} == {"outside", "proxy"}
 
 
-def test_silence_counts_only_from_one_who_sees_another_site() -> None:
-    """An observer that is cut off itself knows nothing."""
+def test_site_is_unreachable_only_if_the_observer_reaches_another() -> None:
+    """An observer that is cut off itself reports unknown."""
     sites = {"a": ("a:1", "a:2"), "b": ("b:1",)}
 
     assert judge_reachability(sites, ["a"], {"b:1"}) == {"a": False}
@@ -62,30 +62,32 @@ def test_silence_counts_only_from_one_who_sees_another_site() -> None:
 
 
 @pytest.mark.slow
-def test_observers_inside_two_sites_that_miss_a_third_agree_within_two_seconds() -> None:
-    """Each look takes as long as one at a dark site does."""
+def test_two_observers_agree_on_a_lost_site_within_two_seconds() -> None:
+    """Each probe takes as long as one to an unreachable site."""
     lost = "donghai"
-    others = [target for site, rows in list_probe_targets(quanzhou()).items() if site != lost for target in rows]
-    hosts = AllHosts(others)
+    others = [
+        target for site, endpoints in list_probe_targets(quanzhou()).items() if site != lost for target in endpoints
+    ]
+    hosts = FakeHosts(others)
     inside = [
-        one
-        for one in build_site_observers(quanzhou(), [lost], ProbeClient(None, 0.1), hosts)
-        if one.witness == "inside"
+        observer
+        for observer in build_site_observers(quanzhou(), [lost], ProbeClient(None, 0.1), hosts)
+        if observer.witness == "inside"
     ]
     began = time.monotonic()
-    with SiteMonitor([replace(one, probe=slowly(one.probe)) for one in inside]) as sighting:
-        while is_site_lost(sighting.heard(lost)) is not Tristate.YES and time.monotonic() - began < 5:
+    with SiteMonitor([replace(observer, probe=delay_probe(observer.probe)) for observer in inside]) as monitor:
+        while is_site_lost(monitor.heard(lost)) is not Tristate.YES and time.monotonic() - began < 5:
             time.sleep(0.05)
-        found = is_site_lost(sighting.heard(lost))
+        is_lost = is_site_lost(monitor.heard(lost))
 
-    assert found is Tristate.YES
+    assert is_lost is Tristate.YES
     assert 0.8 <= time.monotonic() - began < 2.0
     assert len(hosts.asked) == 2
 
 
-def slowly(look: SiteProbe) -> SiteProbe:
+def delay_probe(probe: SiteProbe) -> SiteProbe:
     def wait() -> dict[str, bool | None]:
         time.sleep(0.3)
-        return dict(look())
+        return dict(probe())
 
     return wait

@@ -1,4 +1,4 @@
-"""Who answers at a port, asked on this machine and by the same text in a process of its own."""
+"""Tests the TCP probe, both imported and as a standalone script."""
 
 from __future__ import annotations
 
@@ -22,37 +22,37 @@ def listening(backlog: int = 5) -> Iterator[str]:
 
 
 @contextmanager
-def silent() -> Iterator[str]:
-    """A port whose queue is full: what knocks there hears nothing."""
+def unresponsive_port() -> Iterator[str]:
+    """Yield a port whose accept queue is full, so that connection attempts time out."""
     with listening(0) as target:
         address, _, port = target.rpartition(":")
         queued = [socket.socket() for _ in range(4)]
-        for one in queued:
-            one.setblocking(False)
-            one.connect_ex((address, int(port)))
+        for connection in queued:
+            connection.setblocking(False)
+            connection.connect_ex((address, int(port)))
         yield target
-        for one in queued:
-            one.close()
+        for connection in queued:
+            connection.close()
 
 
 @pytest.mark.slow
-def test_reach_tells_an_open_and_a_refused_port_from_a_silent_one_within_its_time() -> None:
-    """A host that refuses is there; one that says nothing is waited for no longer than told."""
-    with listening() as there, silent() as quiet:
+def test_open_and_refused_ports_count_as_reachable() -> None:
+    """A refusal proves that the host is up, and an unresponsive port is waited for only until the timeout."""
+    with listening() as open_port, unresponsive_port() as unresponsive:
         with listening() as closed:
             pass
         began = time.monotonic()
-        found = reach.probe_tcp_targets([there, closed, quiet], 0.3)
+        reachable = reach.probe_tcp_targets([open_port, closed, unresponsive], 0.3)
 
-        assert set(found) == {there, closed}
+        assert set(reachable) == {open_port, closed}
         assert 0.25 < time.monotonic() - began < 1.0
 
 
 @pytest.mark.slow
-def test_reach_on_a_host_with_nothing_but_python_says_the_same() -> None:
-    """The module's text is a program by itself: the host has nothing else of ours."""
-    with listening() as there, silent() as quiet:
-        words = [sys.executable, "-I", "-S", "-c", read_probe_script(), "0.3", there, quiet]
-        done = subprocess.run(words, capture_output=True, text=True, timeout=20, check=True, env={})
+def test_probe_script_runs_with_plain_python() -> None:
+    """The hosts do not have govcloud installed."""
+    with listening() as open_port, unresponsive_port() as unresponsive:
+        argv = [sys.executable, "-I", "-S", "-c", read_probe_script(), "0.3", open_port, unresponsive]
+        done = subprocess.run(argv, capture_output=True, text=True, timeout=20, check=True, env={})
 
-    assert done.stdout.split() == [there]
+    assert done.stdout.split() == [open_port]

@@ -1,4 +1,4 @@
-"""When observers agree that a site is lost: two places that miss it for long enough, and nobody who sees it."""
+"""Tests when a site counts as lost: it stays unreachable from two locations and is reachable from none."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from dr_drills.failover.detection.site_loss import ObserverReport, SiteProbeResu
 from topology.planning.cluster_state import Tristate
 
 
-def looks(*sees: bool | None) -> list[SiteProbeResult]:
-    return [SiteProbeResult(at * 0.4, at * 0.4 + 0.3, one) for at, one in enumerate(sees)]
+def build_results(*sees: bool | None) -> list[SiteProbeResult]:
+    return [SiteProbeResult(at * 0.4, at * 0.4 + 0.3, reachable) for at, reachable in enumerate(sees)]
 
 
-def word(where: str, sees: Tristate) -> ObserverReport:
+def build_report(where: str, sees: Tristate) -> ObserverReport:
     return ObserverReport("test", where, sees, 3, 1.0)
 
 
@@ -33,33 +33,33 @@ def word(where: str, sees: Tristate) -> ObserverReport:
         ((None, None, None, None), Tristate.UNKNOWN),
     ],
 )
-def test_observer_misses_a_site_only_after_a_row_of_silent_looks(
+def test_site_is_unreachable_only_after_consecutive_failed_probes(
     sees: tuple[bool | None, ...], expected: Tristate
 ) -> None:
-    """A look that cannot tell breaks the row, and the newest answer counts at once."""
-    found = looks(*sees)
+    """An inconclusive probe resets the count, and a successful one counts at once."""
+    results = build_results(*sees)
 
-    assert summarize_probes("test", "a", found, found[-1].ended_s if found else 0.0).sees is expected
-
-
-def test_observer_that_stopped_looking_tells_nothing() -> None:
-    """Silence of the observer is not silence of the site."""
-    found = looks(False, False, False)
-
-    assert summarize_probes("test", "a", found, found[-1].ended_s + 5).sees is Tristate.UNKNOWN
+    assert summarize_probes("test", "a", results, results[-1].ended_s if results else 0.0).sees is expected
 
 
-def test_observers_agree_only_when_two_places_miss_it_and_nobody_sees_it() -> None:
-    """All words of three observers: one who sees it is a no, fewer than two who miss it are unknown."""
-    for words in product(Tristate, repeat=3):
-        found = is_site_lost([word(place, sees) for place, sees in zip("abc", words, strict=True)])
-        if Tristate.YES in words:
-            assert found is Tristate.NO
+def test_observer_with_stale_results_reports_unknown() -> None:
+    """An observer that stopped probing says nothing about the site."""
+    results = build_results(False, False, False)
+
+    assert summarize_probes("test", "a", results, results[-1].ended_s + 5).sees is Tristate.UNKNOWN
+
+
+def test_site_is_lost_only_if_two_observers_miss_it_and_none_reaches_it() -> None:
+    """All combinations of three observers' reports are checked."""
+    for reports in product(Tristate, repeat=3):
+        is_lost = is_site_lost([build_report(location, sees) for location, sees in zip("abc", reports, strict=True)])
+        if Tristate.YES in reports:
+            assert is_lost is Tristate.NO
         else:
-            assert (found is Tristate.YES) == (words.count(Tristate.NO) >= 2)
+            assert (is_lost is Tristate.YES) == (reports.count(Tristate.NO) >= 2)
 
 
-def test_observers_at_one_place_count_once() -> None:
-    """Two ways to look out of the same window are one window."""
-    assert is_site_lost([word("a", Tristate.NO), word("a", Tristate.NO)]) is Tristate.UNKNOWN
-    assert is_site_lost([word("a", Tristate.NO), word("b", Tristate.NO)]) is Tristate.YES
+def test_observers_at_one_location_count_once() -> None:
+    """They share one network path, so they are not independent."""
+    assert is_site_lost([build_report("a", Tristate.NO), build_report("a", Tristate.NO)]) is Tristate.UNKNOWN
+    assert is_site_lost([build_report("a", Tristate.NO), build_report("b", Tristate.NO)]) is Tristate.YES

@@ -1,4 +1,4 @@
-"""A site counts as missed only while no observer sees it."""
+"""Tests when the site monitor reports a site as unreachable."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from dr_drills.failover.detection.site_loss import SiteProbeResult
 from dr_drills.failover.detection.watch import SiteMonitor, SiteObserver
 
 
-def observer(name: str, *saw: bool | None) -> SiteObserver:
-    looks = [SiteProbeResult(float(n), n + 0.1, sees) for n, sees in enumerate(saw)]
-    return SiteObserver(name, name, dict, {"north": looks} if looks else {})
+def observer(name: str, *history: bool | None) -> SiteObserver:
+    results = [SiteProbeResult(float(n), n + 0.1, sees) for n, sees in enumerate(history)]
+    return SiteObserver(name, name, dict, {"north": results} if results else {})
 
 
-def test_site_is_missed_only_while_nobody_sees_it() -> None:
-    """The last look of each counts; one who does not know, or has not looked, misses nothing."""
+def test_site_is_unreachable_only_if_every_observer_says_so() -> None:
+    """Only the latest probe counts, and an unknown or missing result is not a failure."""
     gone = observer("outside", True, False)
 
     assert SiteMonitor([gone, observer("inside", False)]).is_unreachable("north")

@@ -1,4 +1,4 @@
-"""Looks that wait only for those that answered before."""
+"""Tests the poller that waits only for targets that responded before."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from govcloud.text import Text
 pytestmark = pytest.mark.slow
 
 LIMIT = 1.5
-"""Seconds of a look; what is quicker than half of it did not wait for it."""
+"""The timeout of a poll in seconds. A poll that takes less than half of it did not wait for the timeout."""
 
 
-def silent(until: Event) -> Callable[[], str]:
+def hang_until(until: Event) -> Callable[[], str]:
     def wait() -> str:
         if not until.wait(30):
             raise NoAnswer(Text("silence", "无应答"))
@@ -27,71 +27,71 @@ def silent(until: Event) -> Callable[[], str]:
     return wait
 
 
-def slowly(seconds: float = 0.1) -> str:
+def respond_slowly(seconds: float = 0.1) -> str:
     time.sleep(seconds)
     return "slow"
 
 
-def timed(asking: AdaptivePoller, questions: dict[str, Callable[[], str]]) -> tuple[dict[str, str | Unknown], float]:
+def time_poll(poller: AdaptivePoller, calls: dict[str, Callable[[], str]]) -> tuple[dict[str, str | Unknown], float]:
     began = time.monotonic()
-    return asking(questions, LIMIT), time.monotonic() - began
+    return poller(calls, LIMIT), time.monotonic() - began
 
 
-def test_first_look_waits_for_everyone_and_the_next_only_for_those_who_answered() -> None:
-    """A dark site costs its time once."""
-    asking, never = AdaptivePoller(), Event()
-    questions = {"well": lambda: "here", "dark": silent(never)}
-    first, long = timed(asking, questions)
-    second, short = timed(asking, questions)
+def test_only_the_first_poll_waits_for_an_unreachable_target() -> None:
+    """An unreachable site costs the full timeout once."""
+    poller, never = AdaptivePoller(), Event()
+    calls = {"healthy": lambda: "here", "lost": hang_until(never)}
+    first, long = time_poll(poller, calls)
+    second, short = time_poll(poller, calls)
     never.set()
 
-    assert first["well"] == second["well"] == "here"
-    assert isinstance(first["dark"], Unknown)
-    assert isinstance(second["dark"], Unknown)
+    assert first["healthy"] == second["healthy"] == "here"
+    assert isinstance(first["lost"], Unknown)
+    assert isinstance(second["lost"], Unknown)
     assert long >= LIMIT > LIMIT / 2 > short
 
 
-def test_who_answers_late_is_waited_for_again() -> None:
-    """A site that comes back is seen, though it is slower than the others."""
-    asking, back = AdaptivePoller(), Event()
-    questions = {"well": lambda: "here", "dark": silent(back)}
-    timed(asking, questions)
+def test_target_that_responds_late_is_waited_for_again() -> None:
+    """A site that returns is noticed even if it is slower than the others."""
+    poller, back = AdaptivePoller(), Event()
+    calls = {"healthy": lambda: "here", "lost": hang_until(back)}
+    time_poll(poller, calls)
     back.set()
     time.sleep(0.05)
-    timed(asking, questions)
+    time_poll(poller, calls)
 
-    assert timed(asking, {**questions, "dark": slowly})[0] == {"well": "here", "dark": "slow"}
+    assert time_poll(poller, {**calls, "lost": respond_slowly})[0] == {"healthy": "here", "lost": "slow"}
 
 
-def test_who_falls_silent_costs_one_look_in_the_measure_of_the_quick() -> None:
-    """All were quick, so nobody is waited for as long as the first time."""
-    asking, never = AdaptivePoller(), Event()
-    timed(asking, {"a": lambda: "here", "b": lambda: "here"})
-    fallen = {"a": lambda: "here", "b": silent(never)}
-    _, long = timed(asking, fallen)
-    told, short = timed(asking, fallen)
+def test_newly_unreachable_target_costs_one_short_timeout() -> None:
+    """All targets were fast before, so the timeout is shorter than in the first poll."""
+    poller, never = AdaptivePoller(), Event()
+    time_poll(poller, {"a": lambda: "here", "b": lambda: "here"})
+    fallen = {"a": lambda: "here", "b": hang_until(never)}
+    _, long = time_poll(poller, fallen)
+    results, short = time_poll(poller, fallen)
     never.set()
 
-    assert isinstance(told["b"], Unknown)
+    assert isinstance(results["b"], Unknown)
     assert LIMIT > long >= MIN_TIMEOUT_S > MIN_TIMEOUT_S / 2 > short
 
 
-def test_who_is_slow_is_waited_for_as_long_as_that_takes() -> None:
-    """A slow line is no dark site: an answer of half a second is still heard when the others are at once."""
-    asking = AdaptivePoller()
-    questions = {"well": lambda: "here", "slow": lambda: slowly(MIN_TIMEOUT_S + 0.2)}
+def test_consistently_slow_target_is_waited_for() -> None:
+    """A slow link is not mistaken for an unreachable site."""
+    poller = AdaptivePoller()
+    calls = {"healthy": lambda: "here", "slow": lambda: respond_slowly(MIN_TIMEOUT_S + 0.2)}
 
-    assert [timed(asking, questions)[0]["slow"] for _ in range(3)] == ["slow"] * 3
+    assert [time_poll(poller, calls)[0]["slow"] for _ in range(3)] == ["slow"] * 3
 
 
-def test_who_is_known_to_be_gone_is_not_waited_for() -> None:
-    """Others have missed it already, before this look or while it goes on."""
+def test_target_known_to_be_unreachable_is_not_waited_for() -> None:
+    """This also holds if it becomes known during the poll."""
     gone, never = Event(), Event()
-    asking = AdaptivePoller(LIMIT, lambda key: key == "dark" and gone.is_set())
-    timed(asking, {"well": lambda: "here", "dark": lambda: "here"})
+    poller = AdaptivePoller(LIMIT, lambda key: key == "lost" and gone.is_set())
+    time_poll(poller, {"healthy": lambda: "here", "lost": lambda: "here"})
     Timer(0.1, gone.set).start()
-    told, short = timed(asking, {"well": lambda: "here", "dark": silent(never)})
+    results, short = time_poll(poller, {"healthy": lambda: "here", "lost": hang_until(never)})
     never.set()
 
-    assert told["well"] == "here"
+    assert results["healthy"] == "here"
     assert short < LIMIT / 2

@@ -1,4 +1,4 @@
-"""Counting and saving the commits beyond a fork, on the data of a real PostgreSQL."""
+"""Tests counting and saving the commits after a timeline fork, on the data of a real PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/none"))
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}
 
 
-def run(*words: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
-    done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False, cwd="/", **ACCOUNT)
+def run(*argv: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=120, check=False, cwd="/", **ACCOUNT)
     assert not (check and done.returncode), done.stderr
     return done
 
 
 @dataclass
-class Crashed:
+class CrashedServer:
     """A server that lost power. `marks` are WAL positions: before row 2, before row 3, and after the last commit."""
 
     folder: Path
@@ -42,11 +42,11 @@ class Crashed:
     def request(self, verb: str, remote: list[tuple[int, int]], reserve: str = "1 << 20") -> dict[str, Any]:
         """Run the program as the controller does, until it is no longer busy."""
         python, *options, source = build_script_command("diverged")
-        source = source.replace("RESERVE = 1 << 30", f"RESERVE = {reserve}")
+        source = source.replace("RESERVED_BYTES = 1 << 30", f"RESERVED_BYTES = {reserve}")
         python = shutil.which(python, path="/usr/bin") or sys.executable
-        words = (python, *options, source, verb, PROGRAMS, self.data, json.dumps(remote))
-        answer: dict[str, Any] = json.loads(run(*words).stdout)
-        return json.loads(run(*words).stdout) if answer.get("busy") else answer
+        argv = (python, *options, source, verb, PROGRAMS, self.data, json.dumps(remote))
+        answer: dict[str, Any] = json.loads(run(*argv).stdout)
+        return json.loads(run(*argv).stdout) if answer.get("busy") else answer
 
     def fork_at(self, mark: int) -> list[tuple[int, int]]:
         """Return the history of a DR site that was promoted at a mark; the first mark lies on timeline 1."""
@@ -57,12 +57,12 @@ class Crashed:
 
 
 @pytest.fixture(scope="module")
-def original() -> Iterator[Crashed]:
-    """Row 1 and row 2 on timeline 1, a failover, then rows 3 and 4 and an aborted row 5 on timeline 2."""
+def original() -> Iterator[CrashedServer]:
+    """Create rows 1 and 2 on timeline 1, fail over, then rows 3, 4 and an aborted row 5 on timeline 2."""
     if not (PROGRAMS / "initdb").exists():
         pytest.skip("no PostgreSQL server is installed here")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as name:
-        server = Crashed(Path(name), [])
+        server = CrashedServer(Path(name), [])
         if ACCOUNT:
             shutil.chown(name, "postgres")
         run(PROGRAMS / "initdb", "--no-sync", "--wal-segsize=1", "-U", "postgres", server.data)
@@ -70,8 +70,8 @@ def original() -> Iterator[Crashed]:
         control = (PROGRAMS / "pg_ctl", "-D", server.data, "-l", f"{name}/log", "-o", options)
 
         def execute(*statements: str) -> None:
-            words = [f"-c{one}" for one in (*statements, "select pg_current_wal_insert_lsn()")]
-            output = run(PROGRAMS / "psql", "-XAtq", "-h", name, "-U", "postgres", *words).stdout
+            argv = [f"-c{statement}" for statement in (*statements, "select pg_current_wal_insert_lsn()")]
+            output = run(PROGRAMS / "psql", "-XAtq", "-h", name, "-U", "postgres", *argv).stdout
             server.marks.append(parse_lsn(output.split()[-1]))
 
         run(*control, "start")
@@ -90,13 +90,13 @@ def original() -> Iterator[Crashed]:
 
 
 @pytest.fixture
-def server(original: Crashed) -> Iterator[Crashed]:
+def server(original: CrashedServer) -> Iterator[CrashedServer]:
     with tempfile.TemporaryDirectory(dir="/dev/shm") as name:
         subprocess.run(["cp", "-a", f"{original.folder}/.", name], check=True, timeout=60)
-        yield Crashed(Path(name), original.marks)
+        yield CrashedServer(Path(name), original.marks)
 
 
-def test_commits_beyond_the_fork_are_counted_across_timelines(server: Crashed) -> None:
+def test_commits_beyond_the_fork_are_counted_across_timelines(server: CrashedServer) -> None:
     """Three commits follow the first mark; only an aborted transaction follows the last commit."""
     early, late = server.request("count", server.fork_at(0)), server.request("count", server.fork_at(2))
 
@@ -105,7 +105,7 @@ def test_commits_beyond_the_fork_are_counted_across_timelines(server: Crashed) -
     assert early["wal_bytes"] - late["wal_bytes"] == server.marks[2] - server.marks[0]
 
 
-def test_server_behind_the_fork_has_nothing_to_save(server: Crashed) -> None:
+def test_server_behind_the_fork_has_nothing_to_save(server: CrashedServer) -> None:
     """The DR site received more than this standby did."""
     *common, (timeline, _) = server.fork_at(2)
     counted = server.request("count", [*common, (timeline, 1 << 32)])
@@ -113,15 +113,15 @@ def test_server_behind_the_fork_has_nothing_to_save(server: Crashed) -> None:
     assert (counted["transactions"], counted["wal_bytes"], counted["exact"]) == (0, 0, True)
 
 
-def test_count_is_not_exact_when_wal_after_the_fork_is_gone(server: Crashed) -> None:
-    """Commits may hide in the missing segment, so the controller saves the data."""
+def test_count_is_not_exact_when_wal_after_the_fork_is_gone(server: CrashedServer) -> None:
+    """The missing segment may contain commits, so the controller saves the data."""
     for segment in (server.data / "pg_wal").glob(f"*{server.marks[0] >> 20:016X}"):
         segment.unlink()
 
     assert not server.request("count", server.fork_at(0))["exact"]
 
 
-def test_saved_copy_is_queryable_read_only_and_survives_a_wipe(server: Crashed) -> None:
+def test_saved_copy_is_queryable_read_only_and_survives_a_wipe(server: CrashedServer) -> None:
     """It has every committed row, is made once, and is still reported when the original is gone."""
     control, remote = (server.data / "global/pg_control").read_bytes(), server.fork_at(0)
     saved = server.request("save", remote)
@@ -136,7 +136,7 @@ def test_saved_copy_is_queryable_read_only_and_survives_a_wipe(server: Crashed) 
     assert server.request("count", remote) == saved
 
 
-def test_save_without_space_reports_the_sizes_and_copies_nothing(server: Crashed) -> None:
+def test_save_without_space_reports_the_sizes_and_copies_nothing(server: CrashedServer) -> None:
     """The disk is not filled."""
     answer = server.request("save", server.fork_at(0), reserve="1 << 60")
 
@@ -144,8 +144,8 @@ def test_save_without_space_reports_the_sizes_and_copies_nothing(server: Crashed
     assert not list((server.folder / "diverged").glob("[!.]*"))
 
 
-def test_copy_that_cannot_be_recovered_is_an_error(server: Crashed) -> None:
-    """A copy that nobody could query does not count as saved."""
+def test_copy_that_cannot_be_recovered_is_an_error(server: CrashedServer) -> None:
+    """A copy that cannot be queried does not count as saved."""
     shutil.rmtree(server.data / "base/1")
 
     assert "error" in server.request("save", server.fork_at(0))
@@ -153,9 +153,9 @@ def test_copy_that_cannot_be_recovered_is_an_error(server: Crashed) -> None:
 
 
 @pytest.mark.parametrize(
-    ("own", "fork"),
+    ("history", "fork"),
     [([(1, 0)], 500), ([(1, 0), (2, 700)], 500), ([(1, 0), (2, 300)], 300), ([(1, 0), (2, 500), (3, 900)], 500)],
 )
-def test_fork_is_where_the_first_side_left_the_common_timeline(own: list[tuple[int, int]], fork: int) -> None:
-    """A timeline with the DR site's number and start is still another one."""
-    assert find_fork(own, [(1, 0), (2, 500)]) == fork
+def test_fork_is_where_the_first_side_left_the_common_timeline(history: list[tuple[int, int]], fork: int) -> None:
+    """A timeline with the same number and start as the DR site's is still a different one."""
+    assert find_fork(history, [(1, 0), (2, 500)]) == fork

@@ -1,4 +1,4 @@
-"""A server is off when its Nova says so, and not before; a site that is silent says nothing."""
+"""Tests that a server counts as off only when Nova reports it shut off."""
 
 from __future__ import annotations
 
@@ -11,33 +11,38 @@ import yaml
 
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from govcloud.errors import GovcloudError
+from tests.dr_drills.error_codes import raises_code
 from tests.stacks.engine.openstack.fake_site import FakeSite, Reply, answer
 
 PATH = "/compute/servers/id-1"
 ACTION = f"{PATH}/action"
 
 
-def state(status: str, power: int, task: str | None = None) -> Reply:
-    """Return what Nova says of the server."""
-    found = {"id": "id-1", "status": status, "OS-EXT-STS:power_state": power, "OS-EXT-STS:task_state": task}
-    return answer(200, {"server": found})
+def server_reply(status: str, power: int, task: str | None = None) -> Reply:
+    """Return Nova's response for a server in this state."""
+    server = {"id": "id-1", "status": status, "OS-EXT-STS:power_state": power, "OS-EXT-STS:task_state": task}
+    return answer(200, {"server": server})
 
 
-RUNS, ENDS, OFF = state("ACTIVE", 1), state("ACTIVE", 1, "powering-off"), state("SHUTOFF", 4)
+RUNNING, STOPPING, OFF = (
+    server_reply("ACTIVE", 1),
+    server_reply("ACTIVE", 1, "powering-off"),
+    server_reply("SHUTOFF", 4),
+)
 
 
 @pytest.fixture
 def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
-    made = FakeSite()
-    auth = {"auth_url": f"{made.url}/identity/v3", "username": "admin", "password": "a", "project_name": "admin"}
+    fake = FakeSite()
+    auth = {"auth_url": f"{fake.url}/identity/v3", "username": "admin", "password": "a", "project_name": "admin"}
     auth |= {"user_domain_name": "Default", "project_domain_name": "Default"}
     entry: dict[str, Any] = {"auth": auth, "region_name": "east"}
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     (tmp_path / "clouds.yaml").write_text(yaml.safe_dump({"clouds": {"east": entry}}), encoding="utf-8")
     monkeypatch.setattr("dr_drills.failover.hosts.nova.POLL_INTERVAL_S", 0.01)
-    made.on("POST", ACTION, answer(202))
-    yield made
-    made.close()
+    fake.on("POST", ACTION, answer(202))
+    yield fake
+    fake.close()
 
 
 @pytest.fixture
@@ -45,36 +50,38 @@ def power() -> NovaPower:
     return NovaPower({"db-1": NovaServerRef("east", "id-1")})
 
 
-def orders(site: FakeSite) -> list[Any]:
+def list_actions(site: FakeSite) -> list[Any]:
     return [seen.body for seen in site.seen if seen.method == "POST"]
 
 
-def test_server_is_shut_off_once_and_its_state_read_back(site: FakeSite, power: NovaPower) -> None:
-    """That Nova took the order is no proof."""
-    site.on("GET", PATH, RUNS, RUNS, ENDS, ENDS, OFF)
+def test_server_is_stopped_once_and_its_state_read_back(site: FakeSite, power: NovaPower) -> None:
+    """That Nova accepted the request does not prove that the server is off."""
+    site.on("GET", PATH, RUNNING, RUNNING, STOPPING, STOPPING, OFF)
 
     assert power.shut_off("db-1")
-    assert orders(site) == [{"os-stop": None}]
+    assert list_actions(site) == [{"os-stop": None}]
     assert power.off("db-1")
     power.start("db-1")
-    assert orders(site)[1:] == [{"os-start": None}]
+    assert list_actions(site)[1:] == [{"os-start": None}]
 
 
-@pytest.mark.parametrize("told", [RUNS, ENDS, state("SHUTOFF", 1), state("SHUTOFF", 4, "powering-on")])
-def test_server_of_which_nova_says_anything_else_is_not_off(
-    site: FakeSite, power: NovaPower, told: Reply, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(
+    "reply", [RUNNING, STOPPING, server_reply("SHUTOFF", 1), server_reply("SHUTOFF", 4, "powering-on")]
+)
+def test_server_in_any_other_state_is_not_off(
+    site: FakeSite, power: NovaPower, reply: Reply, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Its host may be dead to Nova and run on."""
+    """Nova may have lost contact with a hypervisor that still runs the server."""
     monkeypatch.setattr("dr_drills.failover.hosts.nova.SHUTDOWN_TIMEOUT_S", 0.1)
-    site.on("GET", PATH, told)
+    site.on("GET", PATH, reply)
 
     assert not power.off("db-1")
     assert not power.shut_off("db-1")
 
 
-def test_site_that_does_not_answer_says_nothing_of_its_servers(site: FakeSite, power: NovaPower) -> None:
-    """Neither does one that never had a server of the host, nor one that knows it no more."""
-    with pytest.raises(GovcloudError, match="no server"):
+def test_unknown_server_or_unreachable_site_raises(site: FakeSite, power: NovaPower) -> None:
+    """Neither is reported as a server that is off."""
+    with raises_code(GovcloudError, "nova-server-unknown"):
         power.off("db-2")
     with pytest.raises(GovcloudError):
         power.off("db-1")
@@ -85,12 +92,17 @@ def test_site_that_does_not_answer_says_nothing_of_its_servers(site: FakeSite, p
 
 @pytest.mark.parametrize(
     ("reply", "status"),
-    [(RUNS, "ACTIVE"), (OFF, "SHUTOFF"), (state("SHUTOFF", 4, "powering-on"), "powering-on"), (answer(404), "DELETED")],
+    [
+        (RUNNING, "ACTIVE"),
+        (OFF, "SHUTOFF"),
+        (server_reply("SHUTOFF", 4, "powering-on"), "powering-on"),
+        (answer(404), "DELETED"),
+    ],
 )
-def test_status_tells_a_stopped_server_from_a_starting_or_deleted_one(
+def test_status_distinguishes_stopped_starting_and_deleted_servers(
     site: FakeSite, power: NovaPower, reply: Reply, status: str
 ) -> None:
-    """Each needs something else: a start, patience, or a deployment."""
+    """They need a start, a wait and a deployment respectively."""
     site.on("GET", PATH, reply)
 
     assert power.read_status("db-1") == status

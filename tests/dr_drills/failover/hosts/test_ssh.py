@@ -1,4 +1,4 @@
-"""One connection runs many commands; the host's side runs here as it does there, by another way than ssh."""
+"""Tests the SSH command runner, with the host's command server running as a local process."""
 
 from __future__ import annotations
 
@@ -10,10 +10,18 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.failover.hosts.ssh import SshCommandRunner, SshConnection, build_ssh_command, read_server_script
+from dr_drills.failover.hosts.ssh import (
+    _LOGIN_FAILED,
+    SshCommandRunner,
+    SshConnection,
+    build_ssh_command,
+    read_server_script,
+)
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.polling import wait_until
 from inventories.ansible import SshTarget
+from tests.dr_drills.error_codes import raises_code
 
 SERVE = (sys.executable, "-I", "-S", "-c", read_server_script())
 SECONDS = 20.0
@@ -21,59 +29,65 @@ SECONDS = 20.0
 
 @pytest.fixture
 def connection() -> Iterator[SshConnection]:
-    made = SshConnection("db-1", SERVE)
-    yield made
-    made.close()
+    opened = SshConnection("db-1", SERVE)
+    yield opened
+    opened.close()
 
 
-def test_commands_of_one_connection_run_at_once_and_each_gets_its_own_answer(connection: SshConnection) -> None:
-    """A long one keeps nobody waiting, and what they print may hold anything."""
+def test_concurrent_commands_each_get_their_own_output(connection: SshConnection) -> None:
+    """Slow commands do not block each other, and the output may contain any text."""
     connection.run(("true",), SECONDS)
     began = time.monotonic()
     with ThreadPoolExecutor(8) as pool:
-        told = list(
+        outputs = list(
             pool.map(lambda n: connection.run(("sh", "-c", f"sleep 1; printf '%s\\n' \"$0\" 第{n}"), SECONDS), range(8))
         )
 
-    assert told == [f"sh\n第{n}\n" for n in range(8)]
+    assert outputs == [f"sh\n第{n}\n" for n in range(8)]
     assert time.monotonic() - began < 7
 
 
-def test_command_that_failed_is_not_one_that_did_not_run(connection: SshConnection) -> None:
-    """Who acts goes on from a failure, and looks again after no answer."""
-    with pytest.raises(OutsideFailed, match="exit code 3: it is so") as failed:
+def test_failed_command_does_not_raise_no_answer(connection: SshConnection) -> None:
+    """Callers must be able to tell a failure from an unknown outcome."""
+    with raises_code(OutsideFailed, "host-command-failed", match="3: it is so") as failed:
         connection.run(("sh", "-c", "echo it is so >&2; exit 3"), SECONDS)
-    with pytest.raises(OutsideFailed, match="exit code 127"):
+    with raises_code(OutsideFailed, "host-command-failed", match="127"):
         connection.run(("no-such-program",), SECONDS)
 
     assert not isinstance(failed.value, NoAnswer)
 
 
-def test_command_that_takes_too_long_goes_on_and_its_connection_stays(
-    connection: SshConnection, tmp_path: Path
-) -> None:
-    """What was begun on a host is not cut short, and others are answered."""
+def test_timed_out_command_continues_and_the_connection_stays_usable(connection: SshConnection, tmp_path: Path) -> None:
+    """A command is never killed halfway."""
     connection.run(("true",), SECONDS)
     with pytest.raises(NoAnswer):
         connection.run(("sh", "-c", f"sleep 1; touch {tmp_path}/done"), 0.3)
 
     assert connection.run(("echo", "here"), SECONDS) == "here\n"
-    until = time.monotonic() + SECONDS
-    while not (tmp_path / "done").exists():
-        assert time.monotonic() < until
-        time.sleep(0.05)
+    assert wait_until((tmp_path / "done").exists, SECONDS, 0.05)
 
 
-def test_greeting_of_a_host_is_no_answer() -> None:
-    """Some shells greet whoever comes."""
+def test_unanswered_request_reports_its_timeout_and_is_forgotten() -> None:
+    """The host accepts the login and then never responds, as when its link is cut."""
+    connection = SshConnection("db-1", ("sh", "-c", """echo '{"clock": 0}'; exec sleep 60"""))
+    assert wait_until(lambda: connection.was_established, SECONDS, 0.02)
+
+    with raises_code(NoAnswer, "host-command-timeout", match=r"db-1: .* 0\.2 s"):
+        connection.run(("true",), 0.2)
+    assert not connection._waiting
+    connection.close()
+
+
+def test_login_banner_is_ignored() -> None:
+    """Some shells print a banner before the command's output."""
     connection = SshConnection("db-1", ("sh", "-c", 'echo Authorised use only; exec "$@"', "sh", *SERVE))
 
     assert connection.run(("echo", "here"), SECONDS) == "here\n"
     connection.close()
 
 
-def test_order_that_arrives_too_late_is_not_carried_out(tmp_path: Path) -> None:
-    """A line that was dark may deliver it long after its plan was given up."""
+def test_request_that_arrives_after_its_deadline_is_not_run(tmp_path: Path) -> None:
+    """A link that recovers may deliver it long after its plan was abandoned."""
     late = f"import time; time.sleep(0.1)\n{read_server_script()}".replace("from __future__ import annotations", "")
     late = late.replace("for line in sys.stdin:", "for line in sys.stdin:\n        time.sleep(1)")
     connection = SshConnection("db-1", (sys.executable, "-I", "-S", "-c", late))
@@ -86,16 +100,16 @@ def test_order_that_arrives_too_late_is_not_carried_out(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "words", [("sh", "-c", "echo Permission denied >&2; exit 255"), ("sh", "-c", "exec 1>&-; exit 0")]
+    "argv", [("sh", "-c", "echo Permission denied >&2; exit 255"), ("sh", "-c", "exec 1>&-; exit 0")]
 )
-def test_host_that_lets_nobody_in_gives_no_answer_and_says_why(words: Sequence[str]) -> None:
-    """The last words of ssh are the reason."""
+def test_failed_login_raises_no_answer_with_the_reason(argv: Sequence[str]) -> None:
+    """The reason is the last line that ssh printed."""
     with pytest.raises(NoAnswer, match=r"db-1: (Permission denied|the connection ended)"):
-        SshConnection("db-1", words).run(("true",), SECONDS)
+        SshConnection("db-1", argv).run(("true",), SECONDS)
 
 
-def test_host_whose_connection_ended_is_entered_anew(monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a pause, so that a host that refuses is not asked all the time."""
+def test_closed_connection_is_reopened_after_a_delay(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The delay keeps a host that refuses from being retried constantly."""
     monkeypatch.setattr("dr_drills.failover.hosts.ssh.RECONNECT_DELAY_S", 0.2)
     monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: SERVE)
     hosts = SshCommandRunner({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))})
@@ -108,11 +122,11 @@ def test_host_whose_connection_ended_is_entered_anew(monkeypatch: pytest.MonkeyP
     hosts.close()
 
 
-def test_host_that_did_not_let_us_in_is_not_waited_for_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A host without power must not hold up what is done because it has none."""
-    ways = iter((("false",), ("sleep", "30")))
+def test_host_whose_login_failed_is_not_waited_for_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A host without power must not delay the failover that its loss caused."""
+    commands = iter((("false",), ("sleep", "30")))
     monkeypatch.setattr("dr_drills.failover.hosts.ssh.RECONNECT_DELAY_S", 0.2)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: next(ways))
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: next(commands))
     hosts = SshCommandRunner({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))})
     hosts.open(("db-1",))
     time.sleep(0.3)
@@ -124,30 +138,32 @@ def test_host_that_did_not_let_us_in_is_not_waited_for_again(monkeypatch: pytest
     hosts.close()
 
 
-def test_hosts_of_a_dark_site_are_not_waited_for_where_others_let_us_in(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Who opens a cloud in an emergency has no time for those that are lost; why they are silent is told."""
-    ways = {"10.0.0.1": SERVE, "10.0.0.2": ("sleep", "60"), "10.0.0.3": ("sh", "-c", "echo No route >&2; exit 255")}
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda address, _: ways[address])
-    door = SshTarget(Path("key"), Path("known"))
-    hosts = SshCommandRunner({f"db-{n}": (f"10.0.0.{n}", door) for n in (1, 2, 3)})
+def test_open_does_not_wait_for_an_unreachable_site(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It returns soon after the first login, and each failed login has a reason."""
+    commands = {"10.0.0.1": SERVE, "10.0.0.2": ("sleep", "60"), "10.0.0.3": ("sh", "-c", "echo No route >&2; exit 255")}
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda address, _: commands[address])
+    target = SshTarget(Path("key"), Path("known"))
+    hosts = SshCommandRunner({f"db-{n}": (f"10.0.0.{n}", target) for n in (1, 2, 3)})
     began = time.monotonic()
 
     assert hosts.open(("db-1", "db-2", "db-3"), 50.0)
     assert time.monotonic() - began < 40
     assert {host: why.en for host, why in hosts.list_login_failures().items()} == {
-        "db-2": "it does not let us in",
+        "db-2": _LOGIN_FAILED.en,
         "db-3": "No route",
     }
     assert not hosts.open(("db-3",), 0.1)
     hosts.close()
 
 
-def test_host_is_entered_by_the_keys_of_its_door_and_never_by_a_question() -> None:
-    """As Ansible enters it: the same key, the same known hosts."""
-    door = SshTarget(Path("/run/x.key"), Path("/home/known_hosts"))
-    words = build_ssh_command("10.0.0.1", door)
+def test_ssh_command_uses_the_targets_key_and_never_prompts() -> None:
+    """It uses the same key and known hosts as Ansible."""
+    target = SshTarget(Path("/run/x.key"), Path("/home/known_hosts"))
+    argv = build_ssh_command("10.0.0.1", target)
 
-    assert {"/run/x.key", "BatchMode=yes", 'UserKnownHostsFile="/home/known_hosts"', "debian"} <= set(words)
-    assert words[-2] == "10.0.0.1"
-    assert words[-1].startswith("sudo -n python3 ")
-    assert build_ssh_command("10.0.0.1", SshTarget(door.key, door.known_hosts, user="root"))[-1].startswith("python3 ")
+    assert {"/run/x.key", "BatchMode=yes", 'UserKnownHostsFile="/home/known_hosts"', "debian"} <= set(argv)
+    assert argv[-2] == "10.0.0.1"
+    assert argv[-1].startswith("sudo -n python3 ")
+    assert build_ssh_command("10.0.0.1", SshTarget(target.key, target.known_hosts, user="root"))[-1].startswith(
+        "python3 "
+    )

@@ -1,4 +1,4 @@
-"""The rate of writes is read from a real server's WAL, and gives the estimate of a loss."""
+"""Tests the data loss estimate, which uses the write rate read from a real server's WAL."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ NOW = datetime(2026, 1, 1, tzinfo=UTC)
 
 @pytest.mark.slow
 def test_count_of_a_real_wal_grows_by_the_rows_that_changed():
-    """Inserts, updates and deletes count; entries of indexes do not."""
+    """Inserts, updates and deletes are counted, but index entries are not."""
     with running(certified("127.0.0.1")) as server:
 
         def count():
-            words = [
+            argv = [
                 "sh",
                 "-c",
                 COUNT_ROWS_SCRIPT,
@@ -28,7 +28,7 @@ def test_count_of_a_real_wal_grows_by_the_rows_that_changed():
                 server.folder / "data" / "pg_wal",
                 server.programs / "pg_waldump",
             ]
-            return subprocess.check_output(words, text=True, timeout=30)
+            return subprocess.check_output(argv, text=True, timeout=30)
 
         server.admin("CREATE TABLE t (n int PRIMARY KEY)")
         before = count()

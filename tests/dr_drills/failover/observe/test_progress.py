@@ -1,4 +1,4 @@
-"""What counts as progress, and that steps, guards and rolling changes wait for it and for nothing else."""
+"""Tests what counts as progress, and that only progress extends the waits of steps, guards and rolling changes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
 from tests.dr_drills.city import STANDBY, well
 from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, TAKEN, step, tools
-from tests.operations.maintenance.test_restart_order import STOPPED, Scripted, now
+from tests.operations.maintenance.test_restart_order import STOPPED, ScriptedCoordinator, build_restart_state
 from topology.planning.city_rules import AWAIT_LEASE
 from topology.planning.cluster_state import Tristate
 from topology.planning.steps import PlanKind
@@ -30,7 +30,7 @@ MB = 1 << 20
 
 
 class Advancing(ProgressWatch):
-    """Reports progress at so many polls, then no more."""
+    """A progress watch that reports progress for a given number of polls."""
 
     def __init__(self, polls: int) -> None:
         super().__init__()
@@ -99,7 +99,7 @@ def test_crash_loop_stops_counting_as_progress():
     ],
 )
 def test_routine_work_of_a_server_is_not_listed(title, status, other, kind):
-    """Only work that something waits for is."""
+    """Only work that a step may be waiting for is listed."""
     assert classify_process(title, status, [title, other]) == kind
 
 
@@ -110,7 +110,7 @@ def test_real_process_is_listed_with_the_bytes_it_moved():
         process.stdin.write(b"x" * 30000)
         process.stdin.flush()
         process.stdout.read(30000)
-        (found,) = (one for one in list_activities(os.getuid(), "") if one["pid"] == process.pid)
+        (found,) = (activity for activity in list_activities(os.getuid(), "") if activity["pid"] == process.pid)
 
     assert (found["kind"], found["bytes"] >= 30000) == ("rewind", True)
 
@@ -121,9 +121,9 @@ def test_step_outlasts_its_timeout_only_with_progress(before, polls, answer, mon
     """The standby needs many times the timeout to be promoted."""
     monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.02)
     monkeypatch.setattr(execute, "watch_progress", lambda *_: Advancing(polls))
-    worlds = iter([*[before] * 20, TAKEN])
+    states = iter([*[before] * 20, TAKEN])
 
-    result = execute.run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, tools(), lambda: next(worlds))
+    result = execute.run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, tools(), lambda: next(states))
 
     assert (result.answer is Tristate.YES) == (answer is Tristate.YES)
 
@@ -131,27 +131,27 @@ def test_step_outlasts_its_timeout_only_with_progress(before, polls, answer, mon
 def carry_out_failover(cloud: Stand, **changes) -> None:
     operations = replace(cloud.operations(), **changes)
     with cloud.begin(FAST) as journal:
-        courses = PlanExecutor(RunLog(journal, operations.tell, operations.seconds), operations, approved=False)
-        courses.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], [SERVICE])
+        executor = PlanExecutor(RunLog(journal, operations.tell, operations.seconds), operations, approved=False)
+        executor.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], [SERVICE])
 
 
 @pytest.mark.parametrize("polls", [0, 20])
 def test_closed_guard_is_waited_for_until_progress_ends(polls, tmp_path):
     """The limit counts from the last progress."""
     cloud = Stand(tmp_path, "b")
-    worlds, began = {SERVICE: replace(cloud.look()[SERVICE], copies=None)}, cloud.now
+    states, began = {SERVICE: replace(cloud.look()[SERVICE], copies=None)}, cloud.now
 
     def sleep(_seconds: float) -> None:
         cloud.now += 10
 
     with pytest.raises(GateRefused):
-        carry_out_failover(cloud, observe=lambda: worlds, sleep=sleep, watch_step=lambda *_: Advancing(polls))
+        carry_out_failover(cloud, observe=lambda: states, sleep=sleep, watch_step=lambda *_: Advancing(polls))
     assert cloud.now - began == pytest.approx(10 * polls + GUARD_TIMEOUT_S, abs=10)
 
 
 @pytest.mark.parametrize(("is_final", "attempts"), [(True, 1), (False, 3)])
-def test_step_that_failed_for_good_is_not_repeated(is_final, attempts, tmp_path):
-    """The operator gets one message, at once."""
+def test_final_step_failure_is_not_retried(is_final, attempts, tmp_path):
+    """The operator gets the error at once."""
     calls = []
 
     with pytest.raises(OutcomeUnknown):
@@ -165,11 +165,13 @@ def test_rolling_change_waits_for_a_replica_only_while_it_advances():
     """A replica that replays for longer than the limit keeps its patch."""
 
     def await_replica(polls: int) -> str:
-        turns = Scripted(now(well()), *[now(STOPPED)] * 15, now(well()))
-        turns.sleep = lambda *_: time.sleep(0.02)
-        turns("citizen-db", (STANDBY,), Event())
-        turns.progress = Advancing(polls)
-        return turns("citizen-db", (), Event())
+        coordinator = ScriptedCoordinator(
+            build_restart_state(well()), *[build_restart_state(STOPPED)] * 15, build_restart_state(well())
+        )
+        coordinator.sleep = lambda *_: time.sleep(0.02)
+        coordinator("citizen-db", (STANDBY,), Event())
+        coordinator.progress = Advancing(polls)
+        return coordinator("citizen-db", (), Event())
 
     assert await_replica(100) == ""
     with pytest.raises(OutsideFailed):

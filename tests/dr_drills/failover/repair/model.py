@@ -1,4 +1,4 @@
-"""Quanzhou's hosts and units on top of the planner's model of three sites."""
+"""A model of Quanzhou's hosts and systemd units, built on the planner's three-site model."""
 
 from __future__ import annotations
 
@@ -53,28 +53,28 @@ def list_places() -> tuple[Host, ...]:
     """Return Quanzhou's hosts, with the site names of the model."""
     cloud = load_cloud(QUANZHOU)
     names = dict(zip(cloud.sites, SITES, strict=True))
-    places = build_fleet(build_host_registry(cloud, load_address_plan(cloud, QUANZHOU))).hosts
-    return tuple(replace(place, site=names[place.site]) for place in places)
+    hosts = build_fleet(build_host_registry(cloud, load_address_plan(cloud, QUANZHOU))).hosts
+    return tuple(replace(host, site=names[host.site]) for host in hosts)
 
 
 @cache
 def get_host(kind: str, site: str) -> str:
-    return next(place.host for place in list_places() if (place.kind, place.site) == (kind, site))
+    return next(host.host for host in list_places() if (host.kind, host.site) == (kind, site))
 
 
 @cache
-def get_units(place: Host) -> tuple[str, ...]:
+def get_units(host: Host) -> tuple[str, ...]:
     """Leave out chrony, which counts only where time servers are declared."""
-    return tuple(unit for unit in list_units(place) if unit != "chrony.service")
+    return tuple(unit for unit in list_units(host) if unit != "chrony.service")
 
 
 def list_failures() -> list[Failure]:
-    return [Failure(place.host, unit) for place in list_places() for unit in ("", *get_units(place))]
+    return [Failure(host.host, unit) for host in list_places() for unit in ("", *get_units(host))]
 
 
 @dataclass(frozen=True)
 class ModelCloud:
-    """`truth.stopped` and `truth.wiped` also hold what has merely failed; `kept_down` is what a plan stopped."""
+    """A simulated cloud. `truth.stopped` and `truth.wiped` include failures; `kept_down` is what a plan stopped."""
 
     truth: Truth
     failures: frozenset[Failure] = frozenset()
@@ -97,17 +97,21 @@ class ModelCloud:
         return replace(self, truth=_settle(self.truth))
 
     def repair(self, repairs: set[Repair]) -> ModelCloud:
-        return replace(self, failures=frozenset(one for one in self.failures if one.repair not in repairs))._sync(self)
+        return replace(
+            self, failures=frozenset(failure for failure in self.failures if failure.repair not in repairs)
+        )._sync(self)
 
     def observe(self) -> CloudState:
-        hosts = tuple(self._observe_host(place) for place in list_places())
+        hosts = tuple(self._observe_host(host) for host in list_places())
         checks = [CheckResult("S71", Verdict.UNKNOWN, "hosts", host.name, SILENT) for host in hosts if not host.report]
         checks += [
-            CheckResult("S13", Verdict.FAIL, "etcd", one.host, SILENT) for one in self.failures if one.unit == ETCD_UNIT
+            CheckResult("S13", Verdict.FAIL, "etcd", failure.host, SILENT)
+            for failure in self.failures
+            if failure.unit == ETCD_UNIT
         ]
         fenced = frozenset(site for other, site in self.truth.fences if self.truth.linked(OPERATOR, other))
-        dark = {site: SILENT for site in SITES if not self.truth.linked(OPERATOR, site)}
-        return CloudState(hosts, {SERVICE: self._observe_world()}, tuple(checks), fenced, dark)
+        unreachable = {site: SILENT for site in SITES if not self.truth.linked(OPERATOR, site)}
+        return CloudState(hosts, {SERVICE: self._observe_world()}, tuple(checks), fenced, unreachable)
 
     def _sync(self, before: ModelCloud) -> ModelCloud:
         stopped = self.kept_down | self._list_down("postgresql", PATRONI_UNIT)
@@ -115,35 +119,35 @@ class ModelCloud:
         return replace(self, truth=replace(self.truth, stopped=stopped, wiped=wiped, minds=self.truth.minds - stopped))
 
     def _list_down(self, kind: str, unit: str) -> frozenset[str]:
-        hosts = {one.host for one in self.failures if one.unit in {"", unit}}
+        hosts = {failure.host for failure in self.failures if failure.unit in {"", unit}}
         return frozenset(site for site in SITES if get_host(kind, site) in hosts)
 
     def _observe_world(self) -> ClusterState:
         """The real observer cannot tell a stopped database from a silent one, nor read a cluster without its etcd."""
-        world = self.truth.observe(OPERATOR)
-        world = world.with_nodes(dict.fromkeys(self.truth.stopped, NodeRole.UNKNOWN), Tristate.UNKNOWN)
+        state = self.truth.observe(OPERATOR)
+        state = state.with_nodes(dict.fromkeys(self.truth.stopped, NodeRole.UNKNOWN), Tristate.UNKNOWN)
         if DR in self._list_down("postgresql", ETCD_UNIT):
-            world = world.with_follows(ClusterSide.DR, Tristate.UNKNOWN)
-        if world.quorum is not Tristate.YES:
-            world = replace(world.with_follows(ClusterSide.CITY, Tristate.UNKNOWN), forced="")
-        return world
+            state = state.with_follows(ClusterSide.DR, Tristate.UNKNOWN)
+        if state.quorum is not Tristate.YES:
+            state = replace(state.with_follows(ClusterSide.CITY, Tristate.UNKNOWN), forced="")
+        return state
 
-    def _observe_host(self, place: Host) -> HostState:
-        if not self.truth.linked(OPERATOR, place.site):
-            return HostState(place, None)
-        if Failure(place.host) in self.failures:
-            return HostState(place, None, "SHUTOFF")
-        stopped = {one.unit for one in self.failures if one.host == place.host}
+    def _observe_host(self, host: Host) -> HostState:
+        if not self.truth.linked(OPERATOR, host.site):
+            return HostState(host, None)
+        if Failure(host.host) in self.failures:
+            return HostState(host, None, "SHUTOFF")
+        stopped = {failure.unit for failure in self.failures if failure.host == host.host}
         database = None
-        if place.kind == "postgresql":
-            database = DatabaseHostState(self.truth.runs(place.site), kept_down=place.site in self.kept_down)
+        if host.kind == "postgresql":
+            database = DatabaseHostState(self.truth.runs(host.site), kept_down=host.site in self.kept_down)
             stopped |= {PATRONI_UNIT} if database.kept_down else set()
-        return HostState(place, HostReport(_build_units(place, frozenset(stopped)), database=database))
+        return HostState(host, HostReport(_build_units(host, frozenset(stopped)), database=database))
 
 
 @cache
-def _build_units(place: Host, stopped: frozenset[str]) -> dict[str, UnitState]:
-    return {unit: UnitState("inactive", "dead") if unit in stopped else UnitState() for unit in get_units(place)}
+def _build_units(host: Host, stopped: frozenset[str]) -> dict[str, UnitState]:
+    return {unit: UnitState("inactive", "dead") if unit in stopped else UnitState() for unit in get_units(host)}
 
 
 @cache

@@ -32,7 +32,7 @@ from topology.planning.steps import PlanKind
 CLOUD = ModelCloud(HEALTHY.write("a"))
 PRIMARY, STANDBY, REMOTE = (get_host("postgresql", site) for site in SITES)
 MEMBER = get_host("etcd", "b")
-ROUNDS = 3
+REPAIR_ROUNDS = 3
 """etcd, then the DR database, then the city's databases."""
 
 
@@ -41,7 +41,7 @@ def list_repairs(state: CloudState) -> set[Repair]:
 
 
 def repair_all(cloud: ModelCloud) -> ModelCloud:
-    for _ in range(ROUNDS):
+    for _ in range(REPAIR_ROUNDS):
         if repairs := list_repairs(cloud.observe()):
             cloud = cloud.repair(repairs).settle()
     return cloud
@@ -75,8 +75,8 @@ def fail_check(state: CloudState, rule: str, where: str) -> CloudState:
 
 
 def get_only_finding(state: CloudState) -> RepairFinding:
-    (found,) = diagnose_cloud(state)
-    return found
+    (finding,) = diagnose_cloud(state)
+    return finding
 
 
 def test_healthy_cloud_has_no_findings() -> None:
@@ -132,16 +132,16 @@ def test_database_that_a_plan_stopped_is_left_to_the_planner() -> None:
     """Even where the takeover never happened."""
     state = ModelCloud.from_truth(replace(CLOUD.truth, stopped=frozenset("b"))).settle().observe()
 
-    found = get_only_finding(state)
+    finding = get_only_finding(state)
 
-    assert (found.id, found.where, found.repair) == ("database-kept-down", STANDBY, None)
+    assert (finding.id, finding.where, finding.repair) == ("database-kept-down", STANDBY, None)
     assert is_plan_needed(state, SERVICE, PlanKind.RESTART)
 
 
 def test_database_is_not_started_while_a_site_that_may_have_taken_over_is_unreachable() -> None:
-    """Unknown is never a yes."""
-    for dark, host in (("b", PRIMARY), ("b", REMOTE), (DR, PRIMARY)):
-        cloud = ModelCloud(replace(CLOUD.truth, cut=frozenset({dark})))
+    """An unknown state never allows a start."""
+    for unreachable, host in (("b", PRIMARY), ("b", REMOTE), (DR, PRIMARY)):
+        cloud = ModelCloud(replace(CLOUD.truth, cut=frozenset({unreachable})))
         down = cloud.fail(Failure(PRIMARY), Failure(STANDBY), Failure(host)).settle()
 
         assert Failure(host) in repair_all(down).failures
@@ -178,10 +178,10 @@ def test_lost_site_is_one_finding_and_a_fence_needs_a_plan() -> None:
 )
 def test_cause_that_needs_an_operator_names_the_command(changes: dict[str, Any], name: str, command: str) -> None:
     """The checks that fail because of it are not reported beside it."""
-    found = get_only_finding(fail_check(change_report(CLOUD.observe(), STANDBY, **changes), "S03", STANDBY))
+    finding = get_only_finding(fail_check(change_report(CLOUD.observe(), STANDBY, **changes), "S03", STANDBY))
 
-    assert (found.id, found.where, found.repair, found.needs_operator) == (name, STANDBY, None, True)
-    assert command in found.command
+    assert (finding.id, finding.where, finding.repair, finding.needs_operator) == (name, STANDBY, None, True)
+    assert command in finding.command
 
 
 @pytest.mark.parametrize(
@@ -197,9 +197,9 @@ def test_server_that_is_not_simply_off_is_not_started(server: str, name: str, co
     """Nova's status is the cause."""
     state = change_host(CLOUD.fail(Failure(MEMBER)).observe(), MEMBER, server=server, server_id="id-1")
 
-    found = get_only_finding(state)
+    finding = get_only_finding(state)
 
-    assert (found.id, found.command, found.repair) == (name, command, None)
+    assert (finding.id, finding.command, finding.repair) == (name, command, None)
 
 
 def test_standby_that_is_about_to_become_synchronous_needs_no_operator() -> None:
@@ -261,6 +261,6 @@ def test_city_server_that_is_off_after_a_dr_takeover_is_left_to_the_operator() -
     """A failback needs it, so the command is named."""
     state = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(Failure(PRIMARY)).observe()
 
-    found = next(one for one in diagnose_cloud(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
+    finding = next(one for one in diagnose_cloud(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
 
-    assert (found.repair, found.command) == (None, "openstack server start id-1")
+    assert (finding.repair, finding.command) == (None, "openstack server start id-1")

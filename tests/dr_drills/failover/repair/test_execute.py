@@ -1,4 +1,4 @@
-"""Repairs are journaled before they are ordered, and never run beside a deployment or a plan."""
+"""Tests that repairs are journaled before they run, and never run during a deployment or a plan."""
 
 from __future__ import annotations
 
@@ -28,34 +28,34 @@ FINDINGS = [
 
 
 @pytest.fixture
-def home(tmp_path: Path) -> StateDirectory:
-    found = get_state_directory("city", {"GOVCLOUD_HOME": str(tmp_path)})
-    found.make()
-    return found
+def state_directory(tmp_path: Path) -> StateDirectory:
+    directory = get_state_directory("city", {"GOVCLOUD_HOME": str(tmp_path)})
+    directory.make()
+    return directory
 
 
-def test_repair_is_journaled_first_and_a_failure_stops_no_other(home: StateDirectory) -> None:
-    """At the moment of each order, the journal on disk already announces it."""
+def test_repair_is_journaled_first_and_a_failure_stops_no_other(state_directory: StateDirectory) -> None:
+    """The journal on disk has each intent before its action runs."""
     announced = {}
 
     def start(host: str) -> None:
-        (folder,) = list_interrupted_repairs(home)
+        (folder,) = list_interrupted_repairs(state_directory)
         announced[host] = any(event.data.get("host") == host for event in read_events(folder)[1:])
         if host == "a":
             raise OutsideFailed(SILENT)
 
     cloud: Any = SimpleNamespace(start=start)
-    results = run_repairs(FINDINGS, cloud, cloud, home)
+    results = run_repairs(FINDINGS, cloud, cloud, state_directory)
 
     assert announced == {"a": True, "b": True}
-    assert [one.error for one in results] == [SILENT, None]
-    assert not list_interrupted_repairs(home)
+    assert [result.error for result in results] == [SILENT, None]
+    assert not list_interrupted_repairs(state_directory)
 
 
 def test_journal_of_a_killed_controller_is_closed_as_unknown(
-    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
+    state_directory: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It says who went on."""
+    """The journal records that another controller resumed and ended it."""
     cloud: Any = None
 
     def die(*_: object) -> None:
@@ -63,22 +63,22 @@ def test_journal_of_a_killed_controller_is_closed_as_unknown(
 
     monkeypatch.setattr("dr_drills.failover.repair.execute.call_parallel", die)
     with pytest.raises(SystemExit):
-        run_repairs(FINDINGS, cloud, cloud, home)
-    (folder,) = list_interrupted_repairs(home)
+        run_repairs(FINDINGS, cloud, cloud, state_directory)
+    (folder,) = list_interrupted_repairs(state_directory)
 
     close_interrupted_repair(folder)
 
     assert [event.kind for event in read_events(folder)][-3:] == ["step-intent", "resumed", "run-ended"]
-    assert not list_interrupted_repairs(home)
+    assert not list_interrupted_repairs(state_directory)
 
 
-def test_nothing_is_repaired_beside_a_deployment_or_a_plan(home: StateDirectory) -> None:
+def test_repairs_are_refused_during_a_deployment_or_a_plan(state_directory: StateDirectory) -> None:
     """Both stop services on purpose."""
     for other in (
-        hold_cloud_lock(home.lock, "govcloud deploy"),
-        hold_local_drill_lock(get_drills_directory(home), "govcloud drill run"),
+        hold_cloud_lock(state_directory.lock, "govcloud deploy"),
+        hold_local_drill_lock(get_drills_directory(state_directory), "govcloud drill run"),
     ):
-        with other, pytest.raises(GateRefused), lock_for_repairs(home, print):
+        with other, pytest.raises(GateRefused), lock_for_repairs(state_directory, print):
             pass
-    with lock_for_repairs(home, print):
+    with lock_for_repairs(state_directory, print):
         pass

@@ -16,15 +16,15 @@ from dr_drills.failover.repair.state import (
 )
 from tests.dr_drills.failover.repair.model import SILENT, Failure, list_places
 
-PLACE = list_places()[0]
-BEHIND = RepairFinding("check-failed", FailedComponent.SERVICE, PLACE.host, SILENT, rule="S04")
+HOST = list_places()[0]
+BEHIND = RepairFinding("check-failed", FailedComponent.SERVICE, HOST.host, SILENT, rule="S04")
 HOUR = 3600
 
 
 def measure_wait(observe: Callable[[int], tuple[CloudState, list[RepairFinding]]], *started: Failure) -> int:
     """Return after how many seconds the wait ends, an hour at most."""
     progress = RecoveryProgress(0)
-    progress.record_attempts((one.repair for one in started), 0)
+    progress.record_attempts((failure.repair for failure in started), 0)
     for now in range(0, HOUR, 10):
         state, findings = observe(now)
         progress.record_observation(state, findings, now)
@@ -34,17 +34,17 @@ def measure_wait(observe: Callable[[int], tuple[CloudState, list[RepairFinding]]
 
 
 def build_state(copied: int, lag: int | None = None, process: str = "1") -> CloudState:
-    host = HostState(PLACE, HostReport({}, database=DatabaseHostState(copied={process: copied << 20})))
-    return CloudState((host,), lag_bytes={} if lag is None else {PLACE.host: lag})
+    host = HostState(HOST, HostReport({}, database=DatabaseHostState(copied={process: copied << 20})))
+    return CloudState((host,), lag_bytes={} if lag is None else {HOST.host: lag})
 
 
 def test_replica_is_awaited_while_it_copies_or_catches_up() -> None:
-    """However long that takes."""
+    """There is no overall time limit."""
     assert measure_wait(lambda now: (build_state(now), [BEHIND])) == HOUR
     assert measure_wait(lambda now: (build_state(0, HOUR - now), [BEHIND])) == HOUR
 
 
-def test_replica_that_gets_nowhere_is_given_up() -> None:
+def test_replica_without_progress_is_given_up() -> None:
     """It stands still, falls further behind while it replays, or starts its copy again and again."""
     assert measure_wait(lambda _: (build_state(0), [BEHIND])) == STALL_S
     assert measure_wait(lambda now: (build_state(now, now), [BEHIND])) == STALL_S
@@ -52,7 +52,7 @@ def test_replica_that_gets_nowhere_is_given_up() -> None:
 
 
 def test_checks_that_flap_do_not_prolong_the_wait() -> None:
-    """Five of them, in every combination."""
+    """Five checks fail in changing combinations."""
 
     def observe(now: int) -> tuple[CloudState, list[RepairFinding]]:
         return CloudState(()), [BEHIND, *(replace(BEHIND, rule=str(bit)) for bit in range(5) if hash((now, bit)) % 2)]
@@ -61,10 +61,10 @@ def test_checks_that_flap_do_not_prolong_the_wait() -> None:
 
 
 def test_server_that_was_started_gets_time_to_boot() -> None:
-    """Longer than a host that is merely unreachable."""
-    silent = CloudState(()), [replace(BEHIND, id="host-unreachable")]
+    """It gets longer than a host that is only unreachable."""
+    unreachable = CloudState(()), [replace(BEHIND, id="host-unreachable")]
 
-    assert (measure_wait(lambda _: silent, Failure(PLACE.host)), measure_wait(lambda _: silent)) == (
+    assert (measure_wait(lambda _: unreachable, Failure(HOST.host)), measure_wait(lambda _: unreachable)) == (
         BOOT_TIMEOUT_S,
         STALL_S,
     )
