@@ -11,16 +11,15 @@ from threading import Event
 
 import pytest
 
-from dr_drills.drills.resolution import PlanRequest
 from dr_drills.evidence.run_log import RunLog
-from dr_drills.failover.actions import execute
-from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor
+from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor, PlanRequest
 from dr_drills.failover.hosts.activity import classify_process, list_activities
 from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, ReplayStatus
+from dr_drills.failover.step import BoundAction, run_step
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
 from tests.dr_drills.city import STANDBY, well
 from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
-from tests.dr_drills.failover.actions.scripted import CASE, LOST, TAKEN, step, tools
+from tests.dr_drills.failover.actions.scripted import CASE, LOST, TAKEN, step
 from tests.operations.maintenance.test_restart_order import STOPPED, ScriptedCoordinator, build_restart_state
 from topology.planning.city_rules import AWAIT_LEASE
 from topology.planning.cluster_state import Tristate
@@ -119,19 +118,20 @@ def test_real_process_is_listed_with_the_bytes_it_moved():
 @pytest.mark.parametrize("before", [LOST, replace(LOST, copies=None)], ids=["action", "guard"])
 def test_step_outlasts_its_timeout_only_with_progress(before, polls, answer, monkeypatch):
     """The standby needs many times the timeout to be promoted."""
-    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.02)
-    monkeypatch.setattr(execute, "watch_progress", lambda *_: Advancing(polls))
+    monkeypatch.setattr("dr_drills.failover.step.POLL_INTERVAL_S", 0.02)
+    action = BoundAction(lambda _: None, progress=Advancing(polls))
     states = iter([*[before] * 20, TAKEN])
 
-    result = execute.run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, tools(), lambda: next(states))
+    result = run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, action, lambda: next(states))
 
     assert (result.answer is Tristate.YES) == (answer is Tristate.YES)
 
 
 def carry_out_failover(cloud: Stand, **changes) -> None:
-    operations = replace(cloud.operations(), **changes)
+    """Run a failover on the simulated cloud, with some of its methods replaced."""
+    vars(cloud).update(changes)
     with cloud.begin(FAST) as journal:
-        executor = PlanExecutor(RunLog(journal, operations.tell, operations.seconds), operations, approved=False)
+        executor = PlanExecutor(RunLog(journal, lambda _: None, cloud.monotonic), cloud, cloud, approved=False)
         executor.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], [SERVICE])
 
 
@@ -139,13 +139,13 @@ def carry_out_failover(cloud: Stand, **changes) -> None:
 def test_closed_guard_is_waited_for_until_progress_ends(polls, tmp_path):
     """The limit counts from the last progress."""
     cloud = Stand(tmp_path, "b")
-    states, began = {SERVICE: replace(cloud.look()[SERVICE], copies=None)}, cloud.now
+    states, began = {SERVICE: replace(cloud.observe_services()[SERVICE], copies=None)}, cloud.now
 
     def sleep(_seconds: float) -> None:
         cloud.now += 10
 
     with pytest.raises(GateRefused):
-        carry_out_failover(cloud, observe=lambda: states, sleep=sleep, watch_step=lambda *_: Advancing(polls))
+        carry_out_failover(cloud, observe_services=lambda: states, sleep=sleep, watch_step=lambda *_: Advancing(polls))
     assert cloud.now - began == pytest.approx(10 * polls + GUARD_TIMEOUT_S, abs=10)
 
 
@@ -156,7 +156,7 @@ def test_final_step_failure_is_not_retried(is_final, attempts, tmp_path):
 
     with pytest.raises(OutcomeUnknown):
         carry_out_failover(
-            Stand(tmp_path, "b"), act=lambda *_: calls.append(1) or Done(Tristate.UNKNOWN, is_final=is_final)
+            Stand(tmp_path, "b"), run_step=lambda *_: calls.append(1) or Done(Tristate.UNKNOWN, is_final=is_final)
         )
     assert len(calls) == attempts
 
