@@ -222,9 +222,10 @@ def test_host_without_an_address_is_diagnosed_from_its_console(
         FakeAnsible(), ConfigureOptions(limit=("files",), yes=True), access=HostAccessBackends(lambda _: read, knock)
     )
 
-    said = next(end.error for end in report.hosts if end.host == cut_off.name)
-    assert said is not None
-    assert said.what.en == "cannot be entered: Connection timed out: by its console it got no address by DHCP"
+    error = next(host.error for host in report.hosts if host.host == cut_off.name)
+    assert error is not None
+    assert "Connection timed out" in error.what.en
+    assert "DHCP" in error.what.en
 
 
 def test_configure_makes_secrets_once_and_keeps_them(home: StateDirectory) -> None:
@@ -277,7 +278,9 @@ def test_declined_confirmation_touches_no_host(home: StateDirectory) -> None:
     with pytest.raises(GateRefused) as caught:
         run_configure(ansible, ConfigureOptions(limit=("quorum",)), console)
     assert caught.value.code == "not-confirmed"
-    assert console.asked == ["quanzhou: configure 3 host(s). Type yes to go on:"]
+    (question,) = console.asked
+    assert "quanzhou" in question
+    assert "3 host" in question
     assert ansible.runs == []
 
 

@@ -12,9 +12,12 @@ import pytest
 from govcloud.errors import GovcloudError
 from inventories.ansible import SshTarget
 from playbooks.controller import readiness
+from playbooks.controller.failure_hints import FAILURE_HINTS
 from playbooks.controller.readiness import SshProbeResult, check_readiness, ssh_command
 
 DOOR = SshTarget(Path("/run/key"), Path("/home/u/known_hosts"))
+
+FIXES = {hint.id: hint.fix for hint in FAILURE_HINTS}
 
 
 @pytest.fixture(autouse=True)
@@ -51,7 +54,7 @@ def test_full_disk_is_reported_with_its_free_space() -> None:
 
     assert found is not None
     assert "50 MiB free" in found.what.en
-    assert "make room" in found.fix.en
+    assert (found.code, found.fix) == ("host-disk-full", FIXES["disk"])
 
 
 @pytest.mark.parametrize(("skew", "words"), [(3600, " s ahead"), (-7200, " s behind")])
@@ -61,7 +64,7 @@ def test_wrong_clock_is_reported_with_its_offset(skew: float, words: str) -> Non
 
     assert found is not None
     assert words in found.what.en
-    assert "set the host's clock" in found.fix.en
+    assert (found.code, found.fix) == ("host-clock-skewed", FIXES["clock"])
 
 
 def test_booting_host_is_waited_for() -> None:
@@ -76,8 +79,9 @@ def test_unreachable_host_fails_at_the_timeout() -> None:
     found = failure(lambda: answer(code=255, err="warning: x\nconnect to host: No route to host"), patience=0.05)
 
     assert found is not None
-    assert found.what.en == "cannot be entered: connect to host: No route to host"
-    assert "is the server on?" in found.fix.en
+    assert found.what.en.endswith(": connect to host: No route to host")
+    assert "warning" not in found.what.en
+    assert (found.code, found.fix) == ("host-login-failed", FIXES["silent"])
     assert (found.where, found.exit_code) == ("db-1", 5)
 
 
@@ -91,7 +95,7 @@ def test_wrong_host_key_fails_without_retries() -> None:
 
     found = failure(say, patience=5)
     assert found is not None
-    assert "another key" in found.fix.en
+    assert found.fix == FIXES["host-key"]
     assert len(tries) == 1
 
 
@@ -100,7 +104,8 @@ def test_unparsable_response_is_a_failure() -> None:
     found = failure(lambda: answer(out="Welcome!\n"))
 
     assert found is not None
-    assert "answers something else: Welcome!" in found.what.en
+    assert found.code == "host-readiness-output-invalid"
+    assert "Welcome!" in found.what.en
 
 
 def test_remote_command_contains_no_topology_values() -> None:

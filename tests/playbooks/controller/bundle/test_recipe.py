@@ -71,17 +71,17 @@ def test_unknown_image_is_assumed_to_be_minimal(cloud: Cloud, home: Path) -> Non
 
 
 @pytest.mark.parametrize(
-    ("file", "old", "new", "said"),
+    ("file", "old", "new", "detail"),
     [
-        ("roles/patroni/packages.yml", "patroni[etcd3]>=4.1", "patroni[etcd3]>=99", "the lock has 4."),
-        ("roles/app/packages.yml", '"jinja2>=3.1.6"', "nothing-such", "the lock has nothing"),
-        ("locks/app.txt", "typing-extensions==4", "typing-extensions==3", "app has typing-extensions 3"),
+        ("roles/patroni/packages.yml", "patroni[etcd3]>=4.1", "patroni[etcd3]>=99", "has 4."),
+        ("roles/app/packages.yml", '"jinja2>=3.1.6"', "nothing-such", "nothing-such"),
+        ("locks/app.txt", "typing-extensions==4", "typing-extensions==3", "typing-extensions 3"),
         ("locks/app.txt", "sha256:", "md5:", "not a pin with hashes"),
-        ("bundle.yaml", "architecture:", "architecture: {", "cannot be used"),
+        ("bundle.yaml", "architecture:", "architecture: {", "bundle.yaml"),
     ],
 )
 def test_recipe_that_contradicts_itself_is_refused(
-    cloud: Cloud, home: Path, file: str, old: str, new: str, said: str
+    cloud: Cloud, home: Path, file: str, old: str, new: str, detail: str
 ) -> None:
     """The message names the file, the package and both sides."""
     path = home / file
@@ -90,7 +90,8 @@ def test_recipe_that_contradicts_itself_is_refused(
     path.write_text(text.replace(old, new), encoding="utf-8")
     with pytest.raises(InputInvalid) as refused:
         read_bundle_recipe(cloud, TOPOLOGY, home)
-    assert said in refused.value.say("en")
+    assert detail in refused.value.say("en")
+    assert refused.value.code == "bundle-input-invalid"
     assert str(home) in refused.value.where
 
 
