@@ -32,7 +32,7 @@ from inventories.process_dirs import own_process_dir
 from playbooks.controller.readiness import check_readiness
 from tests import bastions
 from tests.bastions import SERVER, Bastions
-from tests.dr_drills.pretence import KEYS, _guarded, _reply, certified, serving
+from tests.dr_drills.pretence import KEYS, _build_dns_reply, _wrap_in_tls, certified, serving
 from tests.ports import free_port
 
 pytestmark = pytest.mark.slow
@@ -256,7 +256,7 @@ def refuse_logins(listener: socket.socket) -> None:
     plain, _ = listener.accept()
     plain.recv(8)
     plain.sendall(b"S")
-    with _guarded(plain, certified(SERVER), client=False) as connection:
+    with _wrap_in_tls(plain, certified(SERVER), client=False) as connection:
         connection.recv(4096)
         fields = b"SFATAL\0VFATAL\0C28000\0Mnobody may log in\0\0"
         connection.sendall(b"E" + (len(fields) + 4).to_bytes(4) + fields)
@@ -274,7 +274,7 @@ def test_dns_query_through_jump_hosts_uses_tcp(
         connection, _ = listener.accept()
         with connection:
             question = dns.message.from_wire(connection.recv(4096)[2:])
-            reply = _reply(question, {"permits.city": ["10.0.0.7"]}, 5)
+            reply = _build_dns_reply(question, {"permits.city": ["10.0.0.7"]}, 5)
             connection.sendall(len(reply).to_bytes(2) + reply)
 
     with listener:
