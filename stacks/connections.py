@@ -49,15 +49,15 @@ def pool_classes(idle_timeout: float) -> Mapping[str, type[HTTPConnectionPool]]:
 
 def create_pool_manager(proxy: str, idle_timeout: float, **settings: Any) -> urllib3.PoolManager:
     """Return a pool manager with these timeouts. It uses `proxy` unless that is empty."""
-    made: urllib3.PoolManager
+    manager: urllib3.PoolManager
     if proxy:
         account = urlsplit(proxy).netloc.rpartition("@")[0]
         headers = urllib3.make_headers(proxy_basic_auth=unquote(account)) if account else None
-        made = urllib3.ProxyManager(proxy, proxy_headers=headers, **settings)
+        manager = urllib3.ProxyManager(proxy, proxy_headers=headers, **settings)
     else:
-        made = urllib3.PoolManager(**settings)
-    made.pool_classes_by_scheme = dict(pool_classes(idle_timeout))
-    return made
+        manager = urllib3.PoolManager(**settings)
+    manager.pool_classes_by_scheme = dict(pool_classes(idle_timeout))
+    return manager
 
 
 def tls_settings(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - same signature as in requests

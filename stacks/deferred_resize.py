@@ -15,7 +15,7 @@ def defer_resize(servers: Collection[str]) -> pulumi.ResourceTransformation:
     def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
         if args.type_ != _INSTANCE or args.name not in servers:
             return None
-        kept = pulumi.ResourceOptions(ignore_changes=["flavor_id"])
-        return pulumi.ResourceTransformationResult(args.props, pulumi.ResourceOptions.merge(args.opts, kept))
+        keep_flavor = pulumi.ResourceOptions(ignore_changes=["flavor_id"])
+        return pulumi.ResourceTransformationResult(args.props, pulumi.ResourceOptions.merge(args.opts, keep_flavor))
 
     return transform

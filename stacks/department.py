@@ -24,11 +24,11 @@ def build_department(spec: inputs.DepartmentInputs, site_access: SiteAccess) -> 
     foundation = pulumi.StackReference(names.stack_reference(spec.foundation))
     tenancy = Tenancy(spec, foundation, site_access)
     networks = _build_networks(spec, foundation, tenancy)
-    key, rows = _build_servers(spec, foundation, tenancy, networks)
+    key, server_outputs = _build_servers(spec, foundation, tenancy, networks)
     return {
         "project": tenancy.project.id,
         "networks": {zone: network.outputs for zone, network in networks.items()},
-        "servers": rows,
+        "servers": server_outputs,
         "private_key": key,
     }
 
@@ -71,5 +71,5 @@ def _build_servers(
         key=key,
         edge_network=_floating_ip_pool(spec, foundation),
     )
-    rows = [row for servers in spec.sets for row in ServerGroup(spec, servers, dependencies).outputs]
-    return pulumi.Output.secret(key.private_key), rows
+    server_outputs = [output for servers in spec.sets for output in ServerGroup(spec, servers, dependencies).outputs]
+    return pulumi.Output.secret(key.private_key), server_outputs

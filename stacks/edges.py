@@ -15,7 +15,7 @@ def external_networks(
     """Return the external networks to create at a site, and the existing ones to look up."""
     vlans = edge_vlans(cloud.name, addresses.edge_zones)
     given = {zone: cloud.sites[site].external.get(zone, External()) for zone in vlans}
-    made = tuple(
+    edges_to_create = tuple(
         EdgeNetworkInput(
             _net(cloud.name, addresses, site, zone, external),
             external.physical_network,
@@ -24,7 +24,9 @@ def external_networks(
         for zone, external in given.items()
         if not external.network
     )
-    return made, tuple(ProvidedEdge(zone, external.network) for zone, external in given.items() if external.network)
+    return edges_to_create, tuple(
+        ProvidedEdge(zone, external.network) for zone, external in given.items() if external.network
+    )
 
 
 def edge_network(cloud: Cloud, site: str, zone: str) -> str:

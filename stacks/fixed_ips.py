@@ -32,4 +32,4 @@ def fixed_addresses(
             fix=Text("place fewer servers, or move a service to another department", "请减少服务器或改属其他部门"),
         )
     offsets = assign_slots(wanted, len(reserved), addresses.ledger.servers)
-    return {(one.service, one.number): str(reserved.first + offsets[one.key]) for one in wanted}
+    return {(server.service, server.number): str(reserved.first + offsets[server.key]) for server in wanted}

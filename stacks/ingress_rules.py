@@ -18,8 +18,7 @@ from topology.derived.service_kind import (
     KindIngressRule,
     list_ingress_rules,
 )
-from topology.model import Cloud
-from topology.model import Opening as Declared
+from topology.model import Cloud, Opening
 
 COMMON_INGRESS = (
     KindIngressRule("tcp", 22, MANAGEMENT, "operators and Ansible"),
@@ -29,7 +28,7 @@ COMMON_INGRESS = (
 )
 
 
-def declared_ingress(openings: Iterable[Declared]) -> tuple[KindIngressRule, ...]:
+def declared_ingress(openings: Iterable[Opening]) -> tuple[KindIngressRule, ...]:
     """Convert the `openings` of a template or service into ingress requirements."""
     return tuple(KindIngressRule(o.protocol, o.port, o.source, "declared in the topology") for o in openings)
 

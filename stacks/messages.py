@@ -21,8 +21,8 @@ def deduplicate_errors(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[
         if isinstance(error, GateRefused):
             refusals.add(id(error))
         groups.setdefault((_error_location(site, error), error.what.en), []).append((site, error))
-    for (location, _), rows in groups.items():
-        yield _combine_errors(location, [site for site, _ in rows], rows[0][1])
+    for (location, _), group in groups.items():
+        yield _combine_errors(location, [site for site, _ in group], group[0][1])
 
 
 def _error_location(site: str, error: GovcloudError) -> str:

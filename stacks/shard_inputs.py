@@ -249,10 +249,10 @@ def _require_edge_zone(sets: tuple[ServerSet, ...], edge: str | None, where: str
 
 def _require_unique_names(sets: tuple[ServerSet, ...], where: str) -> None:
     counts = Counter(server.name for server_set in sets for server in server_set.servers)
-    doubled = [name for name, count in counts.items() if count > 1]
-    if doubled:
+    duplicates = [name for name, count in counts.items() if count > 1]
+    if duplicates:
         raise InputInvalid(
-            Text(f"two servers would be named {doubled[0]}", f"两台服务器将同名：{doubled[0]}"),
+            Text(f"two servers would be named {duplicates[0]}", f"两台服务器将同名：{duplicates[0]}"),
             code="server-name-duplicate",
             where=where,
             fix=Text("rename the application or the service", "请重命名应用或服务"),

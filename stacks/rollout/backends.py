@@ -9,8 +9,8 @@ from threading import Lock
 
 from govcloud.errors import GovcloudError
 from stacks.budget import site_timeouts
+from stacks.encryption import open_secrets
 from stacks.rollout.claims import read_claims
-from stacks.rollout.encryption import open_secrets
 from stacks.rollout.engines import PULUMI, Engine, require_same_engine, select_engine
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
@@ -24,13 +24,17 @@ from stacks.rollout.workspace import Workspace
 def create_backends(workspace: Workspace, options: RunOptions, terminal: Terminal) -> DeployBackends:
     """Return the backends for a workspace. Engines and connections are created on first use."""
 
-    def worlds(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteInventory | GovcloudError]:
+    def read_inventories(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteInventory | GovcloudError]:
         return read_site_inventories(sites, cloud, options.parallel)
 
     engines = _EngineCache(workspace, options, terminal)
     seconds = site_timeouts(workspace.cloud)
     return DeployBackends(
-        engines.engine_for, lambda sites: check_site_logins(sites, seconds), worlds, read_claims, engines.requests
+        engines.engine_for,
+        lambda sites: check_site_logins(sites, seconds),
+        read_inventories,
+        read_claims,
+        engines.requests,
     )
 
 
@@ -39,27 +43,27 @@ class _EngineCache:
 
     def __init__(self, workspace: Workspace, options: RunOptions, terminal: Terminal) -> None:
         self._workspace, self._options, self._terminal = workspace, options, terminal
-        self._made: dict[str, Engine] = {}
+        self._engines: dict[str, Engine] = {}
         self._lock = Lock()
-        self._sent: Counter[str] = Counter()
+        self._request_counts: Counter[str] = Counter()
 
     def engine_for(self, record: BuildRecord | None) -> Engine:
         name = select_engine(record, self._options.engine)
         require_same_engine(record, name)
         with self._lock:
-            if name not in self._made:
-                self._made[name] = self._pulumi() if name == PULUMI else self._embedded()
-            return self._made[name]
+            if name not in self._engines:
+                self._engines[name] = self._pulumi() if name == PULUMI else self._embedded()
+            return self._engines[name]
 
     def requests(self) -> Mapping[str, int]:
         """Return the HTTP requests sent so far per site, logins included."""
         entries = self._workspace.entries(self._workspace.cloud.sites)
         with self._lock:
-            return {site: self._sent[entry] for site, entry in entries.items()}
+            return {site: self._request_counts[entry] for site, entry in entries.items()}
 
     def _count(self, entry: str) -> None:
         with self._lock:
-            self._sent[entry] += 1
+            self._request_counts[entry] += 1
 
     def _embedded(self) -> Engine:
         from stacks.engine.openstack.provider import make_provider_factory  # noqa: PLC0415 - slow import

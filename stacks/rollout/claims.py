@@ -48,26 +48,28 @@ def read_claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> Mapping[st
     """Query sites for objects that use these stacks' names: one call for projects and one for networks."""
 
     def look(site: str, connection: Connection) -> SiteClaims:
-        mine = [shard for shard in shards if shard.site == site]
-        return match_claims(mine, [*_list_projects(connection, mine), *_list_networks(connection, mine)])
+        site_shards = [shard for shard in shards if shard.site == site]
+        return match_claims(
+            site_shards, [*_list_projects(connection, site_shards), *_list_networks(connection, site_shards)]
+        )
 
     return query_sites(sites, look, dict.fromkeys(sites, CLAIM_TIMEOUT_S))
 
 
-def match_claims(shards: Sequence[Shard], seen: Iterable[ExistingObject]) -> SiteClaims:
+def match_claims(shards: Sequence[Shard], existing: Iterable[ExistingObject]) -> SiteClaims:
     """Match the objects found at one site to the stacks whose names they use."""
-    places = {place: shard.stack for shard in shards for place in identifying_objects(shard)}
+    stack_by_key = {key: shard.stack for shard in shards for key in identifying_objects(shard)}
     holders: dict[str, ExistingObject] = {}
     marked = 0
-    for one in seen:
-        stack = places.get((one.type, one.name))
+    for candidate in existing:
+        stack = stack_by_key.get((candidate.type, candidate.name))
         if stack is None:
-            marked += parse_owner(one.mark_text).partition(".")[0] == shards[0].typed.cloud
+            marked += parse_owner(candidate.mark_text).partition(".")[0] == shards[0].typed.cloud
             continue
-        held = replace(one, ours=determine_ownership(one.type, one.mark_text, stack).is_ours)
-        marked += held.ours
-        if stack not in holders or held.ours:
-            holders[stack] = held
+        holder = replace(candidate, ours=determine_ownership(candidate.type, candidate.mark_text, stack).is_ours)
+        marked += holder.ours
+        if stack not in holders or holder.ours:
+            holders[stack] = holder
     return SiteClaims(holders, marked)
 
 

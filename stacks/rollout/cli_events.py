@@ -67,5 +67,5 @@ class CliEventCollector:
 
 def _to_change(step: StepEventMetadata) -> ResourceChange | None:
     op = REPORTED_OPS.get(step.op)
-    held = step.new or step.old
-    return ResourceChange(op, step.urn, step.type, held.id if held else "", tuple(step.diffs or ())) if op else None
+    state = step.new or step.old
+    return ResourceChange(op, step.urn, step.type, state.id if state else "", tuple(step.diffs or ())) if op else None

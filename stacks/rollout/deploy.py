@@ -16,6 +16,7 @@ from stacks.engine.events import Op
 from stacks.image_files import image_hashes
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
+from stacks.rollout.joining import share_topology
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport, StackPlan, StackStatus, plan_refusals
@@ -27,7 +28,6 @@ from stacks.rollout.run import JobResult, JobVerdict, StackJob, run_jobs
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace, open_workspace
-from stacks.store.joining import share_topology
 from topology.addressing import ledger
 from topology.load import read
 
@@ -99,24 +99,24 @@ def deploy(
         prepare(plan.cloud)
         started_at = time.monotonic()
         board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
-        building = StackApplier(workspace, plan, options, backends, board, rolling.held)
+        applier = StackApplier(workspace, plan, options, backends, board, rolling.held)
 
         def run(stacks: Sequence[StackPlan]) -> list[JobResult]:
             jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
             return run_jobs(
-                jobs, building.apply_stack, options.parallel, stop, workspace.site_checker(backends.check_sites)
+                jobs, applier.apply_stack, options.parallel, stop, workspace.site_checker(backends.check_sites)
             )
 
         with terminal.watch(board):
-            ended = rolling.run(run([job.plan for job in jobs]), run, stop)
-        return replace(build_run_report(workspace, plan, ended, stop, started_at, backends), waiting=rolling.waiting)
+            results = rolling.run(run([job.plan for job in jobs]), run, stop)
+        return replace(build_run_report(workspace, plan, results, stop, started_at, backends), waiting=rolling.waiting)
 
 
 def _upgrade_ledger(workspace: Workspace) -> None:
     """Add server addresses to an older-format ledger, before a topology change can reassign them."""
     path = ledger.ledger_path(workspace.source)
-    if path.exists() and os.access(path.parent, os.W_OK) and not (held := ledger.read_ledger(path)).servers:
-        ledger.write_ledger(path, replace(held, servers=workspace.addresses.ledger.servers))
+    if path.exists() and os.access(path.parent, os.W_OK) and not (current := ledger.read_ledger(path)).servers:
+        ledger.write_ledger(path, replace(current, servers=workspace.addresses.ledger.servers))
 
 
 def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
@@ -135,11 +135,13 @@ def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
 
 def select_jobs(plan: PlanReport, options: RunOptions) -> list[StackJob]:
     """Return the stacks to run, including unchanged departments at sites whose foundation may change its outputs."""
-    moving = {s.site for s in plan.stacks_to_run if s.kind == "foundation" and s.status is not StackStatus.REMOVED}
+    changing_sites = {
+        s.site for s in plan.stacks_to_run if s.kind == "foundation" and s.status is not StackStatus.REMOVED
+    }
     chosen = [
         s
         for s in plan.stacks
-        if not s.error and (s.needs_run or s.site in moving or (options.refresh and s.has_changes))
+        if not s.error and (s.needs_run or s.site in changing_sites or (options.refresh and s.has_changes))
     ]
     return [StackJob(stack, job_stage(stack)) for stack in chosen]
 
@@ -156,8 +158,8 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
         return
     total = sum((plan.counts(site) for site in {s.site for s in plan.stacks}), Counter[Op]())
     numbers = [(total[op], _OP_LABELS[op]) for op in COUNTED_OPS if total[op]]
-    en = ", ".join(f"{word.en} {n}" for n, word in numbers) or "change nothing"
-    zh = "，".join(f"{word.zh} {n}" for n, word in numbers) or "没有变更"
+    en = ", ".join(f"{label.en} {n}" for n, label in numbers) or "change nothing"
+    zh = "，".join(f"{label.zh} {n}" for n, label in numbers) or "没有变更"
     question = Text(f"{plan.cloud}: {en}. Type yes to continue:", f"{plan.cloud}：{zh}。输入 yes 继续：")
     with interruptible_prompt():
         confirmed = terminal.confirm(question, "yes")
@@ -187,15 +189,15 @@ def raise_if_interrupted(stop: Event) -> None:
 def build_run_report(
     workspace: Workspace,
     plan: PlanReport,
-    ended: list[JobResult],
+    results: list[JobResult],
     stop: Event,
     started_at: float,
     backends: DeployBackends,
 ) -> RunReport:
     """Return the report of a run. Stacks that were not attempted because planning failed count as failed."""
-    troubled = [JobResult(s, JobVerdict.FAILED, error=s.error) for s in plan.failed_stacks]
-    ran = [*(end for end in ended if not _is_noop_rerun(end)), *troubled]
-    names = {end.plan.stack for end in ran}
+    unplanned = [JobResult(s, JobVerdict.FAILED, error=s.error) for s in plan.failed_stacks]
+    ran = [*(result for result in results if not _is_noop_rerun(result)), *unplanned]
+    names = {result.plan.stack for result in ran}
     return RunReport(
         cloud=workspace.cloud.name,
         command="deploy",
@@ -208,7 +210,7 @@ def build_run_report(
     )
 
 
-def _is_noop_rerun(end: JobResult) -> bool:
+def _is_noop_rerun(result: JobResult) -> bool:
     """Return whether a department ran only because its foundation did, and nothing in it changed."""
-    done = end.plan.status is StackStatus.UNCHANGED and end.verdict is JobVerdict.DONE
-    return bool(done and end.outcome and not end.outcome.changes)
+    done = result.plan.status is StackStatus.UNCHANGED and result.verdict is JobVerdict.DONE
+    return bool(done and result.outcome and not result.outcome.changes)

@@ -51,10 +51,10 @@ def destroy(
         board = ProgressBoard(expected_totals(plan, jobs))
         building = StackApplier(workspace, plan, options, backends, board)
         with terminal.watch(board):
-            ended = run_jobs(
+            results = run_jobs(
                 jobs, building.apply_stack, options.parallel, stop, workspace.site_checker(backends.check_sites)
             )
-        return replace(build_run_report(workspace, plan, ended, stop, started_at, backends), command="destroy")
+        return replace(build_run_report(workspace, plan, results, stop, started_at, backends), command="destroy")
 
 
 def plan_destruction(workspace: Workspace, options: RunOptions, backends: DeployBackends) -> PlanReport:
@@ -64,18 +64,18 @@ def plan_destruction(workspace: Workspace, options: RunOptions, backends: Deploy
     unreachable = backends.check_sites(workspace.entries(r.site for r in to_delete)) if to_delete else {}
     new = find_unrecorded(workspace, records, set(workspace.sites) - unreachable.keys(), backends.claims)
     # Name conflicts are not reported: an object with our name and another owner is not part of this cloud.
-    troubles = blocked_stacks(workspace, records, new)
-    left = {stack: why for stack, why in troubles.items() if isinstance(why, StateMissing | OutsideFailed)}
+    blocked = blocked_stacks(workspace, records, new)
+    skipped = {stack: error for stack, error in blocked.items() if isinstance(error, StateMissing | OutsideFailed)}
     stacks = (
         *(_plan_stack_deletion(record, backends, unreachable.get(record.site)) for record in to_delete),
-        *(_plan_skipped_stack(workspace.shard(stack), why) for stack, why in left.items()),
+        *(_plan_skipped_stack(workspace.shard(stack), error) for stack, error in skipped.items()),
     )
-    lost = tuple(PlannedLoss(s.stack, c, holds_data=is_stateful(c.type)) for s in stacks for c in s.changes)
-    return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, stacks, lost)
+    losses = tuple(PlannedLoss(s.stack, c, holds_data=is_stateful(c.type)) for s in stacks for c in s.changes)
+    return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, stacks, losses)
 
 
-def _plan_skipped_stack(shard: Shard, trouble: GovcloudError) -> StackPlan:
-    return StackPlan(shard.stack, shard.site, shard.kind, StackStatus.NEW, error=trouble)
+def _plan_skipped_stack(shard: Shard, error: GovcloudError) -> StackPlan:
+    return StackPlan(shard.stack, shard.site, shard.kind, StackStatus.NEW, error=error)
 
 
 def _plan_stack_deletion(record: BuildRecord, backends: DeployBackends, trouble: GovcloudError | None) -> StackPlan:

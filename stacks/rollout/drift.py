@@ -95,7 +95,7 @@ class DriftReport:
             "exit_code": self.exit_code,
             "cloud": self.cloud,
             "sites": {site: self._site_verdict(site, unreadable) for site in self.sites},
-            "drift": [{**asdict(row), "kind": str(row.kind)} for row in self.rows],
+            "drift": [{**asdict(item), "kind": str(item.kind)} for item in self.rows],
             "errors": [error_document(error) for error in self.messages],
         }
 
@@ -104,7 +104,7 @@ class DriftReport:
             "unknown"
             if site in unreadable
             else "drift"
-            if any(row.site == site for row in self.rows)
+            if any(item.site == site for item in self.rows)
             else "as declared"
         )
 
@@ -124,55 +124,59 @@ def find_drift(workspace: Workspace, options: RunOptions, backends: DeployBacken
     """Compare each deployed stack with its resources, and each site's contents with the topology."""
     records = known_stacks(workspace.home)
     unreachable = backends.check_sites(workspace.entries(workspace.sites))
-    alive = [site for site in workspace.sites if site not in unreachable]
+    reachable = [site for site in workspace.sites if site not in unreachable]
     existing = tuple(shard for shard in workspace.shards if shard.stack in records)
     built = [initial_stack_plan(workspace, shard.stack, records) for shard in existing]
     pending: dict[str, frozenset[str]] = {}
-    jobs = [StackJob(stack, job_stage(stack)) for stack in built if stack.site in alive]
-    inventories = backends.inventories(workspace.entries(alive), workspace.cloud.name) if alive else {}
-    troubles = blocked_stacks(workspace, records, find_unrecorded(workspace, records, alive, backends.claims))
+    jobs = [StackJob(stack, job_stage(stack)) for stack in built if stack.site in reachable]
+    inventories = backends.inventories(workspace.entries(reachable), workspace.cloud.name) if reachable else {}
+    blocked = blocked_stacks(workspace, records, find_unrecorded(workspace, records, reachable, backends.claims))
 
-    def look(stack: StackPlan, asked: Event) -> RunOutcome:
+    def look(stack: StackPlan, stop_event: Event) -> RunOutcome:
         engine, shard = backends.engines(records.get(stack.stack)), workspace.shard(stack.stack)
-        seen = engine.preview(shard, EngineOptions(refresh=True, stop=asked))
-        if stack.status is not StackStatus.UNCHANGED and seen.ok:
+        refreshed = engine.preview(shard, EngineOptions(refresh=True, stop=stop_event))
+        if stack.status is not StackStatus.UNCHANGED and refreshed.ok:
             pending[stack.stack] = frozenset(
-                c.urn for c in engine.preview(shard, EngineOptions(stop=asked)).changes if c.op in MUTATING_OPS
+                c.urn for c in engine.preview(shard, EngineOptions(stop=stop_event)).changes if c.op in MUTATING_OPS
             )
-        return seen
+        return refreshed
 
-    ended = run_jobs(jobs, look, options.parallel, stop, workspace.site_checker(backends.check_sites))
-    held = {site: managed_ids(site, records, backends) for site in alive}
-    rows = [row for end in ended for row in _stack_drift(end, pending.get(end.plan.stack, frozenset()))]
-    rows += [
+    results = run_jobs(jobs, look, options.parallel, stop, workspace.site_checker(backends.check_sites))
+    managed = {site: managed_ids(site, records, backends) for site in reachable}
+    items = [item for result in results for item in _stack_drift(result, pending.get(result.plan.stack, frozenset()))]
+    items += [
         DriftItem(s.site, DriftKind.UNDEPLOYED, s.stack)
         for s in workspace.shards
-        if s.site in alive and s.stack not in records and s.stack not in troubles
+        if s.site in reachable and s.stack not in records and s.stack not in blocked
     ]
     for site, inventory in inventories.items():
         if not isinstance(inventory, GovcloudError):
-            unseen = {s.department or "" for s in workspace.shards if s.site == site and s.stack in troubles}
-            rows += [
+            unseen = {s.department or "" for s in workspace.shards if s.site == site and s.stack in blocked}
+            items += [
                 *_parity_drift(existing, site, inventory),
-                *undeclared_drift(workspace, site, inventory, held[site], unseen),
+                *undeclared_drift(workspace, site, inventory, managed[site], unseen),
             ]
-    unknown = [*unreachable.items(), *((workspace.shard(stack).site, why) for stack, why in troubles.items())]
+    unknown = [*unreachable.items(), *((workspace.shard(stack).site, why) for stack, why in blocked.items())]
     unknown += [(site, inventory) for site, inventory in inventories.items() if isinstance(inventory, GovcloudError)]
-    unknown += [(end.plan.site, end.error) for end in ended if end.verdict is not JobVerdict.DONE and end.error]
+    unknown += [
+        (result.plan.site, result.error) for result in results if result.verdict is not JobVerdict.DONE and result.error
+    ]
     return DriftReport(
-        workspace.cloud.name, workspace.sites, tuple(sorted(set(rows))), tuple(unknown), interrupted=stop.is_set()
+        workspace.cloud.name, workspace.sites, tuple(sorted(set(items))), tuple(unknown), interrupted=stop.is_set()
     )
 
 
-def _stack_drift(end: JobResult, pending: frozenset[str]) -> Iterator[DriftItem]:
+def _stack_drift(result: JobResult, pending: frozenset[str]) -> Iterator[DriftItem]:
     """Yield the drift within a stack. `pending` holds the URNs that the next deploy would change anyway."""
-    if end.outcome is None:
+    if result.outcome is None:
         return
-    forgotten = {c.urn for c in end.outcome.changes if c.op is Op.FORGET}
-    for change in end.outcome.changes:
+    forgotten = {c.urn for c in result.outcome.changes if c.op is Op.FORGET}
+    for change in result.outcome.changes:
         if is_cloud_resource(change.type) and change.op in MUTATING_OPS:
             kind = DriftKind.MISSING if change.urn in forgotten else _classify_change(change, pending)
-            yield DriftItem(end.plan.site, kind, f"{end.plan.stack} {shorten_urn(change.urn)}", ", ".join(change.keys))
+            yield DriftItem(
+                result.plan.site, kind, f"{result.plan.stack} {shorten_urn(change.urn)}", ", ".join(change.keys)
+            )
 
 
 def _classify_change(change: ResourceChange, pending: frozenset[str]) -> DriftKind:
@@ -190,7 +194,7 @@ def _parity_drift(built: tuple[Shard, ...], site: str, inventory: SiteInventory)
 
 
 def undeclared_drift(
-    workspace: Workspace, site: str, inventory: SiteInventory, held: frozenset[str], unseen: Collection[str] = ()
+    workspace: Workspace, site: str, inventory: SiteInventory, managed: frozenset[str], unseen: Collection[str] = ()
 ) -> Iterator[DriftItem]:
     """Yield the resources that are in a department's project or carry the cloud's mark, but belong to no stack.
 
@@ -200,19 +204,23 @@ def undeclared_drift(
     for name in sorted(set(inventory.summary.departments) - expected):
         yield DriftItem(site, DriftKind.EXTRA, f"{ParityAspect.DEPARTMENT} {name}")
     yield from (
-        DriftItem.from_undeclared(site, one)
-        for one in undeclared_resources(workspace, inventory, held)
-        if one.project not in unseen
+        DriftItem.from_undeclared(site, resource)
+        for resource in undeclared_resources(workspace, inventory, managed)
+        if resource.project not in unseen
     )
 
 
 def undeclared_resources(
-    workspace: Workspace, inventory: SiteInventory, held: frozenset[str]
+    workspace: Workspace, inventory: SiteInventory, managed: frozenset[str]
 ) -> Iterator[SiteResource]:
     """Yield the resources that are in no stack and are not accepted drift. Children of such resources are omitted."""
     today = datetime.now().astimezone().date()
-    known = held | {one.id for one in workspace.cloud.accepted_drift if one.until >= today}
-    return (one for one in inventory.resources if one.id not in known and (not one.parent_id or one.parent_id in held))
+    known = managed | {resource.id for resource in workspace.cloud.accepted_drift if resource.until >= today}
+    return (
+        resource
+        for resource in inventory.resources
+        if resource.id not in known and (not resource.parent_id or resource.parent_id in managed)
+    )
 
 
 def managed_ids(site: str, records: Mapping[str, BuildRecord], backends: DeployBackends) -> frozenset[str]:

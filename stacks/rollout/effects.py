@@ -136,7 +136,7 @@ class AffectedServers:
             "effect": str(self.rule.effect),
             "reason": self.rule.reason._asdict(),
             "owner": self.owner,
-            "servers": [one.name for one in self.servers],
+            "servers": [server.name for server in self.servers],
             **serialize_write_pause(self.pause),
         }
 
@@ -158,7 +158,7 @@ class StackChanges:
 
 def may_affect_server(change: ResourceChange) -> bool:
     """Return whether a change may affect an existing server."""
-    return any(_rule_matches(row, change) for row in EFFECT_RULES)
+    return any(_rule_matches(rule, change) for rule in EFFECT_RULES)
 
 
 def find_affected_servers(
@@ -167,8 +167,8 @@ def find_affected_servers(
     """Yield the effects on servers, grouped across sites. `pause` returns a service's downtime during restarts."""
     found: dict[tuple[str, str, str, ServerSize, ServerSize], list[StackServer]] = {}
     for stack in stacks:
-        set_by_server = {server.name: one for one in stack.sets for server in one.servers}
-        addresses = {server.name: server.address or "" for one in stack.sets for server in one.servers}
+        set_by_server = {server.name: server_set for server_set in stack.sets for server in server_set.servers}
+        addresses = {server.name: server.address or "" for server_set in stack.sets for server in server_set.servers}
         for change in filter(may_affect_server, stack.changes):
             if owner := set_by_server.get(name_of(change.urn)):
                 server = StackServer(name_of(change.urn), stack.site, stack.stack)
@@ -180,21 +180,21 @@ def find_affected_servers(
                     wanted = wanted._replace(address=addresses[server.name])
                 else:  # ignore the address so that servers of the same size are grouped
                     was = was._replace(address="")
-                if row := next(
-                    (row for row in EFFECT_RULES if _rule_matches(row, change) and row.fits(was, wanted)), None
+                if rule := next(
+                    (rule for rule in EFFECT_RULES if _rule_matches(rule, change) and rule.fits(was, wanted)), None
                 ):
-                    key = (row.id, owner.service or owner.name, owner.service or "", was, wanted)
+                    key = (rule.id, owner.service or owner.name, owner.service or "", was, wanted)
                     found.setdefault(key, []).append(server)
-    rows = {row.id: row for row in EFFECT_RULES}
-    for (row_id, owner_name, service, was, wanted), servers in found.items():
-        stops = pause(service) if service and rows[row_id].effect in RESTARTING_EFFECTS else None
-        yield AffectedServers(rows[row_id], owner_name, service, tuple(servers), was, wanted, stops)
+    rules = {rule.id: rule for rule in EFFECT_RULES}
+    for (rule_id, owner_name, service, was, wanted), servers in found.items():
+        stops = pause(service) if service and rules[rule_id].effect in RESTARTING_EFFECTS else None
+        yield AffectedServers(rules[rule_id], owner_name, service, tuple(servers), was, wanted, stops)
 
 
-def _rule_matches(row: EffectRule, change: ResourceChange) -> bool:
-    if row.type != change.type:
+def _rule_matches(rule: EffectRule, change: ResourceChange) -> bool:
+    if rule.type != change.type:
         return False
-    return change.op is Op.UPDATE and row.property in change.keys if row.property else change.op is Op.REPLACE
+    return change.op is Op.UPDATE and rule.property in change.keys if rule.property else change.op is Op.REPLACE
 
 
 def server_sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, int]) -> dict[str, ServerSize]:
@@ -214,4 +214,4 @@ def server_sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, i
 def flavor_disk_sizes(resources: Iterable[Mapping[str, Any]]) -> dict[str, int]:
     """Return the disk size in GB of each flavor in a foundation stack, by flavor id."""
     flavors = (resource for resource in resources if resource["type"] == FLAVOR)
-    return {str(one.get("id")): int((one.get("inputs") or {}).get("disk") or 0) for one in flavors}
+    return {str(flavor.get("id")): int((flavor.get("inputs") or {}).get("disk") or 0) for flavor in flavors}

@@ -29,20 +29,20 @@ def lock_workspace(
 
 @contextmanager
 def lock_cloud(
-    home: StateDirectory, command: str, note: Callable[[Text], None], *, needed: bool = True
+    state_dir: StateDirectory, command: str, note: Callable[[Text], None], *, needed: bool = True
 ) -> Iterator[tuple[Event, PushState]]:
     """Take the cloud's exclusive lock, both on this machine and in the shared state backend.
 
     Yields the event that Ctrl-C sets and a function that uploads the local state immediately. Read-only commands pass
     `needed=False` to run without the backend. Raises GateRefused if another command holds the lock.
     """
-    home.make()
+    state_dir.make()
     with (
-        hold_cloud_lock(home.lock, command),
+        hold_cloud_lock(state_dir.lock, command),
         graceful_stop(note) as stop,
-        hold_shared_state(home, command, note, stop, needed=needed) as share,
+        hold_shared_state(state_dir, command, note, stop, needed=needed) as push_state,
     ):
-        yield stop, share
+        yield stop, push_state
 
 
 def warn_unverified_tls(workspace: Workspace, note: Callable[[Text], None]) -> None:

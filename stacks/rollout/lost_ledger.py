@@ -63,12 +63,12 @@ def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSub
     Raises GateRefused if plan and subnets disagree, or if a site does not respond.
     """
     if ledger_path(workspace.source).exists():
-        seen = _require_responses(read(workspace.entries(dict.fromkeys(shard.site for shard in shards))))
-        require_matching_subnets(workspace.addresses, deployed_subnets(shards, seen))
+        listed = _require_responses(read(workspace.entries(dict.fromkeys(shard.site for shard in shards))))
+        require_matching_subnets(workspace.addresses, deployed_subnets(shards, listed))
         return None
-    whole = open_workspace(workspace.source, os.environ)
-    seen = _require_responses(read(whole.entries(whole.cloud.sites)))
-    return rebuild_address_plan(whole.cloud, list(deployed_subnets(whole.shards, seen))).ledger
+    all_sites = open_workspace(workspace.source, os.environ)
+    listed = _require_responses(read(all_sites.entries(all_sites.cloud.sites)))
+    return rebuild_address_plan(all_sites.cloud, list(deployed_subnets(all_sites.shards, listed))).ledger
 
 
 def _require_responses(
@@ -88,12 +88,12 @@ def _require_responses(
     return {site: answer for site, answer in answers.items() if not isinstance(answer, GovcloudError)}
 
 
-def deployed_subnets(shards: Iterable[Shard], seen: Mapping[str, Sequence[ListedSubnet]]) -> Iterator[DeployedSubnet]:
+def deployed_subnets(shards: Iterable[Shard], listed: Mapping[str, Sequence[ListedSubnet]]) -> Iterator[DeployedSubnet]:
     """Yield the deployed subnets of these shards' tenant zones."""
     for shard in shards:
         nets = shard.typed.zones if isinstance(shard.typed, FoundationInputs) else shard.typed.nets
         for net in nets:
-            for subnet in seen.get(shard.site, ()):
+            for subnet in listed.get(shard.site, ()):
                 if subnet.name == net.name and determine_ownership(SUBNET, subnet.mark_text, shard.stack).is_ours:
                     yield DeployedSubnet(net.name, net.zone, shard.site, shard.department, IPv4Network(subnet.cidr))
 
@@ -102,11 +102,11 @@ def rebuild_address_plan(cloud: Cloud, found: Sequence[DeployedSubnet]) -> Addre
     """Return the address plan that reproduces these subnets. Raises GateRefused if no ledger can produce them."""
     sites: dict[str, int] = {}
     departments: dict[str, int] = {}
-    for one in found:
-        block, slot = _block_and_slot(cloud.zones[one.zone], one.cidr)
-        sites.setdefault(one.site, block)
-        if one.department:
-            departments.setdefault(one.department, slot)
+    for subnet in found:
+        block, slot = _block_and_slot(cloud.zones[subnet.zone], subnet.cidr)
+        sites.setdefault(subnet.site, block)
+        if subnet.department:
+            departments.setdefault(subnet.department, slot)
     try:
         plan = addresses.plan_addresses(cloud, AddressLedger(sites, departments))
     except TopologyInvalid as invalid:
@@ -117,22 +117,24 @@ def rebuild_address_plan(cloud: Cloud, found: Sequence[DeployedSubnet]) -> Addre
 
 def _block_and_slot(zone: Zone, cidr: IPv4Network) -> tuple[int, int]:
     """Return the site's block number and the slot within that block for a subnet of a zone."""
-    place = int(cidr.network_address) - int(zone.addresses.network_address) >> 32 - zone.subnet_prefix
+    index = int(cidr.network_address) - int(zone.addresses.network_address) >> 32 - zone.subnet_prefix
     bits = zone.subnet_prefix - zone.addresses.prefixlen - SITE_BITS
-    return place >> bits, place & (1 << bits) - 1
+    return index >> bits, index & (1 << bits) - 1
 
 
 def require_matching_subnets(plan: AddressPlan, found: Iterable[DeployedSubnet]) -> None:
     """Raise GateRefused if a deployed subnet differs from the plan, which indicates the wrong topology or ledger."""
-    for one in found:
+    for subnet in found:
         planned = (
-            plan.subnet(one.zone, one.site, one.department) if one.department else plan.zone_subnet(one.zone, one.site)
+            plan.subnet(subnet.zone, subnet.site, subnet.department)
+            if subnet.department
+            else plan.zone_subnet(subnet.zone, subnet.site)
         )
-        if planned != one.cidr:
+        if planned != subnet.cidr:
             raise _mismatch_error(
                 Text(
-                    f"subnet {one.name} at {one.site} is {one.cidr} but is planned as {planned}",
-                    f"{one.name} 在 {one.site} 为 {one.cidr}，而规划为 {planned}",
+                    f"subnet {subnet.name} at {subnet.site} is {subnet.cidr} but is planned as {planned}",
+                    f"{subnet.name} 在 {subnet.site} 为 {subnet.cidr}，而规划为 {planned}",
                 )
             )
 

@@ -32,30 +32,31 @@ def obsolete_records(known: Iterable[BuildRecord], now: Mapping[str, str]) -> li
 
 def archive_obsolete_state(workspace: Workspace, note: Callable[[Text], None]) -> None:
     """Move obsolete states, then their records, to one folder per generation. Older archives are deleted."""
-    home, known = workspace.home, records_with_generation(workspace.records.read().values())
-    if not known or not (lost := obsolete_records(known, workspace.generations)):
+    state_dir, known = workspace.home, records_with_generation(workspace.records.read().values())
+    if not known or not (obsolete := obsolete_records(known, workspace.generations)):
         return
-    _delete_other_archives(home.folder / ARCHIVE_FOLDER, {record.generation for record in lost})
-    for record in lost:
-        _archive_stack(record.stack, home, home.folder / ARCHIVE_FOLDER / record.generation)
-    sync_folder(home.states)
-    sync_folder(home.records)
-    sites = ", ".join(dict.fromkeys(record.site for record in lost))
+    _delete_other_archives(state_dir.folder / ARCHIVE_FOLDER, {record.generation for record in obsolete})
+    for record in obsolete:
+        _archive_stack(record.stack, state_dir, state_dir.folder / ARCHIVE_FOLDER / record.generation)
+    sync_folder(state_dir.states)
+    sync_folder(state_dir.records)
+    sites = ", ".join(dict.fromkeys(record.site for record in obsolete))
     note(
         Text(
             f"OpenStack at {sites} was re-created since the last deploy, so everything there will be built again;"
-            f" the previous state is archived in {home.folder / ARCHIVE_FOLDER}",
-            f"{sites} 的 OpenStack 在上次部署后已被重建：将在其上全部重新构建；原有状态已归档到 {home.folder / ARCHIVE_FOLDER}",
+            f" the previous state is archived in {state_dir.folder / ARCHIVE_FOLDER}",
+            f"{sites} 的 OpenStack 在上次部署后已被重建：将在其上全部重新构建；"
+            f"原有状态已归档到 {state_dir.folder / ARCHIVE_FOLDER}",
         )
     )
 
 
-def _archive_stack(stack: str, home: StateDirectory, to: Path) -> None:
-    for path in (*state_files(home.states, stack), BuildRecordStore(home.records).path(stack)):
+def _archive_stack(stack: str, state_dir: StateDirectory, archive: Path) -> None:
+    for path in (*state_files(state_dir.states, stack), BuildRecordStore(state_dir.records).path(stack)):
         if path.exists():
-            kept = to / path.parent.name
-            kept.mkdir(mode=0o700, parents=True, exist_ok=True)
-            path.replace(kept / path.name)
+            target = archive / path.parent.name
+            target.mkdir(mode=0o700, parents=True, exist_ok=True)
+            path.replace(target / path.name)
 
 
 def _delete_other_archives(folder: Path, generations: Collection[str]) -> None:

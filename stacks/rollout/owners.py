@@ -88,7 +88,7 @@ OWNERSHIP_RULES = (
 def determine_ownership(type_: str, mark_text: str, stack: str, name: str = "") -> Ownership:
     """Return who owns an object with this type and mark, from the point of view of the stack that would create it."""
     question = OwnershipQuery(type_, mark_text.split(), stack, name)
-    return next(row.claim for row in OWNERSHIP_RULES if row.matches(question))
+    return next(rule.claim for rule in OWNERSHIP_RULES if rule.matches(question))
 
 
 def parse_owner(mark_text: str) -> str:
@@ -101,7 +101,7 @@ def read_mark(shown: Mapping[str, Any]) -> str:
     """Return an object's ownership mark from its metadata or description, or from its tags if both were edited."""
     description, tags = str(shown.get("description") or ""), shown.get("tags") or ()
     maps = (shown.get(key) for key in ("allMetadata", "metadata", "properties"))
-    marks = [str(held[MARK]) for held in maps if isinstance(held, Mapping) and held.get(MARK)]
+    marks = [str(mapping[MARK]) for mapping in maps if isinstance(mapping, Mapping) and mapping.get(MARK)]
     if not marks and not parse_owner(description) and MARK in tags:
         marks = [" ".join([MARK, *(tag for tag in tags if tag != MARK)])]
     return next(iter(marks), description)
@@ -113,13 +113,13 @@ def select_owned_object(stack: str, type_: str, name: str, found: Sequence[Cloud
     A current mark takes precedence over a legacy one. Raises Broken if several match or all belong to other owners.
     """
     if type_ == FLOATING_ADDRESS:
-        found = [one for one in found if read_mark(one.outputs).split()[-1:] == [name]]
-    claims = [(determine_ownership(type_, read_mark(one.outputs), stack, name), one) for one in found]
-    ours = [one for held, one in claims if held is Ownership.OWN] or [
-        one for held, one in claims if held is Ownership.LEGACY
+        found = [candidate for candidate in found if read_mark(candidate.outputs).split()[-1:] == [name]]
+    claims = [(determine_ownership(type_, read_mark(candidate.outputs), stack, name), candidate) for candidate in found]
+    ours = [candidate for ownership, candidate in claims if ownership is Ownership.OWN] or [
+        candidate for ownership, candidate in claims if ownership is Ownership.LEGACY
     ]
     if len(ours) > 1:
-        ids = ", ".join(sorted(one.id for one in ours))
+        ids = ", ".join(sorted(candidate.id for candidate in ours))
         raise ResourceError(
             f"several objects match: {ids}; set the description of the right one to '{owner_mark(stack)}'"
         )

@@ -89,7 +89,7 @@ class PlanReport:
     @property
     def impossible_changes(self) -> tuple[AffectedServers, ...]:
         """The planned server changes that OpenStack cannot make."""
-        return tuple(one for one in self.affected_servers if one.rule.effect is ServerEffect.REFUSED)
+        return tuple(affected for affected in self.affected_servers if affected.rule.effect is ServerEffect.REFUSED)
 
     @property
     def unapproved_losses(self) -> tuple[PlannedLoss, ...]:
@@ -134,7 +134,7 @@ class PlanReport:
             "sites": {site: {str(op): n for op, n in self.counts(site).items()} for site in self.sites},
             "stacks": [_stack_document(stack) for stack in self.stacks],
             "destroys": [_loss_document(loss) for loss in self.losses],
-            "servers": [one.document() for one in self.affected_servers],
+            "servers": [affected.document() for affected in self.affected_servers],
         }
 
 
@@ -191,9 +191,9 @@ def find_losses(
     """Yield every resource that a stack's plan destroys, with the option still required if it holds data."""
     destructive = [c for c in stack.changes if c.op in {Op.DELETE, Op.REPLACE}]
     projects = {c.urn for c in destructive if c.type == PROJECT_TYPE}
-    whole = stack.status is StackStatus.REMOVED and (stack.stack in delete or bool(projects & delete))
+    is_removal_allowed = stack.status is StackStatus.REMOVED and (stack.stack in delete or bool(projects & delete))
     for change in destructive:
-        allowed = whole or change.urn in (replace if change.op is Op.REPLACE else delete)
+        allowed = is_removal_allowed or change.urn in (replace if change.op is Op.REPLACE else delete)
         holds = stateful(change.type) and change.urn not in stack.unusable_urns
         if allowed or not holds:
             yield PlannedLoss(stack.stack, change, holds_data=holds)
@@ -205,22 +205,23 @@ def find_losses(
 
 def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:
     """Yield the reasons why a plan must not be applied, impossible changes first."""
-    if moved := [one for one in report.impossible_changes if one.rule.field == "address"]:
+    if moved := [affected for affected in report.impossible_changes if affected.rule.field == "address"]:
         yield _address_change_error(moved)
-    for one in (one for one in report.impossible_changes if one not in moved):
-        field, names = one.rule.field, ", ".join(server.name for server in one.servers)
-        has, wanted = getattr(one.was, field), getattr(one.wanted, field)
+    for affected in (affected for affected in report.impossible_changes if affected not in moved):
+        field, names = affected.rule.field, ", ".join(server.name for server in affected.servers)
+        current, wanted = getattr(affected.was, field), getattr(affected.wanted, field)
         yield GateRefused(
             Text(
-                f"{names}: cannot reduce {field} from {has} to {wanted}: a disk in use cannot shrink; nothing was"
+                f"{names}: cannot reduce {field} from {current} to {wanted}: a disk in use cannot shrink; nothing was"
                 " changed",
-                f"{names}：{field} 无法从 {has} 改为 {wanted}：使用中的磁盘不能缩小；未做任何修改",
+                f"{names}：{field} 无法从 {current} 改为 {wanted}：使用中的磁盘不能缩小；未做任何修改",
             ),
             code="disk-shrink-refused",
-            where=one.owner,
+            where=affected.owner,
             fix=Text(
-                f"set {field} to {has} or more; for a smaller disk, declare a new service and migrate the data to it",
-                f"请写 {field}: {has} 或更大；如需更小，请用新服务部署服务器并迁移数据",
+                f"set {field} to {current} or more; for a smaller disk, declare a new service"
+                " and migrate the data to it",
+                f"请写 {field}: {current} 或更大；如需更小，请用新服务部署服务器并迁移数据",
             ),
         )
     if report.unapproved_losses:
@@ -228,7 +229,9 @@ def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:
 
 
 def _address_change_error(moved: list[AffectedServers]) -> GateRefused:
-    listed = ", ".join(f"{one.servers[0].name} {one.was.address} -> {one.wanted.address}" for one in moved)
+    listed = ", ".join(
+        f"{affected.servers[0].name} {affected.was.address} -> {affected.wanted.address}" for affected in moved
+    )
     return GateRefused(
         Text(
             f"the addresses of running servers would change: {listed}; nothing was changed",

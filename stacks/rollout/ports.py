@@ -45,8 +45,8 @@ def find_port_changes(
     for (owner, service, op), (servers, sources) in found.items():
         name, effect, template = EFFECTS[op]
         alike: dict[str, list[str]] = {}
-        for port, own in sorted(sources.items()):
-            alike.setdefault(", ".join(sorted(own)), []).append(port)
+        for port, port_sources in sorted(sources.items()):
+            alike.setdefault(", ".join(sorted(port_sources)), []).append(port)
         for source, numbers in alike.items():
             reason = Text(*(text.format(", ".join(numbers), source) for text in template))
             yield AffectedServers(

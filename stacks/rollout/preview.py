@@ -78,15 +78,15 @@ def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackend
         s.stack: unreachable[s.site] for s in to_preview if s.site in unreachable
     }
     jobs = [StackJob(stack, job_stage(stack)) for stack in to_preview if stack.stack not in errors]
-    ended = run_jobs(jobs, _Previewer(workspace, options, backends, records).preview_stack, options.parallel, stop)
-    previewed = {end.plan.stack: _plan_from_preview(end, backends, records) for end in ended}
+    results = run_jobs(jobs, _Previewer(workspace, options, backends, records).preview_stack, options.parallel, stop)
+    previewed = {result.plan.stack: _plan_from_preview(result, backends, records) for result in results}
     previewed |= {s.stack: replace(s, error=errors[s.stack]) for s in to_preview if s.stack in errors}
     final = tuple(previewed.get(stack.stack, stack) for stack in stacks)
-    lost = [loss for stack in final for loss in find_losses(stack, is_stateful, options.replace, options.delete)]
+    losses = [loss for stack in final for loss in find_losses(stack, is_stateful, options.replace, options.delete)]
     effects = tuple(
         _affected_servers(final, workspace, lambda stack: backends.engines(records.get(stack)).resources(stack))
     )
-    return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, final, tuple(lost), effects)
+    return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, final, tuple(losses), effects)
 
 
 def job_stage(stack: StackPlan) -> JobStage:
@@ -122,23 +122,23 @@ def plan_deletions(resources: list[Mapping[str, str]]) -> list[ResourceChange]:
 
 
 def _affected_servers(
-    stacks: Sequence[StackPlan], workspace: Workspace, held: Callable[[str], Sequence[Mapping[str, Any]]]
+    stacks: Sequence[StackPlan], workspace: Workspace, read_resources: Callable[[str], Sequence[Mapping[str, Any]]]
 ) -> Iterator[AffectedServers]:
-    """Yield the effects on existing servers. `held` reads a stack's resources and is called only when needed."""
-    disks = cache(lambda stack: flavor_disk_sizes(held(stack)))
+    """Yield the effects on existing servers. A stack's resources are read only when needed."""
+    disks = cache(lambda stack: flavor_disk_sizes(read_resources(stack)))
     built = [plan for plan in stacks if plan.status not in {StackStatus.NEW, StackStatus.REMOVED}]
 
     def judged() -> Iterator[StackChanges]:
         for plan in built:
             if plan.kind == "foundation" or not any(
-                may_affect_server(one) or is_ingress_rule_change(one) for one in plan.changes
+                may_affect_server(change) or is_ingress_rule_change(change) for change in plan.changes
             ):
                 continue
             foundation, spec = workspace.shard(workspace.shard(plan.stack).needs[0]), workspace.shard(plan.stack).typed
             assert isinstance(foundation.typed, FoundationInputs)
             assert isinstance(spec, DepartmentInputs)
             wanted = {flavor.name: flavor.disk_gb for flavor in foundation.typed.flavors}
-            was = server_sizes(held(plan.stack), disks(foundation.stack))
+            was = server_sizes(read_resources(plan.stack), disks(foundation.stack))
             yield StackChanges(plan.stack, plan.site, plan.changes, spec.sets, was, wanted)
 
     departments = list(judged())
@@ -146,10 +146,12 @@ def _affected_servers(
     yield from find_port_changes(departments, {plan.site: plan.changes for plan in built if plan.kind == "foundation"})
 
 
-def _plan_from_preview(end: JobResult, backends: DeployBackends, records: Mapping[str, BuildRecord]) -> StackPlan:
-    changes = tuple(end.outcome.changes) if end.outcome else ()
-    plan = replace(end.plan, changes=changes, error=end.error)
+def _plan_from_preview(result: JobResult, backends: DeployBackends, records: Mapping[str, BuildRecord]) -> StackPlan:
+    changes = tuple(result.outcome.changes) if result.outcome else ()
+    plan = replace(result.plan, changes=changes, error=result.error)
     if not any(change.op is Op.REPLACE and is_stateful(change.type) for change in changes):
         return plan
-    held = backends.engines(records.get(plan.stack)).resources(plan.stack)
-    return replace(plan, unusable_urns=frozenset(r["urn"] for r in held if (r.get("outputs") or {}).get(UNUSABLE_KEY)))
+    resources = backends.engines(records.get(plan.stack)).resources(plan.stack)
+    return replace(
+        plan, unusable_urns=frozenset(r["urn"] for r in resources if (r.get("outputs") or {}).get(UNUSABLE_KEY))
+    )

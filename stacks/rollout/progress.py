@@ -30,8 +30,8 @@ class SiteProgress:
     def time_left(self, seconds: float) -> float | None:
         """Return the estimated remaining seconds at the average rate so far, or None if there is no estimate."""
         rate = self.rate(seconds)
-        left = self.total - self.done - self.failed
-        return left / rate if rate > 0 and self.total > 0 and left >= 0 else None
+        remaining = self.total - self.done - self.failed
+        return remaining / rate if rate > 0 and self.total > 0 and remaining >= 0 else None
 
 
 class ProgressBoard:
@@ -66,7 +66,7 @@ class ProgressBoard:
 def _count_event(tally: SiteProgress, event: ProgressEvent) -> SiteProgress:
     if event.phase == "start":
         return replace(tally, running=tally.running + 1)
-    ended = replace(tally, running=max(0, tally.running - 1))
+    updated = replace(tally, running=max(0, tally.running - 1))
     if event.phase == "failed":
-        return replace(ended, failed=ended.failed + 1)
-    return replace(ended, done=ended.done + 1)
+        return replace(updated, failed=updated.failed + 1)
+    return replace(updated, done=updated.done + 1)

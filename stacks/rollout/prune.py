@@ -36,15 +36,15 @@ def prune(
     with lock_cloud(workspace.home, "govcloud deploy", terminal.note, needed=bool(confirm)) as (stop, _):
         found = dict(_find_removable(workspace, create_backends(workspace, options, terminal), terminal.note))
         raise_if_interrupted(stop)
-        for row in found:
-            named = f"{row.site}: {row.what} ({row.id})"
+        for item in found:
+            named = f"{item.site}: {item.what} ({item.id})"
             terminal.note(Text(f"not declared, to be removed: {named}", f"未声明，将被删除：{named}"))
         if found and confirm:
             with interruptible_prompt():
                 confirm(Text(f"remove {len(found)} undeclared resource(s)", f"删除 {len(found)} 个未声明的资源"))
-            for row, remove in found.items():
-                if isinstance(error := call_catching_errors(row.site, remove), GovcloudError):
-                    error.where = f"{row.site}: {row.what}"
+            for item, remove in found.items():
+                if isinstance(error := call_catching_errors(item.site, remove), GovcloudError):
+                    error.where = f"{item.site}: {item.what}"
                     raise error
         return list(found)
 
@@ -57,10 +57,10 @@ def _find_removable(
     A site with an unrecorded or interrupted stack is skipped, because that stack's resources would look undeclared.
     """
     records = known_stacks(workspace.home)
-    ended = {record.stack for record in records.values() if record.result in {BuildResult.DONE, BuildResult.FAILED}}
-    unsure = {shard.site for shard in workspace.shards if shard.stack not in ended}
-    sure = workspace.entries(site for site in workspace.sites if site not in unsure)
-    inventories = backends.inventories(sure, workspace.cloud.name) if sure else {}
+    finished = {record.stack for record in records.values() if record.result in {BuildResult.DONE, BuildResult.FAILED}}
+    incomplete_sites = {shard.site for shard in workspace.shards if shard.stack not in finished}
+    complete_sites = workspace.entries(site for site in workspace.sites if site not in incomplete_sites)
+    inventories = backends.inventories(complete_sites, workspace.cloud.name) if complete_sites else {}
     for site in workspace.sites:
         inventory = inventories.get(site)
         if inventory is None or isinstance(inventory, GovcloudError):

@@ -36,8 +36,10 @@ class PulumiCliEngine:
 
     name = PULUMI
 
-    def __init__(self, home: StateDirectory, environ: Mapping[str, str], topology_dir: Path, parallel: int) -> None:
-        self._home, self._environ = home, environ
+    def __init__(
+        self, state_dir: StateDirectory, environ: Mapping[str, str], topology_dir: Path, parallel: int
+    ) -> None:
+        self._home, self._environ = state_dir, environ
         self._topology_dir, self._parallel = topology_dir, parallel
         self._access = cache(read_site_access)
         import_resources()
@@ -97,8 +99,8 @@ class PulumiCliEngine:
     def _refuse_data_loss(self, shard: Shard, run: EngineOptions) -> None:
         """Run a preview and refuse unapproved loss of stateful resources, because the CLI has no such check."""
         planned = self.preview(shard, EngineOptions(refresh=run.refresh, stop=run.stop))
-        lost = [c for c in planned.changes if c.op in {Op.DELETE, Op.REPLACE} and is_stateful(c.type)]
-        unnamed = [change for change in lost if change.urn not in run.allow]
+        destroyed = [c for c in planned.changes if c.op in {Op.DELETE, Op.REPLACE} and is_stateful(c.type)]
+        unnamed = [change for change in destroyed if change.urn not in run.allow]
         if unnamed:
             options = "\n     ".join(f"--{change.op} '{change.urn}'" for change in unnamed)
             what = Text(
@@ -138,10 +140,10 @@ class PulumiCliEngine:
         }
 
 
-def create_pulumi_engine(home: StateDirectory, topology_dir: Path = Path(), parallel: int = 4) -> PulumiCliEngine:
+def create_pulumi_engine(state_dir: StateDirectory, topology_dir: Path = Path(), parallel: int = 4) -> PulumiCliEngine:
     """Return the Pulumi CLI engine. Raises OutsideFailed if the CLI is not installed."""
     require_pulumi()
-    return PulumiCliEngine(home, os.environ, topology_dir, parallel)
+    return PulumiCliEngine(state_dir, os.environ, topology_dir, parallel)
 
 
 def _empty_program() -> None:

@@ -57,7 +57,7 @@ class RecoverInputs:
     subnets: ReadSubnets = read_subnets
 
 
-def recover(source: Path, options: RunOptions, terminal: Terminal, given: RecoverInputs) -> RecoverReport:
+def recover(source: Path, options: RunOptions, terminal: Terminal, inputs: RecoverInputs) -> RecoverReport:
     """Rebuild the state of every stack that is deployed at the selected sites and has no local state.
 
     Only secrets that were lost with the state are changed at the sites: the passwords of the build accounts and, if
@@ -70,27 +70,30 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, given: Recove
     workspace = open_workspace(source, os.environ, options.sites)
     require_images(workspace.cloud, workspace.images, workspace.folder)
     with lock_workspace(workspace, "govcloud state recover", terminal.note) as stop:
-        backends = given.make(workspace, options, terminal)
+        backends = inputs.make(workspace, options, terminal)
         records = known_stacks(workspace.home)
         unreachable = backends.check_sites(workspace.entries(workspace.sites))
         new = find_unrecorded(workspace, records, set(workspace.sites) - unreachable.keys(), backends.claims)
-        lost = [*_shards_without_state(new), *(_shards_without_key(workspace, records, backends) if given.keys else ())]
+        lost = [
+            *_shards_without_state(new),
+            *(_shards_without_key(workspace, records, backends) if inputs.keys else ()),
+        ]
         raise_if_interrupted(stop)
         if lost:
-            workspace = _confirm_recovery(workspace, lost, options, terminal, given)
-        ended = _StateRebuilder(workspace, options, backends, given, stop).run(lost, terminal)
+            workspace = _confirm_recovery(workspace, lost, options, terminal, inputs)
+        results = _StateRebuilder(workspace, options, backends, inputs, stop).run(lost, terminal)
         refused = [(workspace.shard(stack).site, why) for stack, why in blocked_stacks(workspace, records, new).items()]
         errors = [(site, why) for site, why in refused if not isinstance(why, StateMissing)]
         errors += [
             (s.site, unreachable[s.site]) for s in workspace.shards if s.site in unreachable and s.stack not in records
         ]
-        errors += [(end.plan.site, end.error) for end in ended if end.error]
+        errors += [(result.plan.site, result.error) for result in results if result.error]
         known = known_stacks(workspace.home)
         rows = tuple(
             _summarize_stack(workspace, known[shard.stack], backends) for shard in lost if shard.stack in known
         )
-        left = _unmanaged_resources(workspace, known, backends, {shard.site for shard in lost})
-        return RecoverReport(workspace.cloud.name, rows, tuple(left), tuple(errors), stop.is_set())
+        unmanaged = _unmanaged_resources(workspace, known, backends, {shard.site for shard in lost})
+        return RecoverReport(workspace.cloud.name, rows, tuple(unmanaged), tuple(errors), stop.is_set())
 
 
 def _shards_without_state(new: UnrecordedStacks) -> list[Shard]:
@@ -103,16 +106,16 @@ def _shards_without_key(
     workspace: Workspace, records: Mapping[str, BuildRecord], backends: DeployBackends
 ) -> list[Shard]:
     """Return the shards that have local state but no private key for their servers."""
-    mine = [(shard, records[shard.stack]) for shard in workspace.shards if shard.stack in records]
-    ours = [(shard, record) for shard, record in mine if shard.department and record.engine == EMBEDDED]
+    recorded = [(shard, records[shard.stack]) for shard in workspace.shards if shard.stack in records]
+    ours = [(shard, record) for shard, record in recorded if shard.department and record.engine == EMBEDDED]
     return [shard for shard, record in ours if lacks_private_key(backends.engines(record).resources(shard.stack))]
 
 
 def _confirm_recovery(
-    workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, given: RecoverInputs
+    workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, inputs: RecoverInputs
 ) -> Workspace:
     """Ask for confirmation, restore a missing address ledger, and return the workspace with the deployed addresses."""
-    found = check_addresses(workspace, lost, given.subnets)
+    found = check_addresses(workspace, lost, inputs.subnets)
     accounts = sum(1 for shard in lost if shard.department)
     question = Text(
         f"{workspace.cloud.name}: rebuild the state of {len(lost)} stacks from the deployed resources. The {accounts}"
@@ -135,10 +138,10 @@ class _StateRebuilder:
     """Rebuilds the states of stacks. Each state is stored only when it is complete."""
 
     def __init__(
-        self, workspace: Workspace, options: RunOptions, backends: DeployBackends, given: RecoverInputs, stop: Event
+        self, workspace: Workspace, options: RunOptions, backends: DeployBackends, inputs: RecoverInputs, stop: Event
     ) -> None:
         self._workspace, self._options, self._backends, self._stop = workspace, options, backends, stop
-        self._given, self._recall = given, make_key_restorer(given.keys)
+        self._given, self._recall = inputs, make_key_restorer(inputs.keys)
         self._records = known_stacks(workspace.home)
         self._lock = Lock()
         self._board = ProgressBoard({})
@@ -151,10 +154,10 @@ class _StateRebuilder:
         for shard in lost:
             resources[shard.site] += count_resources(self._workspace.shard(shard.stack).typed)
         self._board = ProgressBoard({site: (resources[site], stacks[site]) for site in stacks})
-        alive = self._workspace.site_checker(self._backends.check_sites)
+        check_site = self._workspace.site_checker(self._backends.check_sites)
         with terminal.watch(self._board):
             jobs = [StackJob(plan, job_stage(plan)) for plan in plans]
-            return run_jobs(jobs, self._recover_stack, self._options.parallel, self._stop, alive)
+            return run_jobs(jobs, self._recover_stack, self._options.parallel, self._stop, check_site)
 
     def _recover_stack(self, stack: StackPlan, stop: Event) -> RunOutcome:
         engine, shard = cast("EmbeddedEngine", self._backends.engines(None)), self._workspace.shard(stack.stack)
@@ -166,11 +169,13 @@ class _StateRebuilder:
         return outcome
 
     def _record_server_ids(self, found: Iterable[Mapping[str, Any]]) -> None:
-        servers = [held for held in found if held["type"] == _SERVER]
-        of_services = [held for held in servers if (held["inputs"].get("metadata") or {}).get("govcloud_service")]
+        servers = [resource for resource in found if resource["type"] == _SERVER]
+        of_services = [
+            resource for resource in servers if (resource["inputs"].get("metadata") or {}).get("govcloud_service")
+        ]
         if of_services:
             with self._lock:
-                self._given.remember({held["inputs"]["name"]: held["id"] for held in of_services})
+                self._given.remember({resource["inputs"]["name"]: resource["id"] for resource in of_services})
 
     def _record(self, shard: Shard, outcome: RunOutcome, planned: RunOutcome) -> None:
         """Record a rebuilt stack. If it differs from the topology, omit the digest so the next plan previews it."""

@@ -51,6 +51,6 @@ class RecoverReport:
             "ok": self.exit_code == 0,
             "exit_code": self.exit_code,
             "cloud": self.cloud,
-            "in_no_stack": [{"site": row.site, "what": row.what, "detail": row.detail} for row in self.unmanaged],
+            "in_no_stack": [{"site": item.site, "what": item.what, "detail": item.detail} for item in self.unmanaged],
             "errors": [error_document(error) for error in self.messages],
         }

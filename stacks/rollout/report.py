@@ -58,19 +58,19 @@ class RunReport:
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         """One error per unreachable site, one per other distinct failure, and one for an interruption."""
-        found = list(deduplicate_errors((end.plan.site, end.error) for end in self.ended if end.error))
+        errors = list(deduplicate_errors((result.plan.site, result.error) for result in self.ended if result.error))
         if self.interrupted:
             what = Text(
                 "interrupted; the state is consistent, run the command again to continue",
                 "已中断；状态完好，重新执行即可继续",
             )
-            found.append(Interrupted(what, code="interrupted", where=self.cloud))
-        return tuple(found)
+            errors.append(Interrupted(what, code="interrupted", where=self.cloud))
+        return tuple(errors)
 
     def site(self, name: str) -> SiteTotals:
-        mine = [end for end in self.ended if end.plan.site == name]
-        verdicts = Counter(end.verdict for end in mine)
-        outcomes = [end.outcome for end in mine if end.outcome]
+        site_results = [result for result in self.ended if result.plan.site == name]
+        verdicts = Counter(result.verdict for result in site_results)
+        outcomes = [result.outcome for result in site_results if result.outcome]
         return SiteTotals(
             site=name,
             done=verdicts[JobVerdict.DONE],
@@ -86,7 +86,7 @@ class RunReport:
     @property
     def all_sites(self) -> tuple[str, ...]:
         """The selected sites, followed by sites that only have stacks to remove."""
-        return tuple(dict.fromkeys([*self.sites, *(end.plan.site for end in self.ended)]))
+        return tuple(dict.fromkeys([*self.sites, *(result.plan.site for result in self.ended)]))
 
     def document(self) -> dict[str, Any]:
         return {
@@ -97,40 +97,40 @@ class RunReport:
             "seconds": round(self.seconds, 2),
             "interrupted": self.interrupted,
             "sites": {site: _site_document(self.site(site)) for site in self.all_sites},
-            "stacks": [_job_result_document(end) for end in self.ended],
+            "stacks": [_job_result_document(result) for result in self.ended],
             "errors": [error_document(error) for error in self.messages],
             "waiting": sorted(self.waiting),
         }
 
 
 def error_document(error: GovcloudError) -> dict[str, Any]:
-    return {"where": error.where, "what": error.what.en, "exit_code": error.exit_code}
+    return {"code": error.code, "where": error.where, "what": error.what.en, "exit_code": error.exit_code}
 
 
-def _site_document(total: SiteTotals) -> dict[str, Any]:
+def _site_document(totals: SiteTotals) -> dict[str, Any]:
     return {
         "stacks": {
-            "done": total.done,
-            "unchanged": total.unchanged,
-            "failed": total.failed,
-            "skipped": total.skipped,
+            "done": totals.done,
+            "unchanged": totals.unchanged,
+            "failed": totals.failed,
+            "skipped": totals.skipped,
         },
-        "operations": {str(op): count for op, count in total.ops.items()},
-        "api_calls": total.requests,
+        "operations": {str(op): count for op, count in totals.ops.items()},
+        "api_calls": totals.requests,
     }
 
 
-def _job_result_document(end: JobResult) -> dict[str, Any]:
-    outcome = end.outcome
+def _job_result_document(result: JobResult) -> dict[str, Any]:
+    outcome = result.outcome
     return {
-        "stack": end.plan.stack,
-        "site": end.plan.site,
-        "standing": str(end.plan.status),
-        "verdict": str(end.verdict),
+        "stack": result.plan.stack,
+        "site": result.plan.site,
+        "standing": str(result.plan.status),
+        "verdict": str(result.verdict),
         "changes": [change_document(c) for c in outcome.changes if c.op is not Op.SAME] if outcome else [],
         "failures": [{"urn": f.urn, "op": str(f.op), "error": f.error, "unknown": f.unknown} for f in outcome.failures]
         if outcome
         else [],
         "api_calls": outcome.api_calls if outcome else 0,
-        "error": end.error.what.en if end.error else None,
+        "error": result.error.what.en if result.error else None,
     }

@@ -40,9 +40,9 @@ class RollingRestart:
     def __init__(self, plan: PlanReport, turn: NextServerSelector, note: Callable[[Text], None]) -> None:
         self._turn, self._note = turn, note
         self._stacks = {stack.stack: stack for stack in plan.stacks if not stack.error}
-        stopping = [one for one in plan.affected_servers if one.rule.effect in RESTARTING_EFFECTS]
-        self._services = _group_by_owner(one for one in stopping if one.service)
-        applications = _group_by_owner(one for one in stopping if not one.service)
+        stopping = [affected for affected in plan.affected_servers if affected.rule.effect in RESTARTING_EFFECTS]
+        self._services = _group_by_owner(affected for affected in stopping if affected.service)
+        applications = _group_by_owner(affected for affected in stopping if not affected.service)
         self._applications = {owner: servers for owner, servers in applications.items() if len(servers) > 1}
         self.held: DeferredServers = {}
         for servers in (*self._services.values(), *self._applications.values()):
@@ -53,85 +53,85 @@ class RollingRestart:
     def waiting(self) -> frozenset[str]:
         return frozenset[str]().union(*self.held.values())
 
-    def run(self, ended: Sequence[JobResult], act: StackRunner, stop: Event) -> list[JobResult]:
+    def run(self, results: Sequence[JobResult], run_stacks: StackRunner, stop: Event) -> list[JobResult]:
         """Apply the deferred changes in the stacks that built successfully, and return every stack's final result."""
-        succeeded = {end.plan.stack for end in ended if end.verdict is JobVerdict.DONE}
-        found = list(ended)
+        succeeded = {result.plan.stack for result in results if result.verdict is JobVerdict.DONE}
+        found = list(results)
         for service, servers in self._services.items():
-            found += self._restart_service(service, [s for s in servers if s.stack in succeeded], act, stop)
+            found += self._restart_service(service, [s for s in servers if s.stack in succeeded], run_stacks, stop)
         rounds = zip_longest(*([s for s in servers if s.stack in succeeded] for servers in self._applications.values()))
-        for some in rounds:
+        for batch in rounds:
             if stop.is_set():
                 break
-            found += self._restart_servers([server for server in some if server], act)
+            found += self._restart_servers([server for server in batch if server], run_stacks)
         return list(merge_results(found))
 
     def _restart_service(
-        self, service: str, servers: Sequence[StackServer], act: StackRunner, stop: Event
+        self, service: str, servers: Sequence[StackServer], run_stacks: StackRunner, stop: Event
     ) -> Iterator[JobResult]:
-        left = {server.name: server for server in servers}
-        if not left:
+        remaining = {server.name: server for server in servers}
+        if not remaining:
             return
         try:
-            while (name := self._turn(service, tuple(left), stop)) and not stop.is_set():
-                count = f"{len(servers) - len(left) + 1}/{len(servers)}"
+            while (name := self._turn(service, tuple(remaining), stop)) and not stop.is_set():
+                count = f"{len(servers) - len(remaining) + 1}/{len(servers)}"
                 self._note(Text(f"{service} {count}: restarting {name}", f"{service} {count}：正在重启 {name}"))
-                ended = self._restart_servers([left.pop(name)], act)
-                yield from ended
-                if any(end.verdict is not JobVerdict.DONE for end in ended):
+                results = self._restart_servers([remaining.pop(name)], run_stacks)
+                yield from results
+                if any(result.verdict is not JobVerdict.DONE for result in results):
                     return
         except GovcloudError as error:
-            first, *others = dict.fromkeys(server.stack for server in [*left.values()] or servers[-1:])
+            first, *others = dict.fromkeys(server.stack for server in [*remaining.values()] or servers[-1:])
             yield JobResult(
-                self._stacks[first], JobVerdict.FAILED, error=_restart_stopped_error(service, tuple(left), error)
+                self._stacks[first], JobVerdict.FAILED, error=_restart_stopped_error(service, tuple(remaining), error)
             )
             yield from (JobResult(self._stacks[stack], JobVerdict.SKIPPED) for stack in others)
 
-    def _restart_servers(self, servers: Sequence[StackServer], act: StackRunner) -> list[JobResult]:
+    def _restart_servers(self, servers: Sequence[StackServer], run_stacks: StackRunner) -> list[JobResult]:
         for server in servers:
             self.held[server.stack] -= {server.name}
-        return act([self._stacks[stack] for stack in dict.fromkeys(server.stack for server in servers)])
+        return run_stacks([self._stacks[stack] for stack in dict.fromkeys(server.stack for server in servers)])
 
 
 def _group_by_owner(touched: Iterable[AffectedServers]) -> Mapping[str, list[StackServer]]:
     found: dict[str, list[StackServer]] = {}
-    for one in touched:
-        found.setdefault(one.owner, []).extend(one.servers)
+    for affected in touched:
+        found.setdefault(affected.owner, []).extend(affected.servers)
     return found
 
 
-def _restart_stopped_error(service: str, left: Sequence[str], why: GovcloudError) -> OutsideFailed:
-    names = ", ".join(left) or "-"
+def _restart_stopped_error(service: str, remaining: Sequence[str], cause: GovcloudError) -> OutsideFailed:
+    names = ", ".join(remaining) or "-"
     return OutsideFailed(
         Text(
-            f"the rolling restart was stopped to keep the other servers up: {why.what.en}; not yet changed: {names}",
-            f"已停止，以免更多服务器停机：{why.what.zh}；尚未变更：{names}",
+            f"the rolling restart was stopped to keep the other servers up: {cause.what.en}; not yet changed: {names}",
+            f"已停止，以免更多服务器停机：{cause.what.zh}；尚未变更：{names}",
         ),
         code="rolling-restart-stopped",
         where=service,
-        fix=why.fix if why.fix.en else RESUME_HINT,
+        fix=cause.fix if cause.fix.en else RESUME_HINT,
     )
 
 
-def merge_results(ended: Iterable[JobResult]) -> Iterator[JobResult]:
+def merge_results(results: Iterable[JobResult]) -> Iterator[JobResult]:
     """Yield one result per stack, combining the changes of all its runs. An earlier failure is preserved."""
     found: dict[str, JobResult] = {}
-    for end in ended:
-        before = found.get(end.plan.stack)
+    for result in results:
+        before = found.get(result.plan.stack)
         if before and before.outcome:
-            outcome = _merge_outcomes(before.outcome, end.outcome) if end.outcome else before.outcome
-            failed = before if before.verdict is not JobVerdict.DONE else end
-            found[end.plan.stack] = replace(failed, outcome=outcome)
+            outcome = _merge_outcomes(before.outcome, result.outcome) if result.outcome else before.outcome
+            failed = before if before.verdict is not JobVerdict.DONE else result
+            found[result.plan.stack] = replace(failed, outcome=outcome)
         else:
-            found[end.plan.stack] = end
+            found[result.plan.stack] = result
     yield from found.values()
 
 
-def _merge_outcomes(one: RunOutcome, other: RunOutcome) -> RunOutcome:
+def _merge_outcomes(first: RunOutcome, other: RunOutcome) -> RunOutcome:
     return replace(
         other,
-        changes=[*one.changes, *other.changes],
-        failures=[*one.failures, *other.failures],
-        interrupted=one.interrupted or other.interrupted,
-        api_calls=one.api_calls + other.api_calls,
+        changes=[*first.changes, *other.changes],
+        failures=[*first.failures, *other.failures],
+        interrupted=first.interrupted or other.interrupted,
+        api_calls=first.api_calls + other.api_calls,
     )

@@ -67,7 +67,7 @@ def _assume_reachable(_: str) -> None:
 
 
 def run_jobs(
-    jobs: Sequence[StackJob], act: StackAction, workers: int, stop: Event, alive: SiteCheck = _assume_reachable
+    jobs: Sequence[StackJob], action: StackAction, workers: int, stop: Event, check_site: SiteCheck = _assume_reachable
 ) -> list[JobResult]:
     """Run all jobs and return their results in job order.
 
@@ -79,34 +79,38 @@ def run_jobs(
     if not by_site:
         return []
     with ThreadPoolExecutor(len(by_site), "site") as pool:
-        runs = [pool.submit(_SiteRun(act, workers, stop, alive).run, mine) for mine in by_site.values()]
-        ended = {e.plan.stack: e for run in runs for e in run.result()}
-    return [ended[job.plan.stack] for job in jobs]
+        runs = [
+            pool.submit(_SiteRun(action, workers, stop, check_site).run, site_jobs) for site_jobs in by_site.values()
+        ]
+        results = {e.plan.stack: e for run in runs for e in run.result()}
+    return [results[job.plan.stack] for job in jobs]
 
 
 class _SiteRun:
     """Runs the jobs of one site, stage by stage."""
 
-    def __init__(self, act: StackAction, workers: int, stop: Event, alive: SiteCheck) -> None:
-        self._act, self._workers, self._stop, self._alive = act, workers, stop, alive
+    def __init__(self, action: StackAction, workers: int, stop: Event, check_site: SiteCheck) -> None:
+        self._act, self._workers, self._stop, self._alive = action, workers, stop, check_site
         self._blocked: GovcloudError | None = None
 
     def run(self, jobs: Sequence[StackJob]) -> list[JobResult]:
-        ended: list[JobResult] = []
+        results: list[JobResult] = []
         for stage, group in groupby(sorted(jobs, key=lambda j: j.stage), key=lambda j: j.stage):
-            if stage is JobStage.DESTROY_FOUNDATION and any(end.verdict is not JobVerdict.DONE for end in ended):
+            if stage is JobStage.DESTROY_FOUNDATION and any(
+                result.verdict is not JobVerdict.DONE for result in results
+            ):
                 self._blocked = self._blocked or _foundation_in_use_error()
             with ThreadPoolExecutor(self._workers, "stack") as pool:
                 done = list(pool.map(self._run_job, (job.plan for job in group)))
-            ended += done
+            results += done
             if stage is JobStage.FOUNDATION:
                 self._check_foundation(done)
-        return [self._run_job(end.plan) if _only_deletions_failed(end) else end for end in ended]
+        return [self._run_job(result.plan) if _only_deletions_failed(result) else result for result in results]
 
     def _check_foundation(self, done: Iterable[JobResult]) -> None:
-        for end in done:
-            if end.verdict is not JobVerdict.DONE and self._blocked is None and not _only_deletions_failed(end):
-                self._blocked = _foundation_failed_error(end)
+        for result in done:
+            if result.verdict is not JobVerdict.DONE and self._blocked is None and not _only_deletions_failed(result):
+                self._blocked = _foundation_failed_error(result)
 
     def _run_job(self, plan: StackPlan) -> JobResult:
         if self._stop.is_set() or self._blocked:
@@ -124,25 +128,27 @@ class _SiteRun:
         except Exception as error:  # noqa: BLE001 - a fault in one stack must not hide what the others did
             return JobResult(plan, JobVerdict.UNKNOWN, error=_internal_error(plan, error))
 
-    def _check_site_after_failure(self, end: JobResult) -> JobResult:
+    def _check_site_after_failure(self, result: JobResult) -> JobResult:
         """After a failure, check that the site is still reachable. If it is not, its remaining stacks are skipped."""
-        if end.verdict not in {JobVerdict.FAILED, JobVerdict.UNKNOWN} or self._blocked:
-            return end
-        site_error = end.error if isinstance(end.error, SiteUnreachable) else self._alive(end.plan.site)
+        if result.verdict not in {JobVerdict.FAILED, JobVerdict.UNKNOWN} or self._blocked:
+            return result
+        site_error = result.error if isinstance(result.error, SiteUnreachable) else self._alive(result.plan.site)
         if site_error is None:
-            return end
+            return result
         self._blocked = site_error
-        return end if end.verdict is JobVerdict.UNKNOWN else replace(end, error=site_error)
+        return result if result.verdict is JobVerdict.UNKNOWN else replace(result, error=site_error)
 
 
-def _only_deletions_failed(end: JobResult) -> bool:
+def _only_deletions_failed(result: JobResult) -> bool:
     """Return whether a foundation failed only because obsolete resources could not be deleted.
 
     Departments may still use those resources, so the departments are updated first and the foundation is then retried.
     """
-    failed = end.outcome.failures if end.outcome else []
+    failed = result.outcome.failures if result.outcome else []
     refused = all(f.op is Op.DELETE and not f.unknown for f in failed)
-    return bool(failed) and refused and end.plan.kind == "foundation" and end.plan.status is not StackStatus.REMOVED
+    return (
+        bool(failed) and refused and result.plan.kind == "foundation" and result.plan.status is not StackStatus.REMOVED
+    )
 
 
 def result_from_outcome(plan: StackPlan, outcome: RunOutcome) -> JobResult:
@@ -190,12 +196,12 @@ def _internal_error(plan: StackPlan, error: Exception) -> GovcloudError:
     return failure
 
 
-def _foundation_failed_error(end: JobResult) -> GovcloudError:
-    why = end.error.what if end.error else Text("it was not run", "未执行")
+def _foundation_failed_error(result: JobResult) -> GovcloudError:
+    why = result.error.what if result.error else Text("it was not run", "未执行")
     what = Text(
         f"skipped because the site's foundation stack failed: {why.en}", f"已跳过，该数据中心的基础堆栈失败：{why.zh}"
     )
-    return OutsideFailed(what, code="foundation-stack-failed", where=end.plan.site)
+    return OutsideFailed(what, code="foundation-stack-failed", where=result.plan.site)
 
 
 def _foundation_in_use_error() -> GovcloudError:

@@ -62,13 +62,13 @@ def read_site_inventory(connection: Connection, cloud: str, workers: int) -> Sit
         projects = {p.id: p.name for p in connection.identity.projects(tags=f"govcloud,{cloud}")}
         quotas = pool.submit(_network_quotas, connection)
         others = list(pool.map(lambda id_: _other_quotas(connection, id_), projects))
-        things = [pool.submit(list, read(connection, cloud, projects)) for read in _READERS]
+        listings = [pool.submit(list, read(connection, cloud, projects)) for read in _READERS]
         departments = {
             name: DepartmentSummary({**quotas.result().get(id_, {}), **other}, frozenset(access.result()[id_]))
             for (id_, name), other in zip(projects.items(), others, strict=True)
         }
         summary = SiteSummary(departments, groups.result(), flavors.result(), images.result())
-        return SiteInventory(summary, tuple(thing for found in things for thing in found.result()))
+        return SiteInventory(summary, tuple(resource for found in listings for resource in found.result()))
 
 
 def _flavors(connection: Connection) -> Iterator[tuple[str, tuple[int, int, int]]]:
@@ -79,10 +79,10 @@ def _flavors(connection: Connection) -> Iterator[tuple[str, tuple[int, int, int]
 def _access(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
     """Return (group, role) pairs by project id."""
     found: dict[str, set[tuple[str, str]]] = defaultdict(set)
-    for row in connection.identity.role_assignments(include_names=True):
-        project = (row.scope or {}).get("project")
-        if project and row.group:
-            found[project["id"]].add((row.group["name"], row.role["name"]))
+    for assignment in connection.identity.role_assignments(include_names=True):
+        project = (assignment.scope or {}).get("project")
+        if project and assignment.group:
+            found[project["id"]].add((assignment.group["name"], assignment.role["name"]))
     return found
 
 
@@ -121,8 +121,8 @@ def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Read
         for item in read(connection):
             if item.project_id in projects or parse_owner(str(item.description or "")).partition(".")[0] == cloud:
                 by = user(item.user_id) if getattr(item, "user_id", None) else ""
-                made = f"{item.created_at or ''} {by}".strip()
-                yield SiteResource(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=made)
+                creation = f"{item.created_at or ''} {by}".strip()
+                yield SiteResource(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=creation)
 
     return things
 
@@ -145,7 +145,7 @@ def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Itera
         ports = dict.fromkeys(str(port) for port in (rule.port_range_min, rule.port_range_max) if port is not None)
         parts = [rule.protocol, "-".join(ports), rule.remote_ip_prefix or rule.remote_group_id]
         if rule.direction == "ingress" or any(parts):
-            name = " ".join([rule.direction, *(word for word in parts if word)])
+            name = " ".join([rule.direction, *(part for part in parts if part)])
             remove = partial(connection.network.delete_security_group_rule, rule.id)
             project = projects.get(rule.project_id, "")
             yield SiteResource("rule", rule.id, name, project, rule.security_group_id, rule.created_at or "", remove)
@@ -202,13 +202,15 @@ def _remove_list_entry(
 
 def _role_assignments(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield the role assignments in the departments' projects, with ids in the format that stack states use."""
-    for row in connection.identity.role_assignments(include_names=True):
-        project = (row.scope or {}).get("project", {}).get("id")
+    for assignment in connection.identity.role_assignments(include_names=True):
+        project = (assignment.scope or {}).get("project", {}).get("id")
         if project in projects:
-            who, role = row.group or row.user, row.role
-            id_ = f"/{project}/{who['id']}//{role['id']}" if row.group else f"/{project}//{who['id']}/{role['id']}"
-            path = f"/projects/{project}/{'groups' if row.group else 'users'}/{who['id']}/roles/{role['id']}"
-            inherited = "OS-INHERIT:inherited_to" in row.scope
+            who, role = assignment.group or assignment.user, assignment.role
+            id_ = (
+                f"/{project}/{who['id']}//{role['id']}" if assignment.group else f"/{project}//{who['id']}/{role['id']}"
+            )
+            path = f"/projects/{project}/{'groups' if assignment.group else 'users'}/{who['id']}/roles/{role['id']}"
+            inherited = "OS-INHERIT:inherited_to" in assignment.scope
             remove = None if inherited else partial(connection.identity.delete, path, raise_exc=True)
             name = f"{projects[project]}.{who['name']}"
             yield SiteResource("access", id_, name, projects[project], project, remove=remove, role=role["name"])

@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from functools import partial
 from importlib import import_module
-from queue import Empty, SimpleQueue
-from threading import Thread
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from urllib3.exceptions import ProxyError
 
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
+from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, start_budget
 from stacks.connections import proxy_for_url, redact_url
@@ -52,19 +50,13 @@ def query_sites(
     the connection but never responds counts as unreachable, and its thread is abandoned.
     """
     import_module("openstack.connection")  # takes half a second, so import it before the timeout starts
-    given = start_budget({site: seconds[site] for site in sites})
-    answers: SimpleQueue[tuple[str, T | GovcloudError]] = SimpleQueue()
-    for site, entry in sites.items():
-        asked = partial(_connect_and_query, site, entry, query, seconds[site])
-        Thread(target=_queue_result, args=(answers, site, asked), daemon=True).start()
-    found: dict[str, T | GovcloudError] = {}
-    while len(found) < len(sites):
-        try:
-            site, answer = answers.get(timeout=given.remaining)
-        except Empty:
-            break
-        found[site] = answer
-    return {site: found.get(site) or _timeout_error(site, seconds[site]) for site in sites}
+    budget = start_budget({site: seconds[site] for site in sites})
+    calls = {site: partial(_query_site, site, entry, query, seconds[site]) for site, entry in sites.items()}
+    results = BackgroundCalls(calls).collect(budget.remaining)
+    return {
+        site: _convert_unexpected(site, results[site]) if site in results else _timeout_error(site, seconds[site])
+        for site in sites
+    }
 
 
 def _timeout_error(site: str, seconds: float) -> SiteUnreachable:
@@ -87,17 +79,19 @@ def _log_in(_: str, connection: Connection) -> bool:
     return True
 
 
-def _queue_result(answers: SimpleQueue[tuple[str, T | GovcloudError]], site: str, call: Callable[[], T]) -> None:
-    try:
-        answers.put((site, call_catching_errors(site, call)))
-    except Exception as error:  # noqa: BLE001 - otherwise the caller would wait for the full timeout
-        detail = f"{type(error).__name__}: {error}"
+def _query_site(site: str, entry: str, query: Callable[[str, Connection], T], seconds: float) -> T | GovcloudError:
+    return call_catching_errors(site, lambda: query(site, connect(entry, seconds)))
+
+
+def _convert_unexpected(site: str, result: T | Exception) -> T | GovcloudError:
+    """Return a query's result or GovcloudError unchanged, and any other exception as an unparsable response."""
+    if isinstance(result, GovcloudError):
+        return result
+    if isinstance(result, Exception):
+        detail = f"{type(result).__name__}: {result}"
         what = Text(f"cannot parse the site's response: {detail}", f"无法解析该数据中心的响应：{detail}")
-        answers.put((site, OutsideFailed(what, code="site-response-invalid", where=site)))
-
-
-def _connect_and_query(site: str, entry: str, query: Callable[[str, Connection], T], seconds: float) -> T:
-    return query(site, connect(entry, seconds))
+        return OutsideFailed(what, code="site-response-invalid", where=site)
+    return result
 
 
 def require_reachable(url: str, seconds: float = SITE_CONNECT_TIMEOUT_S) -> None:
@@ -118,18 +112,9 @@ def require_reachable(url: str, seconds: float = SITE_CONNECT_TIMEOUT_S) -> None
 
 def _resolve_with_timeout(name: str, seconds: float) -> None:
     """Raise TimeoutError if DNS does not respond in time. `getaddrinfo` has no timeout of its own."""
-    found: SimpleQueue[None] = SimpleQueue()
-
-    def ask() -> None:
-        with suppress(OSError):  # the connection attempt reports this error
-            socket.getaddrinfo(name, None)
-        found.put(None)
-
-    Thread(target=ask, daemon=True).start()
-    try:
-        found.get(timeout=seconds)
-    except Empty:
-        raise TimeoutError from None
+    # A lookup error is ignored here, because the connection attempt reports it.
+    if BackgroundCalls({name: partial(socket.getaddrinfo, name, None)}).take_next(seconds) is None:
+        raise TimeoutError
 
 
 def _unreachable_error(host: str, seconds: float, error: OSError) -> SiteUnreachable:
@@ -156,33 +141,35 @@ def response_json(service: str, response: Any) -> Any:
 
 def http_error(service: str, response: Any) -> OutsideFailed:
     """Return the error for an HTTP status of 400 or higher. A 5xx status counts as an unreachable site."""
-    status, why = response.status_code, extract_error_message(response.content) or response.reason or "-"
+    status, reason = response.status_code, extract_error_message(response.content) or response.reason or "-"
     if status >= 500:
         return SiteUnreachable(
-            Text(f"{service} returned HTTP {status}: {why}", f"{service} 返回 HTTP {status}：{why}"),
+            Text(f"{service} returned HTTP {status}: {reason}", f"{service} 返回 HTTP {status}：{reason}"),
             code="site-api-server-error",
             fix=Text(
                 f"try again; if the error persists, check the site's {service} log",
                 f"请重试；如仍如此，请查看该中心 {service} 的日志",
             ),
         )
-    what = Text(f"{service} rejected the query (HTTP {status}): {why}", f"{service} 拒绝查询（HTTP {status}）：{why}")
+    what = Text(
+        f"{service} rejected the query (HTTP {status}): {reason}", f"{service} 拒绝查询（HTTP {status}）：{reason}"
+    )
     return OutsideFailed(what, code="site-query-rejected", fix=Text("use an administrator account", "请使用管理员账户"))
 
 
 def call_catching_errors(site: str, call: Callable[[], T]) -> T | GovcloudError:
     """Return the result of `call`, or the GovcloudError that corresponds to the exception it raises."""
-    from keystoneauth1 import exceptions as k  # noqa: PLC0415 - slow import
-    from openstack import exceptions as o  # noqa: PLC0415 - as above
+    from keystoneauth1 import exceptions as keystone_errors  # noqa: PLC0415 - slow import
+    from openstack import exceptions as sdk_errors  # noqa: PLC0415 - as above
 
     try:
         return call()
     except GovcloudError as error:
         error.where = error.where or site
         return error
-    except (k.MissingRequiredOptions, o.ConfigException) as error:
+    except (keystone_errors.MissingRequiredOptions, sdk_errors.ConfigException) as error:
         return _missing_entry_error(site, error)
-    except (k.ClientException, o.SDKException, OSError) as error:
+    except (keystone_errors.ClientException, sdk_errors.SDKException, OSError) as error:
         return explain_failure(error, site) or _generic_api_error(site, error)
 
 
@@ -200,12 +187,12 @@ def _missing_entry_error(site: str, error: Exception) -> InputInvalid:
 
 
 def _generic_api_error(site: str, error: Exception) -> OutsideFailed:
-    first = str(error).partition("\n")[0]
+    first_line = str(error).partition("\n")[0]
     if collect_failure(error).status:
         return OutsideFailed(
-            Text(f"the site returned an error: {first}", f"该数据中心返回错误：{first}"),
+            Text(f"the site returned an error: {first_line}", f"该数据中心返回错误：{first_line}"),
             code="site-api-error",
             where=site,
         )
-    what = Text(f"the site does not respond: {first}", f"该数据中心没有响应：{first}")
+    what = Text(f"the site does not respond: {first_line}", f"该数据中心没有响应：{first_line}")
     return SiteUnreachable(what, code="site-unreachable", where=site)

@@ -11,19 +11,19 @@ from stacks.rollout.engines import EMBEDDED
 from stacks.rollout.records import BuildRecord, BuildRecordStore, BuildResult
 
 
-def known_stacks(home: StateDirectory) -> dict[str, BuildRecord]:
+def known_stacks(state_dir: StateDirectory) -> dict[str, BuildRecord]:
     """Return the build records by stack. A state without a record counts as unfinished, so it is planned again."""
-    bare = {stack: _placeholder_record(stack) for stack in stacks_with_state(home)}
-    return {**bare, **BuildRecordStore(home.records).read()}
+    placeholders = {stack: _placeholder_record(stack) for stack in stacks_with_state(state_dir)}
+    return {**placeholders, **BuildRecordStore(state_dir.records).read()}
 
 
-def stacks_with_state(home: StateDirectory) -> tuple[str, ...]:
+def stacks_with_state(state_dir: StateDirectory) -> tuple[str, ...]:
     """Return the names of the stacks that have a local state of the embedded engine."""
-    return tuple(sorted(set(_state_file_stems(home))))
+    return tuple(sorted(set(_state_file_stems(state_dir))))
 
 
-def _state_file_stems(home: StateDirectory) -> Iterator[str]:
-    for path in home.states.iterdir() if home.states.is_dir() else ():
+def _state_file_stems(state_dir: StateDirectory) -> Iterator[str]:
+    for path in state_dir.states.iterdir() if state_dir.states.is_dir() else ():
         if path.suffix in STATE_SUFFIXES:
             yield path.name.removesuffix(path.suffix)
 

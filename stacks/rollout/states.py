@@ -14,10 +14,10 @@ from typing import Any
 from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory, get_state_root, list_local_clouds
 from govcloud.text import Text
+from stacks.encryption import open_secrets
 from stacks.engine.deployment import iter_dependencies
 from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
-from stacks.rollout.encryption import open_secrets
 from stacks.rollout.engines import EMBEDDED, PULUMI
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.plan import is_cloud_resource
@@ -51,19 +51,19 @@ class StatesReport:
 
     @property
     def exit_code(self) -> int:
-        return AnswerNo.exit_code if any(row.problems for row in self.rows) else 0
+        return AnswerNo.exit_code if any(summary.problems for summary in self.rows) else 0
 
     def document(self) -> dict[str, Any]:
         stacks = [
             {
-                "stack": row.stack,
-                "engine": row.engine,
-                "result": row.result,
-                "at": row.at or None,
-                "resources": row.resources,
-                "problems": list(row.problems),
+                "stack": summary.stack,
+                "engine": summary.engine,
+                "result": summary.result,
+                "at": summary.at or None,
+                "resources": summary.resources,
+                "problems": list(summary.problems),
             }
-            for row in self.rows
+            for summary in self.rows
         ]
         return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "stacks": stacks}
 
@@ -71,29 +71,37 @@ class StatesReport:
 def list_states(source: Path | None) -> StatesReport:
     """Return the stacks of a topology's cloud, or of every cloud that has state here."""
     return StatesReport(
-        tuple(summarize_stack(home, record) for home in _state_directories(source) for record in _records(home))
+        tuple(
+            summarize_stack(state_dir, record)
+            for state_dir in _state_directories(source)
+            for record in _records(state_dir)
+        )
     )
 
 
 def verify_states(source: Path | None) -> StatesReport:
     """Return the stacks with their problems: unreadable state, unfinished work, dangling links, wrong passphrase."""
     return StatesReport(
-        tuple(_verify_stack(home, record) for home in _state_directories(source) for record in _records(home))
+        tuple(
+            _verify_stack(state_dir, record)
+            for state_dir in _state_directories(source)
+            for record in _records(state_dir)
+        )
     )
 
 
 def export_state(stack: str) -> str:
     """Return one stack as the JSON text of a version 3 Pulumi deployment, with secrets encrypted."""
-    home = _state_directory_of(stack)
-    record = known_stacks(home).get(stack)
+    state_dir = _state_directory_of(stack)
+    record = known_stacks(state_dir).get(stack)
     if record is None:
         fix = Text("list the stacks with: govcloud state list", "查看堆栈列表：govcloud state list")
         raise InputInvalid(Text("there is no such stack", "没有这个堆栈"), code="stack-not-found", where=stack, fix=fix)
     if record.engine == PULUMI:
         from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
-        return json.dumps(create_pulumi_engine(home).export(stack), ensure_ascii=False, indent=2)
-    return json.dumps(_open(home, stack).export_deployment(), ensure_ascii=False, indent=2)
+        return json.dumps(create_pulumi_engine(state_dir).export(stack), ensure_ascii=False, indent=2)
+    return json.dumps(_open(state_dir, stack).export_deployment(), ensure_ascii=False, indent=2)
 
 
 def import_state(stack: str, file: Path, terminal: Terminal, *, yes: bool, engine: str = EMBEDDED) -> StatesReport:
@@ -103,25 +111,25 @@ def import_state(stack: str, file: Path, terminal: Terminal, *, yes: bool, engin
         InputInvalid: the file is not a deployment of this stack, or its secrets cannot be decrypted. Nothing changed.
         GateRefused: another command is running, or replacing the existing state was not confirmed.
     """
-    home = _state_directory_of(stack)
+    state_dir = _state_directory_of(stack)
     where = "stdin" if str(file) == "-" else str(file)
     data = _parse_deployment(sys.stdin.read() if str(file) == "-" else file.read_text(encoding="utf-8"), stack, where)
-    with lock_cloud(home, "govcloud state import", terminal.note):
-        _confirm(home, stack, terminal, yes=yes)
+    with lock_cloud(state_dir, "govcloud state import", terminal.note):
+        _confirm(state_dir, stack, terminal, yes=yes)
         if engine == PULUMI:
-            _move_to_pulumi(home, stack, data)
+            _move_to_pulumi(state_dir, stack, data)
         else:
-            state = StackState.open(home.states, stack, open_secrets(home, os.environ, terminal.note))
+            state = StackState.open(state_dir.states, stack, open_secrets(state_dir, os.environ, terminal.note))
             state.import_deployment(data, where)
             state.close()
-            _remove_pulumi_state(home, stack)
+            _remove_pulumi_state(state_dir, stack)
         record = BuildRecord(stack, stack_site(stack), stack_kind(stack), "", "", engine, BuildResult.IN_PROGRESS, "")
-        BuildRecordStore(home.records).begin(record)
-    return StatesReport((summarize_stack(home, known_stacks(home)[stack]),))
+        BuildRecordStore(state_dir.records).begin(record)
+    return StatesReport((summarize_stack(state_dir, known_stacks(state_dir)[stack]),))
 
 
-def _confirm(home: StateDirectory, stack: str, terminal: Terminal, *, yes: bool) -> None:
-    if yes or stack not in known_stacks(home):
+def _confirm(state_dir: StateDirectory, stack: str, terminal: Terminal, *, yes: bool) -> None:
+    if yes or stack not in known_stacks(state_dir):
         return
     question = Text(
         f"{stack} already has a state. Type yes to replace it:", f"{stack} 已有状态，是否替换？请输入 yes："
@@ -130,21 +138,21 @@ def _confirm(home: StateDirectory, stack: str, terminal: Terminal, *, yes: bool)
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何更改"), code="not-confirmed")
 
 
-def _move_to_pulumi(home: StateDirectory, stack: str, data: Any) -> None:
+def _move_to_pulumi(state_dir: StateDirectory, stack: str, data: Any) -> None:
     """Import the state into the Pulumi CLI and delete the embedded engine's state, so that a stack has only one."""
     from stacks.rollout.embedded import remove_state  # noqa: PLC0415 - as above
     from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
-    create_pulumi_engine(home).import_state(stack, data)
-    remove_state(home.states, stack)
+    create_pulumi_engine(state_dir).import_state(stack, data)
+    remove_state(state_dir.states, stack)
 
 
-def _remove_pulumi_state(home: StateDirectory, stack: str) -> None:
-    record = known_stacks(home)[stack]
+def _remove_pulumi_state(state_dir: StateDirectory, stack: str) -> None:
+    record = known_stacks(state_dir)[stack]
     if record.engine == PULUMI:
         from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
-        create_pulumi_engine(home).remove_state(stack)
+        create_pulumi_engine(state_dir).remove_state(stack)
 
 
 def _parse_deployment(text: str, stack: str, where: str) -> Any:
@@ -180,18 +188,20 @@ def _state_directory_of(stack: str) -> StateDirectory:
     return get_state_directory(stack.partition(".")[0], os.environ)
 
 
-def _records(home: StateDirectory) -> list[BuildRecord]:
-    return sorted(known_stacks(home).values(), key=lambda record: record.stack)
+def _records(state_dir: StateDirectory) -> list[BuildRecord]:
+    return sorted(known_stacks(state_dir).values(), key=lambda record: record.stack)
 
 
-def _open(home: StateDirectory, stack: str) -> StackState:
-    return StackState.open(home.states, stack, _NO_PASSPHRASE)
+def _open(state_dir: StateDirectory, stack: str) -> StackState:
+    return StackState.open(state_dir.states, stack, _NO_PASSPHRASE)
 
 
-def summarize_stack(home: StateDirectory, record: BuildRecord, problems: Iterable[str] = ()) -> StackSummary:
+def summarize_stack(state_dir: StateDirectory, record: BuildRecord, problems: Iterable[str] = ()) -> StackSummary:
     """Return the summary of a stack from its build record and local state."""
     try:
-        count = _count_resources(_open(home, record.stack)) if record.stack in stacks_with_state(home) else None
+        count = (
+            _count_resources(_open(state_dir, record.stack)) if record.stack in stacks_with_state(state_dir) else None
+        )
     except GovcloudError:
         count = None
     return StackSummary(record.stack, record.engine, str(record.result), record.at, count, tuple(problems))
@@ -205,21 +215,21 @@ def _count_resources(state: StackState) -> int:
     )
 
 
-def _verify_stack(home: StateDirectory, record: BuildRecord) -> StackSummary:
+def _verify_stack(state_dir: StateDirectory, record: BuildRecord) -> StackSummary:
     if record.engine == PULUMI:
-        return summarize_stack(home, record)
+        return summarize_stack(state_dir, record)
     try:
-        state = StackState.open(home.states, record.stack, _secrets(home))
+        state = StackState.open(state_dir.states, record.stack, _secrets(state_dir))
     except GovcloudError as error:
-        return summarize_stack(home, record, [error.say("en")])
-    return summarize_stack(home, record, [problem for check in _CHECKS for problem in check(state)])
+        return summarize_stack(state_dir, record, [error.say("en")])
+    return summarize_stack(state_dir, record, [problem for check in _CHECKS for problem in check(state)])
 
 
-def _secrets(home: StateDirectory) -> SecretsCipher:
-    def quiet(_: Text) -> None:
+def _secrets(state_dir: StateDirectory) -> SecretsCipher:
+    def ignore_note(_: Text) -> None:
         """Ignore the note: verification never creates a key."""
 
-    return open_secrets(home, os.environ, quiet) if (home.folder / "salt").exists() else _NO_PASSPHRASE
+    return open_secrets(state_dir, os.environ, ignore_note) if (state_dir.folder / "salt").exists() else _NO_PASSPHRASE
 
 
 def _check_unfinished(state: StackState) -> Iterable[str]:

@@ -7,14 +7,13 @@ import time
 from collections import Counter
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
-from threading import Thread
 from typing import Any, NamedTuple
 
 from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.parallel import BackgroundCalls
 from stacks.access import unverified_tls_warning
 from stacks.budget import SLOW_SECONDS, site_timeouts
 from stacks.rollout.plan import StackStatus, dependency_hash, stack_status
@@ -114,108 +113,97 @@ class StatusReport:
         return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "cloud": self.cloud, "sites": sites}
 
 
-def status(source: Path, ask: SiteQueryRunner = query_sites) -> StatusReport:
+def status(source: Path, run_queries: SiteQueryRunner = query_sites) -> StatusReport:
     """Return the status of every site, from local records and from what the sites report within their timeouts."""
-    return workspace_status(open_workspace(source, os.environ), ask)
+    return workspace_status(open_workspace(source, os.environ), run_queries)
 
 
-def workspace_status(workspace: Workspace, ask: SiteQueryRunner = query_sites) -> StatusReport:
+def workspace_status(workspace: Workspace, run_queries: SiteQueryRunner = query_sites) -> StatusReport:
     """Return the status of an open workspace."""
-    seen = {site: SiteObservation() for site in workspace.sites}
+    observations = {site: SiteObservation() for site in workspace.sites}
 
-    def look(site: str, connection: Connection) -> bool:
-        _observe_site(connection, workspace.cloud.name, seen[site])
+    def observe(site: str, connection: Connection) -> bool:
+        _observe_site(connection, workspace.cloud.name, observations[site])
         return True
 
     records = known_stacks(workspace.home)
     with ThreadPoolExecutor(1) as pool:
-        asked = pool.submit(ask, workspace.entries(workspace.sites), look, site_timeouts(workspace.cloud))
-        rows = [
-            _local_status(workspace, site, seen[site], records) for site in workspace.sites
-        ]  # while the queries run
-        answers = asked.result()
-    troubles = {
-        site: answer
-        for site, answer in answers.items()
-        if isinstance(answer, GovcloudError) and seen[site].seconds is None
+        pending = pool.submit(run_queries, workspace.entries(workspace.sites), observe, site_timeouts(workspace.cloud))
+        # The local status is computed while the queries run.
+        local_statuses = [_local_status(workspace, site, observations[site], records) for site in workspace.sites]
+        answers = pending.result()
+    errors = {
+        site: response
+        for site, response in answers.items()
+        if isinstance(response, GovcloudError) and observations[site].seconds is None
     }
-    known = tuple(replace(row, error=troubles.get(row.site)) for row in rows)
-    stateless = missing_department_state_error(workspace, {s.site: s.departments_without_state for s in known})
-    unchecked = unverified_tls_warning(workspace.entries(workspace.sites))
-    warning = OutsideFailed(unchecked, code="tls-verification-disabled") if unchecked else None
-    return StatusReport(workspace.cloud.name, known, stateless, warning)
+    statuses = tuple(replace(local, error=errors.get(local.site)) for local in local_statuses)
+    missing_state = missing_department_state_error(workspace, {s.site: s.departments_without_state for s in statuses})
+    tls_warning = unverified_tls_warning(workspace.entries(workspace.sites))
+    warning = OutsideFailed(tls_warning, code="tls-verification-disabled") if tls_warning else None
+    return StatusReport(workspace.cloud.name, statuses, missing_state, warning)
 
 
 def _local_status(
-    workspace: Workspace, site: str, seen: SiteObservation, records: Mapping[str, BuildRecord]
+    workspace: Workspace, site: str, observation: SiteObservation, records: Mapping[str, BuildRecord]
 ) -> SiteStatus:
     """Return a site's status from local records. Other threads fill in the observation."""
     shards = [shard for shard in workspace.shards if shard.site == site]
-    standings = Counter(
+    counts = Counter(
         stack_status(s, records.get(s.stack), workspace.program, dependency_hash(s, records)) for s in shards
     )
-    standings[StackStatus.REMOVED] += sum(1 for record in removed_stacks(records, workspace) if record.site == site)
+    counts[StackStatus.REMOVED] += sum(1 for record in removed_stacks(records, workspace) if record.site == site)
     return SiteStatus(
         site=site,
         role=str(workspace.cloud.sites[site].role),
-        observation=seen,
-        stacks=standings,
+        observation=observation,
+        stacks=counts,
         departments=sum(1 for shard in shards if shard.department),
         deployed=max((record.at for record in records.values() if record.site == site), default=""),
         known=sum(1 for record in records.values() if record.site == site and record.kind == "department"),
     )
 
 
-def _observe_site(connection: Connection, cloud: str, seen: SiteObservation) -> None:
+def _observe_site(connection: Connection, cloud: str, observation: SiteObservation) -> None:
     """Run all status queries at one site, filling in the observation as responses arrive."""
-    began = time.monotonic()
+    started_at = time.monotonic()
     access = connection.session.auth.get_access(connection.session)
-    seen.seconds = time.monotonic() - began
+    observation.seconds = time.monotonic() - started_at
     interface, region = connection.config.get_interface() or "public", connection.config.region_name or None
     listed = access.service_catalog.get_endpoints(interface=interface, region_name=region)
     urls = {service: str(endpoints[0]["url"]) for service, endpoints in listed.items() if endpoints}
     queries: list[Callable[[], None]] = [
-        partial(_probe_service, connection.session, service, url, seen) for service, url in urls.items()
+        partial(_probe_service, connection.session, service, url, observation) for service, url in urls.items()
     ]
     queries += [
-        partial(count_site_resources, connection.session, urls[query.service], query, seen)
+        partial(count_site_resources, connection.session, urls[query.service], query, observation)
         for query in count_queries(cloud)
         if query.service in urls
     ]
-    # Use daemon threads: a pool prints errors if the command exits before a slow site has responded.
-    threads = [Thread(target=_run_ignoring_errors, args=(query,), daemon=True) for query in queries]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    # Failures are ignored: the value of a failed query is reported as unknown.
+    BackgroundCalls(dict(enumerate(queries))).collect(None)
 
 
-def _run_ignoring_errors(query: Callable[[], None]) -> None:
-    # Whatever the failure, the value is reported as unknown.
-    with suppress(Exception):
-        query()
-
-
-def _probe_service(session: Session, service: str, url: str, seen: SiteObservation) -> None:
+def _probe_service(session: Session, service: str, url: str, observation: SiteObservation) -> None:
     """Record whether a service's API is up. Any status below 500 counts as up."""
     from keystoneauth1.exceptions import ClientException  # noqa: PLC0415 - slow import
 
     try:
-        answer = session.get(url, authenticated=True, raise_exc=False)
-        seen.services[service] = answer.status_code < 500
+        response = session.get(url, authenticated=True, raise_exc=False)
+        observation.services[service] = response.status_code < 500
     except ClientException:
-        seen.services[service] = False
+        observation.services[service] = False
 
 
-def count_site_resources(session: Session, url: str, query: CountQuery, seen: SiteObservation) -> None:
+def count_site_resources(session: Session, url: str, query: CountQuery, observation: SiteObservation) -> None:
     """Count resources with raw requests, which avoids the SDK's version discovery and object construction."""
     version = "/v3" if query.service == "identity" and not url.rstrip("/").endswith("/v3") else ""
-    url, params, found = f"{url.rstrip('/')}{version}/{query.kind}", query.params, 0
+    url, params, count_so_far = f"{url.rstrip('/')}{version}/{query.kind}", query.params, 0
     while url:
         page = session.get(url, params=params).json()
-        found += len(page[query.kind])
+        count_so_far += len(page[query.kind])
         url, params = _next_page_url(page, query.kind), {}
-    setattr(seen, query.target_field, found)
+    setattr(observation, query.target_field, count_so_far)
 
 
 def _next_page_url(page: Mapping[str, Any], kind: str) -> str:

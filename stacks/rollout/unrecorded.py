@@ -37,8 +37,10 @@ class UnrecordedStacks:
     @property
     def names_in_use(self) -> tuple[tuple[Shard, ExistingObject], ...]:
         """The shards whose name is in use, each with the object that uses it."""
-        seen = ((shard, self.answers[shard.site]) for shard in self.shards)
-        return tuple((s, a.holders[s.stack]) for s, a in seen if isinstance(a, SiteClaims) and s.stack in a.holders)
+        responses = ((shard, self.answers[shard.site]) for shard in self.shards)
+        return tuple(
+            (s, a.holders[s.stack]) for s, a in responses if isinstance(a, SiteClaims) and s.stack in a.holders
+        )
 
     def count_marked(self, site: str) -> int:
         """Return the number of this cloud's objects that were found at a site."""
@@ -67,8 +69,12 @@ def blocked_stacks(
     found = new.query_errors
     if new.deployed:
         known = {record.site for record in records.values()}
-        whole = known.isdisjoint(shard.site for shard in new.deployed)
-        what = _describe_deployed_cloud(workspace.cloud.name, new) if whole else _describe_deployed_stacks(new.deployed)
+        lacks_all_state = known.isdisjoint(shard.site for shard in new.deployed)
+        what = (
+            _describe_deployed_cloud(workspace.cloud.name, new)
+            if lacks_all_state
+            else _describe_deployed_stacks(new.deployed)
+        )
         found |= dict.fromkeys((shard.stack for shard in new.deployed), state_missing_error(workspace, what))
     found |= _name_conflicts([(shard, holder) for shard, holder in new.names_in_use if not holder.ours])
     return {shard.stack: found[below] for shard in new.shards for below in shard.needs if below in found} | found
@@ -86,10 +92,10 @@ def state_missing_error(workspace: Workspace, what: Text) -> StateMissing:
 
 def missing_department_state_error(workspace: Workspace, departments: Mapping[str, int]) -> StateMissing | None:
     """Return an error if any site has deployed departments without local state, given their count per site."""
-    there = {site: count for site, count in departments.items() if count}
-    if not there:
+    counts = {site: count for site, count in departments.items() if count}
+    if not counts:
         return None
-    en, zh = (mark.join(f"{site} ({count})" for site, count in there.items()) for mark in (", ", "、"))
+    en, zh = (mark.join(f"{site} ({count})" for site, count in counts.items()) for mark in (", ", "、"))
     what = Text(
         f"{workspace.cloud.name} has deployed departments for which this machine has no state: {en}",
         f"{workspace.cloud.name} 有部门已经建成，而本机没有其状态：{zh}",
@@ -107,14 +113,14 @@ def _describe_deployed_cloud(cloud: str, new: UnrecordedStacks) -> Text:
     )
 
 
-def _describe_deployed_stacks(standing: Sequence[Shard]) -> Text:
-    some = _abbreviate_names([shard.stack for shard in standing])
+def _describe_deployed_stacks(deployed: Sequence[Shard]) -> Text:
+    listed = _abbreviate_names([shard.stack for shard in deployed])
     return Text(
-        f"already deployed, but this machine has no state for: {some.en}", f"已经部署，但本机没有其状态：{some.zh}"
+        f"already deployed, but this machine has no state for: {listed.en}", f"已经部署，但本机没有其状态：{listed.zh}"
     )
 
 
-def _name_conflicts(held: Sequence[tuple[Shard, ExistingObject]]) -> dict[str, GovcloudError]:
+def _name_conflicts(conflicts: Sequence[tuple[Shard, ExistingObject]]) -> dict[str, GovcloudError]:
     """Return the error for each stack whose name another owner uses. Stacks share one error per site and owner."""
 
     def alike(pair: tuple[Shard, ExistingObject]) -> tuple[str, str, str]:
@@ -122,7 +128,7 @@ def _name_conflicts(held: Sequence[tuple[Shard, ExistingObject]]) -> dict[str, G
         return shard.site, holder.type, parse_owner(holder.mark_text)
 
     found: dict[str, GovcloudError] = {}
-    for (site, type_, owner_name), group in groupby(sorted(held, key=alike), key=alike):
+    for (site, type_, owner_name), group in groupby(sorted(conflicts, key=alike), key=alike):
         holders = {shard.stack: holder.name for shard, holder in group}
         where = site if len(holders) > 1 else next(iter(holders))
         found |= dict.fromkeys(holders, _name_conflict_error(where, type_, list(holders.values()), owner_name))
@@ -130,11 +136,11 @@ def _name_conflicts(held: Sequence[tuple[Shard, ExistingObject]]) -> dict[str, G
 
 
 def _name_conflict_error(where: str, type_: str, names: Sequence[str], owner_name: str) -> GateRefused:
-    some, kind = _abbreviate_names(names), Text("project", "项目") if type_ == PROJECT else Text("network", "网络")
+    listed, kind = _abbreviate_names(names), Text("project", "项目") if type_ == PROJECT else Text("network", "网络")
     of = Text(f"owned by {owner_name}", f"属于 {owner_name}") if owner_name else Text("owner unknown", "归属不明")
     what = Text(
-        f"the name is already in use, so nothing was created or adopted: {kind.en} {some.en}, {of.en}",
-        f"名称已被占用，未新建也未接管：{kind.zh} {some.zh}，{of.zh}",
+        f"the name is already in use, so nothing was created or adopted: {kind.en} {listed.en}, {of.en}",
+        f"名称已被占用，未新建也未接管：{kind.zh} {listed.zh}，{of.zh}",
     )
     fix = Text(
         "use another name in the topology, or rename the existing object", "请在拓扑中改用其他名称，或重命名现有对象"

@@ -64,9 +64,9 @@ class Workspace:
         """The folder that paths in the topology are relative to."""
         return topology_folder(self.source)
 
-    def site_checker(self, reach: SitesCheck) -> Callable[[str], GovcloudError | None]:
+    def site_checker(self, check_sites: SitesCheck) -> Callable[[str], GovcloudError | None]:
         """Return a function that checks one site and returns its error, or None if it is usable."""
-        return lambda site: reach(self.entries([site])).get(site)
+        return lambda site: check_sites(self.entries([site])).get(site)
 
     def entries(self, sites: Iterable[str]) -> dict[str, str]:
         """Return the entry in clouds.yaml of each of these sites that the topology still has."""
@@ -84,12 +84,12 @@ def open_workspace(source: Path, environ: Mapping[str, str], sites: tuple[str, .
     if reading.cloud is None:
         raise TopologyInvalid([f for f in reading.findings if f.severity is Severity.ERROR])
     cloud = reading.cloud
-    chosen = _select_sites(cloud, sites)
+    selected = _select_sites(cloud, sites)
     addresses = load_address_plan(cloud, source)
     images = image_hashes(cloud, topology_folder(source))
-    shards = tuple(shard for shard in plan_shards(cloud, addresses, images) if shard.site in chosen)
+    shards = tuple(shard for shard in plan_shards(cloud, addresses, images) if shard.site in selected)
     return Workspace(
-        cloud, source, reading.digest, images, addresses, shards, chosen, get_state_directory(cloud.name, environ)
+        cloud, source, reading.digest, images, addresses, shards, selected, get_state_directory(cloud.name, environ)
     )
 
 
@@ -113,9 +113,9 @@ def removed_stacks(records: Mapping[str, BuildRecord], workspace: Workspace) -> 
     This covers the selected sites and, if all sites are selected, sites that were removed from the topology.
     """
     live = {shard.stack for shard in workspace.shards}
-    every = len(workspace.sites) == len(workspace.cloud.sites)
+    all_selected = len(workspace.sites) == len(workspace.cloud.sites)
     return tuple(
         r
         for r in records.values()
-        if r.stack not in live and (r.site in workspace.sites or (every and r.site not in workspace.cloud.sites))
+        if r.stack not in live and (r.site in workspace.sites or (all_selected and r.site not in workspace.cloud.sites))
     )

@@ -42,7 +42,7 @@ class VersionedBucket:
             if "<IsTruncated>true<" not in text:
                 return
             found = {ours: re.search(f"<{theirs}>([^<]*)<", text) for ours, theirs in _NEXT.items()}
-            query |= {ours: unescape(one[1]) for ours, one in found.items() if one}
+            query |= {ours: unescape(marker[1]) for ours, marker in found.items() if marker}
 
     def presign_url(self, query: Mapping[str, str], at: datetime, expires: str = EXPIRES) -> str:
         """Return a short-lived presigned URL (AWS Signature Version 4) for a query."""
@@ -66,6 +66,6 @@ class VersionedBucket:
             f"AWS4-HMAC-SHA256\n{moment}\n{scope}\n{hashlib.sha256(canonical_request.encode()).hexdigest()}"
         )
         key = f"AWS4{self.keys[1]}".encode()
-        for word in (*scope.split("/"), string_to_sign):
-            key = hmac.new(key, word.encode(), hashlib.sha256).digest()
+        for part in (*scope.split("/"), string_to_sign):
+            key = hmac.new(key, part.encode(), hashlib.sha256).digest()
         return f"{self.url}?{canonical_query}&X-Amz-Signature={key.hex()}"

@@ -15,13 +15,13 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory, load_passphrase
 from govcloud.text import Text
+from stacks.encryption import open_secrets
 from stacks.engine.secrets import SecretsCipher
 from stacks.engine.values import SECRET, SIGNATURE
-from stacks.rollout.encryption import open_secrets
 from stacks.store.backend import StateBackend
 
 KEYS_PREFIX = "keys/"
-_BYTES, _NONCE = 32, 12
+_KEY_BYTES, _NONCE_BYTES = 32, 12
 _PROBE = "probe"
 
 
@@ -29,49 +29,51 @@ class BackendCipher:
     """Encrypts contents with AES-GCM, each bound to its name. Content ids are keyed hashes that reveal nothing."""
 
     def __init__(self, key: bytes) -> None:
-        self._cipher, self._naming = AESGCM(key[:_BYTES]), key[_BYTES:]
+        self._cipher, self._id_key = AESGCM(key[:_KEY_BYTES]), key[_KEY_BYTES:]
 
     def content_id(self, data: bytes) -> str:
-        return hmac.digest(self._naming, data, "sha256").hex()
+        return hmac.digest(self._id_key, data, "sha256").hex()
 
     def encrypt(self, name: str, data: bytes) -> bytes:
-        nonce = os.urandom(_NONCE)
+        nonce = os.urandom(_NONCE_BYTES)
         return nonce + self._cipher.encrypt(nonce, zlib.compress(data), name.encode())
 
     def decrypt(self, name: str, encrypted: bytes) -> bytes:
         try:
-            return zlib.decompress(self._cipher.decrypt(encrypted[:_NONCE], encrypted[_NONCE:], name.encode()))
+            return zlib.decompress(
+                self._cipher.decrypt(encrypted[:_NONCE_BYTES], encrypted[_NONCE_BYTES:], name.encode())
+            )
         except (InvalidTag, ValueError, zlib.error) as error:
             raise _corrupt_object_error(name) from error
 
 
 def open_backend_cipher(
-    store: StateBackend, home: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
+    backend: StateBackend, state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> BackendCipher:
     """Return the cipher of a cloud. The first machine that shares the cloud generates its key.
 
     Raises InputInvalid if the passphrase is wrong, and GateRefused if there is none.
     """
-    name = KEYS_PREFIX + home.cloud
-    kept = store.read(name)
-    if kept is None:
-        _require_conditional_writes(store)
-        secrets = open_secrets(home, environ, note)
+    name = KEYS_PREFIX + state_dir.cloud
+    key_object = backend.read(name)
+    if key_object is None:
+        _require_conditional_writes(backend)
+        secrets = open_secrets(state_dir, environ, note)
         secrets.verify_passphrase()
-        made = {SIGNATURE: SECRET, "value": b64encode(os.urandom(2 * _BYTES)).decode()}
-        store.create(name, json.dumps({"salt": secrets.salt, "key": secrets.encrypt(made)}).encode())
-        kept = store.read(name) or b""
+        new_key = {SIGNATURE: SECRET, "value": b64encode(os.urandom(2 * _KEY_BYTES)).decode()}
+        backend.create(name, json.dumps({"salt": secrets.salt, "key": secrets.encrypt(new_key)}).encode())
+        key_object = backend.read(name) or b""
     try:
-        document = json.loads(kept)
-        secrets = SecretsCipher(load_passphrase(home, environ), document["salt"])
+        document = json.loads(key_object)
+        secrets = SecretsCipher(load_passphrase(state_dir, environ), document["salt"])
         return BackendCipher(b64decode(secrets.decrypt(document["key"])["value"]))
     except (ValueError, KeyError, TypeError) as error:
         raise _corrupt_object_error(name) from error
 
 
-def _require_conditional_writes(store: StateBackend) -> None:
+def _require_conditional_writes(backend: StateBackend) -> None:
     """Raise InputInvalid if the backend lets a name be created twice, because it then cannot provide locking."""
-    if store.create(_PROBE, b"1") and store.create(_PROBE, b"2"):
+    if backend.create(_PROBE, b"1") and backend.create(_PROBE, b"2"):
         raise InputInvalid(
             Text(
                 "this state backend does not support conditional writes, so it cannot provide locking",

@@ -17,10 +17,11 @@ FileIndex = Mapping[str, str]
 FileStamp = tuple[int, int, int]
 LOCAL_ONLY_NAMES = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt"})
 """Names of files and folders that are never shared, at any depth of the state directory."""
-_TEMPORARY_SUFFIXES = (".new", ".tmp")
+TEMPORARY_SUFFIXES = (".new", ".tmp")
+"""Suffixes of half-written files, which a killed command may leave behind."""
 _SECRET_FILES = ("salt", "secrets.json")
 _MAX_READ_ATTEMPTS = 20
-_NONE: tuple[FileStamp | None, str] = (None, "")
+_UNKNOWN_FILE: tuple[FileStamp | None, str] = (None, "")
 
 
 @dataclass(frozen=True)
@@ -47,16 +48,16 @@ def consistency_group(path: str) -> tuple[str, ...]:
 
 def merge_files(base: FileIndex, local: FileIndex, remote: FileIndex) -> MergeResult:
     """Merge local and remote files against the last synced version `base`. In a conflict, the remote side wins."""
-    take: dict[str, str | None] = {}
+    changes: dict[str, str | None] = {}
     conflicts: list[str] = []
     for group in {consistency_group(path) for path in {*base, *local, *remote}}:
-        was, mine, theirs = ([files.get(path) for path in group] for files in (base, local, remote))
-        if theirs in (mine, was):
+        base_ids, local_ids, remote_ids = ([files.get(path) for path in group] for files in (base, local, remote))
+        if remote_ids in (local_ids, base_ids):
             continue
-        take |= {path: new for path, old, new in zip(group, mine, theirs, strict=True) if new != old}
-        if mine != was:
-            conflicts += [path for path, old in zip(group, mine, strict=True) if old]
-    return MergeResult(take, tuple(sorted(conflicts)))
+        changes |= {path: new for path, old, new in zip(group, local_ids, remote_ids, strict=True) if new != old}
+        if local_ids != base_ids:
+            conflicts += [path for path, old in zip(group, local_ids, strict=True) if old]
+    return MergeResult(changes, tuple(sorted(conflicts)))
 
 
 class SharedFolder:
@@ -66,20 +67,22 @@ class SharedFolder:
         self.root = root
         self._known: dict[str, tuple[FileStamp | None, str]] = {}
 
-    def files(self, keep: Callable[[bytes], str]) -> dict[str, str]:
+    def files(self, store_content: Callable[[bytes], str]) -> dict[str, str]:
         """Return the current content id of each file, reading every group of related files as one snapshot.
 
-        `keep` is called with each changed content, may upload it, and returns its id.
+        `store_content` is called with each changed content, may upload it, and returns its id.
         """
         stamps = {
             group: [self._stamp(path) for path in group]
             for group in {consistency_group(path) for path in self._paths()}
         }
-        changed = [group for group, now in stamps.items() if now != [self._known.get(path, _NONE)[0] for path in group]]
+        changed = [
+            group for group, now in stamps.items() if now != [self._known.get(path, _UNKNOWN_FILE)[0] for path in group]
+        ]
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
-            for found in pool.map(lambda group: self._read(group, keep), changed):
+            for found in pool.map(lambda group: self._read(group, store_content), changed):
                 self._known |= found
-        known = {path: self._known.get(path, _NONE) for group in stamps for path in group}
+        known = {path: self._known.get(path, _UNKNOWN_FILE) for group in stamps for path in group}
         return {path: name for path, (stamp, name) in sorted(known.items()) if stamp}
 
     def invalidate_missing(self, stored: Container[str]) -> None:
@@ -93,18 +96,20 @@ class SharedFolder:
                 path = Path(folder, name)
                 if (
                     name not in LOCAL_ONLY_NAMES
-                    and not name.endswith(_TEMPORARY_SUFFIXES)
+                    and not name.endswith(TEMPORARY_SUFFIXES)
                     and path.is_file()
                     and not path.is_symlink()
                 ):
                     yield str(path.relative_to(self.root))
 
-    def _read(self, group: tuple[str, ...], keep: Callable[[bytes], str]) -> dict[str, tuple[FileStamp | None, str]]:
+    def _read(
+        self, group: tuple[str, ...], store_content: Callable[[bytes], str]
+    ) -> dict[str, tuple[FileStamp | None, str]]:
         for _ in range(_MAX_READ_ATTEMPTS):
             stamps = [self._stamp(path) for path in group]
             data = [self._data(path) for path in group]
             if [self._stamp(path) for path in group] == stamps:
-                names = ["" if content is None else keep(content) for content in data]
+                names = ["" if content is None else store_content(content) for content in data]
                 return dict(zip(group, zip(stamps, names, strict=True), strict=True))
         # The files keep changing, so the last consistent snapshot stays in use for now.
         return {}
@@ -122,10 +127,10 @@ class SharedFolder:
         except FileNotFoundError:
             return None
 
-    def back_up(self, paths: Iterable[str], to: Path) -> None:
+    def back_up(self, paths: Iterable[str], backup_folder: Path) -> None:
         """Copy files to a local backup folder."""
         for path in paths:
-            write_atomically(to / path, (self.root / path).read_bytes())
+            write_atomically(backup_folder / path, (self.root / path).read_bytes())
 
     def apply_changes(self, changes: Mapping[str, bytes | None]) -> None:
         """Apply remote changes and deletions. A stack's checkpoint is written first and its record last.

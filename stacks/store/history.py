@@ -36,8 +36,8 @@ NO_VERSION = StateVersion()
 class StateHistory:
     """The versions and file contents of one cloud in the state backend."""
 
-    def __init__(self, store: StateBackend, seal: BackendCipher, cloud: str) -> None:
-        self._store, self._seal = store, seal
+    def __init__(self, backend: StateBackend, cipher: BackendCipher, cloud: str) -> None:
+        self._backend, self._cipher = backend, cipher
         self._versions, self._contents = f"versions/{cloud}/", f"{CONTENTS_PREFIX}{cloud}/"
 
     def latest(self) -> StateVersion:
@@ -54,57 +54,61 @@ class StateHistory:
         raise backend_unavailable(self._versions, "the versions change faster than they can be read")
 
     def numbers(self) -> list[int]:
-        return sorted(int(name.rpartition("/")[2]) for name in self._store.names(self._versions))
+        return sorted(int(name.rpartition("/")[2]) for name in self._backend.names(self._versions))
 
     def read(self, number: int) -> StateVersion | None:
         name = self._name(number)
-        encrypted = self._store.read(name)
-        return StateVersion(**json.loads(self._seal.decrypt(name, encrypted))) if encrypted else None
+        encrypted = self._backend.read(name)
+        return StateVersion(**json.loads(self._cipher.decrypt(name, encrypted))) if encrypted else None
 
     def add(self, version: StateVersion) -> bool:
         """Add the next version. Return False if another writer has already added that number."""
         name = self._name(version.number)
-        encrypted = self._seal.encrypt(name, json.dumps(asdict(version)).encode())
+        encrypted = self._cipher.encrypt(name, json.dumps(asdict(version)).encode())
         # If a response is lost, the client library retries and finds our own write.
-        mine = self._store.create(name, encrypted) or self._store.read(name) == encrypted
+        is_ours = self._backend.create(name, encrypted) or self._backend.read(name) == encrypted
         # The number may have been free only because that version was pruned, so check for newer ones.
-        return mine and max(self.numbers(), default=0) <= version.number
+        return is_ours and max(self.numbers(), default=0) <= version.number
 
     def age(self, version: StateVersion) -> float:
         """Return the age of a version in seconds, or 0 if it has just been pruned."""
-        return self._store.age(self._name(version.number)) or 0.0
+        return self._backend.age(self._name(version.number)) or 0.0
 
     def content_id(self, data: bytes) -> str:
         """Return the id under which this content is stored."""
-        return self._seal.content_id(data)
+        return self._cipher.content_id(data)
 
     def stored_content_ids(self) -> frozenset[str]:
         """Return the ids of the contents that are already uploaded."""
-        return frozenset(name.rpartition("/")[2] for name in self._store.names(self._contents))
+        return frozenset(name.rpartition("/")[2] for name in self._backend.names(self._contents))
 
     def upload(self, name: str, data: bytes) -> None:
-        self._store.create(self._contents + name, self._seal.encrypt(name, data))
+        self._backend.create(self._contents + name, self._cipher.encrypt(name, data))
 
     def download(self, names: Iterable[str]) -> dict[str, bytes]:
         """Download contents by id. Contents that have been pruned are omitted."""
         wanted = sorted(set(names))
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
-            found = pool.map(lambda name: self._store.read(self._contents + name), wanted)
+            found = pool.map(lambda name: self._backend.read(self._contents + name), wanted)
             return {
-                name: self._seal.decrypt(name, encrypted)
+                name: self._cipher.decrypt(name, encrypted)
                 for name, encrypted in zip(wanted, found, strict=True)
                 if encrypted
             }
 
     def prune(self, numbers: Iterable[int]) -> None:
         """Delete these versions and the contents that no other version uses."""
-        gone = set(numbers)
+        pruned = set(numbers)
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             versions = [version for version in pool.map(self.read, self.numbers()) if version]
-            kept = {name for version in versions if version.number not in gone for name in version.files.values()}
-            lost = {name for version in versions if version.number in gone for name in version.files.values()} - kept
-            list(pool.map(self._store.delete, (self._name(number) for number in sorted(gone))))
-            list(pool.map(self._store.delete, (self._contents + name for name in sorted(lost))))
+            still_used = {
+                name for version in versions if version.number not in pruned for name in version.files.values()
+            }
+            unused = {
+                name for version in versions if version.number in pruned for name in version.files.values()
+            } - still_used
+            list(pool.map(self._backend.delete, (self._name(number) for number in sorted(pruned))))
+            list(pool.map(self._backend.delete, (self._contents + name for name in sorted(unused))))
 
     def _name(self, number: int) -> str:
         return f"{self._versions}{number:0{_DIGITS}}"

@@ -45,21 +45,21 @@ class WorkingCopy:
         self._folder = SharedFolder(folder)
         self._stored: set[str] = set()
 
-    def fetch_changes(self, last: StateVersion) -> RemoteChanges:
-        """Fetch what others changed up to the `last` version."""
+    def fetch_changes(self, latest: StateVersion) -> RemoteChanges:
+        """Fetch what others changed up to the `latest` version."""
         self._stored = set(self.history.stored_content_ids())
-        base = self._base(last)
-        if last.number < base.number:
-            self.note(_remote_older_warning(base, last))
-        if last.number < base.number or not last.files:
+        base = self._base(latest)
+        if latest.number < base.number:
+            self.note(_remote_older_warning(base, latest))
+        if latest.number < base.number or not latest.files:
             return RemoteChanges({}, ())
-        found = merge_files(base.files, self._folder.files(self.history.content_id), last.files)
+        merged = merge_files(base.files, self._folder.files(self.history.content_id), latest.files)
         self._folder.invalidate_missing(self._stored)
-        contents = self.history.download(name for name in found.remote_changes.values() if name)
-        if missing := [path for path, name in found.remote_changes.items() if name and name not in contents]:
+        contents = self.history.download(name for name in merged.remote_changes.values() if name)
+        if missing := [path for path, name in merged.remote_changes.items() if name and name not in contents]:
             raise backend_unavailable(missing[0], "this version is being replaced by a newer one")
         return RemoteChanges(
-            {path: contents[name] if name else None for path, name in found.remote_changes.items()}, found.conflicts
+            {path: contents[name] if name else None for path, name in merged.remote_changes.items()}, merged.conflicts
         )
 
     def apply_changes(self, changes: RemoteChanges) -> None:
@@ -70,13 +70,13 @@ class WorkingCopy:
             self.note(_conflict_warning(changes.conflicts, backup_folder))
         self._folder.apply_changes(changes.changes)
 
-    def _base(self, last: StateVersion) -> StateVersion:
+    def _base(self, latest: StateVersion) -> StateVersion:
         """Return the last synced version. An upload that was interrupted counts if it reached the backend."""
-        given = self.sync_record.next
-        if given.number > self.sync_record.shared.number and given.number <= last.number:
-            remote = last if last.number == given.number else self.history.read(given.number)
-            if remote and remote.turn == given.turn:
-                return given
+        uploading = self.sync_record.next
+        if uploading.number > self.sync_record.shared.number and uploading.number <= latest.number:
+            remote = latest if latest.number == uploading.number else self.history.read(uploading.number)
+            if remote and remote.turn == uploading.turn:
+                return uploading
         return self.sync_record.shared
 
     def save_sync_record(self, sync_record: SyncRecord) -> None:
@@ -100,7 +100,7 @@ class StateLease:
 
     def __init__(self, copy: WorkingCopy, holder: str, stop: Event) -> None:
         self._copy, self._stop = copy, stop
-        self._me = StateVersion(holder=holder, turn=secrets.token_hex(8), seat=copy.sync_record.machine_id)
+        self._own_lease = StateVersion(holder=holder, turn=secrets.token_hex(8), seat=copy.sync_record.machine_id)
         self._last, self._renewed_at = StateVersion(), 0.0
         self._own_versions: list[int] = []
         self._lock, self._released, self._warned = RLock(), Event(), False
@@ -108,34 +108,33 @@ class StateLease:
 
     def acquire(self) -> None:
         """Acquire the lease and apply remote changes. Raises GateRefused if another machine holds it."""
-        self._copy.save_sync_record(
-            self._copy.sync_record
-        )  # save the machine id first, to recognize our own lease after a crash
-        last = self._copy.history.latest()
-        if last.holder and last.seat != self._me.seat:
-            age = self._copy.history.age(last)
+        # Save the machine id first, to recognize our own lease after a crash.
+        self._copy.save_sync_record(self._copy.sync_record)
+        latest = self._copy.history.latest()
+        if latest.holder and latest.seat != self._own_lease.seat:
+            age = self._copy.history.age(latest)
             if age < LEASE_TTL_S:
-                raise _lease_held_error(last, LEASE_TTL_S - age)
-            self._copy.note(_takeover_warning(last, age))
-        self._last = replace(last, number=max(last.number, self._copy.sync_record.next.number))
-        if not self._add(last.files, self._me.holder):
+                raise _lease_held_error(latest, LEASE_TTL_S - age)
+            self._copy.note(_takeover_warning(latest, age))
+        self._last = replace(latest, number=max(latest.number, self._copy.sync_record.next.number))
+        if not self._add_version(latest.files, self._own_lease.holder):
             raise _lease_held_error(self._copy.history.latest(), LEASE_TTL_S)
         try:
-            changes = self._copy.fetch_changes(last)
+            changes = self._copy.fetch_changes(latest)
             self._verify_acquired()
             self._copy.apply_changes(changes)
             self._copy.save_sync_record(self._copy.sync_record.synced_to(self._last))
         except BaseException:
             with suppress(GovcloudError):
                 if self._own_versions:
-                    self._add(last.files, "")
+                    self._add_version(latest.files, "")
             raise
         self._thread.start()
 
     def _verify_acquired(self) -> None:
         """Raise GateRefused if a backend without atomic writes also granted the lease to another machine."""
         remote = self._copy.history.read(self._last.number)
-        if remote and remote.turn != self._me.turn:
+        if remote and remote.turn != self._own_lease.turn:
             self._own_versions.clear()
             raise _lease_held_error(remote, LEASE_TTL_S)
 
@@ -145,7 +144,7 @@ class StateLease:
             try:
                 files = self._copy.files()
                 if files != self._last.files or time.monotonic() - self._renewed_at > LEASE_TTL_S / 4:
-                    self._publish(files, self._me.holder)
+                    self._publish(files, self._own_lease.holder)
             except (GovcloudError, OSError) as error:
                 self._handle_push_error(error)
 
@@ -173,9 +172,9 @@ class StateLease:
         """Add a version. It is recorded locally first, so that the next command recognizes it after a crash."""
         sync_record = self._copy.sync_record
         self._copy.save_sync_record(
-            replace(sync_record, next=replace(self._me, number=self._last.number + 1, files=files))
+            replace(sync_record, next=replace(self._own_lease, number=self._last.number + 1, files=files))
         )
-        if not self._add(files, holder):
+        if not self._add_version(files, holder):
             self._own_versions.clear()
             self._stop.set()
             self._copy.note(_lease_lost_warning(self._copy.history.latest()))
@@ -186,16 +185,16 @@ class StateLease:
             self._copy.history.prune(self._own_versions[:_PRUNE_BATCH])
             del self._own_versions[:_PRUNE_BATCH]
 
-    def _add(self, files: Mapping[str, str], holder: str) -> bool:
+    def _add_version(self, files: Mapping[str, str], holder: str) -> bool:
         """Add the next version, skipping our own writes whose response was lost. Return False on a conflict."""
-        began = time.monotonic()
-        new = replace(self._me, number=self._last.number + 1, files=files, holder=holder)
+        started_at = time.monotonic()
+        new = replace(self._own_lease, number=self._last.number + 1, files=files, holder=holder)
         while not self._copy.history.add(new):
-            last = self._copy.history.latest()
-            if last.turn != self._me.turn:
+            latest = self._copy.history.latest()
+            if latest.turn != self._own_lease.turn:
                 return False
-            new = replace(new, number=last.number + 1)
-        self._last, self._renewed_at = new, began
+            new = replace(new, number=latest.number + 1)
+        self._last, self._renewed_at = new, started_at
         self._own_versions.append(new.number)
         return True
 
@@ -213,63 +212,65 @@ def _reason(error: GovcloudError | OSError) -> Text:
     return Text(known.say("en").partition("\n")[0], known.say("zh").partition("\n")[0])
 
 
-def _lease_held_error(last: StateVersion, left: float) -> GateRefused:
-    who = last.holder or "?"
+def _lease_held_error(latest: StateVersion, remaining_s: float) -> GateRefused:
+    who = latest.holder or "?"
     return GateRefused(
         Text(f"another command is running on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
         code="backend-lease-held",
-        where=last.seat.partition("@")[2],
+        where=latest.seat.partition("@")[2],
         fix=Text(
-            f"wait for it to finish and try again; if it crashed, its lease expires in {left:.0f} s",
-            f"请等待其结束后重试；若其已中断，{left:.0f} 秒后即可接手",
+            f"wait for it to finish and try again; if it crashed, its lease expires in {remaining_s:.0f} s",
+            f"请等待其结束后重试；若其已中断，{remaining_s:.0f} 秒后即可接手",
         ),
     )
 
 
-def _takeover_warning(last: StateVersion, age: float) -> Text:
+def _takeover_warning(latest: StateVersion, age: float) -> Text:
     return Text(
-        f"taking over the expired lease of {last.holder}, last renewed {age:.0f} s ago. Its final changes may be"
+        f"taking over the expired lease of {latest.holder}, last renewed {age:.0f} s ago. Its final changes may be"
         " missing from the state; run `govcloud drift` to find them",
-        f"接手 {age:.0f} 秒前失联的命令：{last.holder}。其最后几秒的操作可能未保存：可用 govcloud drift 查找",
+        f"接手 {age:.0f} 秒前失联的命令：{latest.holder}。其最后几秒的操作可能未保存：可用 govcloud drift 查找",
     )
 
 
 def _conflict_warning(paths: tuple[str, ...], backup_folder: Path) -> Text:
-    some = ", ".join(paths[:3]) + (", …" if len(paths) > 3 else "")
+    listed = ", ".join(paths[:3]) + (", …" if len(paths) > 3 else "")
     return Text(
-        f"{some}: changed both locally and remotely; using the remote version, the local one is saved in {backup_folder}",
-        f"{some}：本机与他人均有改动；以他人的为准，本机原内容保存在 {backup_folder}",
+        f"{listed}: changed both locally and remotely; using the remote version,"
+        f" the local one is saved in {backup_folder}",
+        f"{listed}：本机与他人均有改动；以他人的为准，本机原内容保存在 {backup_folder}",
     )
 
 
-def _remote_older_warning(base: StateVersion, last: StateVersion) -> Text:
+def _remote_older_warning(base: StateVersion, latest: StateVersion) -> Text:
     return Text(
-        f"remote state (v{last.number}) is older than local state (v{base.number}); uploading local state",
-        f"远端状态（版本 {last.number}）比本机状态（版本 {base.number}）旧；正在上传本机状态",
+        f"remote state (v{latest.number}) is older than local state (v{base.number}); uploading local state",
+        f"远端状态（版本 {latest.number}）比本机状态（版本 {base.number}）旧；正在上传本机状态",
     )
 
 
-def _lease_lost_warning(last: StateVersion) -> Text:
+def _lease_lost_warning(latest: StateVersion) -> Text:
     return Text(
-        f"another machine took over the lease, so no new operations will start here: {last.holder or last.seat}",
-        f"另一台机器已接手该云，本机不再开始新操作：{last.holder or last.seat}",
+        f"another machine took over the lease, so no new operations will start here: {latest.holder or latest.seat}",
+        f"另一台机器已接手该云，本机不再开始新操作：{latest.holder or latest.seat}",
     )
 
 
 def _push_failed_warning(error: GovcloudError | OSError) -> Text:
-    why = _reason(error)
-    return Text(f"{why.en}; continuing, changes are saved locally", f"{why.zh}；继续执行，改动保存在本机")
+    reason = _reason(error)
+    return Text(f"{reason.en}; continuing, changes are saved locally", f"{reason.zh}；继续执行，改动保存在本机")
 
 
 def _unpushed_changes_warning(error: GovcloudError | OSError) -> Text:
-    why = _reason(error)
+    reason = _reason(error)
     return Text(
-        f"{why.en}; the latest changes are only on this machine, and its next command will upload them",
-        f"{why.zh}；最新的改动仅在本机，下一条命令会将其上传",
+        f"{reason.en}; the latest changes are only on this machine, and its next command will upload them",
+        f"{reason.zh}；最新的改动仅在本机，下一条命令会将其上传",
     )
 
 
 _LEASE_EXPIRED_WARNING = Text(
-    f"the state backend has not responded for {LEASE_TTL_S:.0f} s, so the lease has expired; no new operations will start",
+    f"the state backend has not responded for {LEASE_TTL_S:.0f} s, so the lease has expired;"
+    " no new operations will start",
     f"状态后端已 {LEASE_TTL_S:.0f} 秒没有响应，租约已过期；不再开始新操作",
 )

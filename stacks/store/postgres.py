@@ -56,14 +56,14 @@ class PostgresBackend:
 
     def _connect(self) -> psycopg.Connection[Any]:
         if self._connection is None or self._connection.broken or self._connection.closed:
-            made = psycopg.connect(
+            connection = psycopg.connect(
                 self._url,
                 autocommit=True,
                 connect_timeout=3,
                 tcp_user_timeout=10_000,
                 options="-c statement_timeout=10s",
             )
-            if made.execute("SELECT to_regclass('govcloud_store')").fetchone() == (None,):
-                made.execute(_CREATE_TABLE_SQL.encode())
-            self._connection = made
+            if connection.execute("SELECT to_regclass('govcloud_store')").fetchone() == (None,):
+                connection.execute(_CREATE_TABLE_SQL.encode())
+            self._connection = connection
         return self._connection

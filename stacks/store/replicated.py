@@ -7,10 +7,9 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache, partial
-from queue import Empty, SimpleQueue
-from threading import Thread
 from typing import TypeVar
 
+from govcloud.parallel import BackgroundCalls
 from stacks.store.backend import CONTENTS_PREFIX, StateBackend, StoreSilent, backend_unavailable
 
 T = TypeVar("T")
@@ -25,74 +24,68 @@ class ReplicatedBackend:
 
     def __init__(self, where: str, openers: Sequence[Callable[[], StateBackend]]) -> None:
         self._where = where
-        self._stores = [cache(opener) for opener in openers]
+        self._replicas = [cache(opener) for opener in openers]
         self._quorum = len(openers) // 2 + 1
         self._skip_until = [0.0] * len(openers)
 
     def create(self, name: str, data: bytes) -> bool:
-        def give(store: StateBackend) -> bool:
-            return store.create(name, data) or store.read(name) == data
+        def create_on_replica(replica: StateBackend) -> bool:
+            return replica.create(name, data) or replica.read(name) == data
 
-        created = self._query_replicas(give, self._quorum)
+        created = self._query_replicas(create_on_replica, self._quorum)
         if len(created) < self._quorum:
-            for number in (number for number, mine in created.items() if mine):
+            for index in (index for index, is_ours in created.items() if is_ours):
                 with suppress(StoreSilent):  # the leftover then looks like the last write of a crashed command
-                    self._stores[number]().delete(name)
+                    self._replicas[index]().delete(name)
             raise backend_unavailable(
-                self._where, f"{len(created)} of {len(self._stores)} replicas responded, {self._quorum} are needed"
+                self._where, f"{len(created)} of {len(self._replicas)} replicas responded, {self._quorum} are needed"
             )
         return sum(created.values()) >= self._quorum
 
     def read(self, name: str) -> bytes | None:
-        found = self._query_replicas(lambda store: store.read(name), 1)
-        counts = Counter(data for data in found.values() if data is not None)
+        results = self._query_replicas(lambda replica: replica.read(name), 1)
+        counts = Counter(data for data in results.values() if data is not None)
         if not counts:
             return None
         data, count = counts.most_common(1)[0]
         if count >= self._quorum:
-            for number in (number for number, held in found.items() if held is None):
+            for index in (index for index, stored in results.items() if stored is None):
                 with suppress(StoreSilent):  # the next read retries the repair
-                    self._stores[number]().create(name, data)
+                    self._replicas[index]().create(name, data)
         return data
 
     def names(self, prefix: str) -> Sequence[str]:
         """Return the names on any replica. For contents, return only those on all, so the rest are uploaded again."""
-        found = [set(names) for names in self._query_replicas(lambda store: store.names(prefix), 1).values()]
-        return sorted(set.intersection(*found) if prefix.startswith(CONTENTS_PREFIX) else set.union(*found))
+        results = [set(names) for names in self._query_replicas(lambda replica: replica.names(prefix), 1).values()]
+        return sorted(set.intersection(*results) if prefix.startswith(CONTENTS_PREFIX) else set.union(*results))
 
     def age(self, name: str) -> float | None:
-        ages = self._query_replicas(lambda store: store.age(name), 1).values()
+        ages = self._query_replicas(lambda replica: replica.age(name), 1).values()
         return min((age for age in ages if age is not None), default=None)
 
     def delete(self, name: str) -> None:
-        self._query_replicas(lambda store: store.delete(name), self._quorum)
+        self._query_replicas(lambda replica: replica.delete(name), self._quorum)
 
-    def _query_replicas(self, query: Callable[[StateBackend], T], enough: int) -> dict[int, T]:
+    def _query_replicas(self, query: Callable[[StateBackend], T], required: int) -> dict[int, T]:
         """Query the replicas in parallel and return results by index. Raises StoreSilent if none responds."""
-        answers: SimpleQueue[tuple[int, T | Exception]] = SimpleQueue()
 
-        def ask(number: int) -> None:
-            try:
-                answers.put((number, query(self._stores[number]())))
-            except Exception as error:  # noqa: BLE001 - re-raised in the calling thread
-                answers.put((number, error))
+        def query_replica(index: int) -> T:
+            return query(self._replicas[index]())
 
-        asked = [number for number, until in enumerate(self._skip_until) if until < time.monotonic()]
-        for number in asked:
-            Thread(target=partial(ask, number), daemon=True).start()
-        found: dict[int, T] = {}
-        reasons: list[StoreSilent] = []
-        with suppress(Empty):
-            while len(found) + len(reasons) < len(asked):
-                number, answer = answers.get(timeout=SLOW_REPLICA_GRACE_S if len(found) >= enough else None)
-                if isinstance(answer, StoreSilent):
-                    reasons.append(answer)
-                elif isinstance(answer, Exception):
-                    raise answer
-                else:
-                    found[number] = answer
-        for number in set(asked) - found.keys():
-            self._skip_until[number] = time.monotonic() + RETRY_REPLICA_AFTER_S
-        if not found:
-            raise reasons[0] if reasons else backend_unavailable(self._where, "no replica responded")
-        return found
+        queried = [index for index, until in enumerate(self._skip_until) if until < time.monotonic()]
+        calls = BackgroundCalls({index: partial(query_replica, index) for index in queried})
+        results: dict[int, T] = {}
+        errors: list[StoreSilent] = []
+        while finished := calls.take_next(SLOW_REPLICA_GRACE_S if len(results) >= required else None):
+            index, result = finished
+            if isinstance(result, StoreSilent):
+                errors.append(result)
+            elif isinstance(result, Exception):
+                raise result
+            else:
+                results[index] = result
+        for index in set(queried) - results.keys():
+            self._skip_until[index] = time.monotonic() + RETRY_REPLICA_AFTER_S
+        if not results:
+            raise errors[0] if errors else backend_unavailable(self._where, "no replica responded")
+        return results

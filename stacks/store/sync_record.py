@@ -50,9 +50,9 @@ def read_sync_record(folder: Path) -> SyncRecord:
     if not path.exists():
         return SyncRecord()
     try:
-        kept: Mapping[str, object] = json.loads(path.read_text(encoding="utf-8"))
-        versions = {name: StateVersion(**kept[name]) for name in ("shared", "next")}  # type: ignore[arg-type]  # checked by use
-        return SyncRecord(**{**kept, **versions})  # type: ignore[arg-type]  # as above
+        stored: Mapping[str, object] = json.loads(path.read_text(encoding="utf-8"))
+        versions = {name: StateVersion(**stored[name]) for name in ("shared", "next")}  # type: ignore[arg-type]  # checked by use
+        return SyncRecord(**{**stored, **versions})  # type: ignore[arg-type]  # as above
     except (ValueError, KeyError, TypeError) as error:
         raise InputInvalid(
             Text("the local sync record of the state backend is corrupt", "状态后端的本机同步记录已损坏"),

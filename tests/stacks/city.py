@@ -1,4 +1,4 @@
-"""A small city for tests of orchestration: its topology file, an engine over a world in memory, a terminal that answers."""
+"""Fakes for rollout tests: a small topology file, an engine over in-memory sites, and a scripted terminal."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ departments:
 
 
 def write_city(folder: Path, departments: Mapping[str, int]) -> Path:
-    """Write a topology whose departments have so many virtual CPUs; return its path."""
+    """Write a topology with these departments and their vCPU quotas, and return its path."""
     path = folder / "smalltown.yaml"
     rows = [f"  {name}: {{quota: {{vcpus: {cpus}, ram_gb: 8, disk_gb: 100}}}}\n" for name, cpus in departments.items()]
     path.write_text(TOPOLOGY + "".join(rows), encoding="utf-8")
@@ -54,30 +54,30 @@ def urn(stack: str, type_: str, name: str) -> str:
 
 
 @dataclass
-class World:
-    """Two sites in memory: a stack holds its shard's digest; `calls` are operations by stack.
+class FakeCloud:
+    """Two sites in memory: `deployed` maps stacks to shard digests, and `calls` counts operations by stack.
 
-    `strangers` are what is written into objects of others that have the names of a stack's own.
+    `foreign_marks` maps stacks to the description of someone else's object that has the same name.
     """
 
-    held: dict[str, str] = field(default_factory=dict)
+    deployed: dict[str, str] = field(default_factory=dict)
     calls: Counter[str] = field(default_factory=Counter)
-    dead: set[str] = field(default_factory=set)
-    broken: dict[str, ResourceFailure] = field(default_factory=dict)
-    acting: Event = field(default_factory=Event)
-    hold_on: Event | None = None
-    strangers: dict[str, str] = field(default_factory=dict)
-    claims_asked: int = 0
+    unreachable: set[str] = field(default_factory=set)
+    failures: dict[str, ResourceFailure] = field(default_factory=dict)
+    build_started: Event = field(default_factory=Event)
+    may_finish: Event | None = None
+    foreign_marks: dict[str, str] = field(default_factory=dict)
+    claims_reads: int = 0
     lock: Lock = field(default_factory=Lock)
 
 
 class FakeEngine:
-    """Implements stacks.rollout.engines.Engine: a stack is one project and one group, a changed shard replaces the project."""
+    """A fake Engine: each stack is one project and one group, and a changed shard updates both."""
 
     name = "embedded"
 
-    def __init__(self, world: World) -> None:
-        self.world = world
+    def __init__(self, fake_cloud: FakeCloud) -> None:
+        self.fake_cloud = fake_cloud
 
     def preview(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         self._site(shard.site)
@@ -85,40 +85,40 @@ class FakeEngine:
 
     def build(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         self._site(shard.site)
-        self.world.acting.set()
-        if self.world.hold_on:
-            self.world.hold_on.wait(5)
-        if shard.stack in self.world.broken:
-            return RunOutcome(failures=[self.world.broken[shard.stack]], api_calls=1)
+        self.fake_cloud.build_started.set()
+        if self.fake_cloud.may_finish:
+            self.fake_cloud.may_finish.wait(5)
+        if shard.stack in self.fake_cloud.failures:
+            return RunOutcome(failures=[self.fake_cloud.failures[shard.stack]], api_calls=1)
         changes = self._changes(shard)
         for change in changes:
             run.listen(ProgressEvent("done", change))
-        with self.world.lock:
-            self.world.calls[shard.stack] += len(changes)
-            self.world.held[shard.stack] = shard.digest
+        with self.fake_cloud.lock:
+            self.fake_cloud.calls[shard.stack] += len(changes)
+            self.fake_cloud.deployed[shard.stack] = shard.digest
         outputs = {"external": shard.digest} if shard.kind == "foundation" else {}
         return RunOutcome(changes=changes, outputs=outputs, api_calls=len(changes))
 
     def resources(self, stack: str) -> list[Mapping[str, Any]]:
-        if stack not in self.world.held:
+        if stack not in self.fake_cloud.deployed:
             return []
         return [{"urn": urn(stack, type_, "it"), "type": type_, "id": "1"} for type_ in (PROJECT, GROUP)]
 
     def destroy(self, stack: str, run: EngineOptions) -> RunOutcome:
         self._site(stack.split(".")[1])
-        with self.world.lock:
-            self.world.calls[stack] += 2
-            del self.world.held[stack]
+        with self.fake_cloud.lock:
+            self.fake_cloud.calls[stack] += 2
+            del self.fake_cloud.deployed[stack]
         return RunOutcome(
             changes=[ResourceChange(Op.DELETE, r["urn"], r["type"], "1") for r in self.resources(stack)], api_calls=2
         )
 
     def _site(self, site: str) -> None:
-        if site in self.world.dead:
+        if site in self.fake_cloud.unreachable:
             raise SiteUnreachable(Text("no answer", "没有应答"), where=site)
 
     def _changes(self, shard: Shard) -> list[ResourceChange]:
-        held = self.world.held.get(shard.stack)
+        held = self.fake_cloud.deployed.get(shard.stack)
         if held == shard.digest:
             return [ResourceChange(Op.SAME, urn(shard.stack, PROJECT, "it"), PROJECT)]
         op = Op.CREATE if held is None else Op.UPDATE
@@ -127,7 +127,7 @@ class FakeEngine:
 
 @dataclass
 class FakeTerminal:
-    """Answers every question with `says` and keeps what it was told; `meanwhile` happens while the person thinks."""
+    """A terminal that records its output and answers prompts with `says`, after calling `meanwhile`."""
 
     says: str = "yes"
     notes: list[str] = field(default_factory=list)
@@ -152,34 +152,36 @@ class FakeTerminal:
         yield
 
 
-def claims_in(world: World) -> ReadClaims:
-    """Return who holds the places of stacks: the world's own stacks, and what `strangers` says."""
+def fake_claims(fake_cloud: FakeCloud) -> ReadClaims:
+    """Return a claims reader that reports the deployed stacks and the foreign objects."""
 
     def claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> dict[str, SiteClaims | GovcloudError]:
-        world.claims_asked += 1
+        fake_cloud.claims_reads += 1
         return {site: match_claims([s for s in shards if s.site == site], objects(site, shards)) for site in sites}
 
     def objects(site: str, shards: Sequence[Shard]) -> Iterator[ExistingObject]:
         for shard in shards:
-            if shard.site == site and shard.stack in {*world.held, *world.strangers}:
+            if shard.site == site and shard.stack in {*fake_cloud.deployed, *fake_cloud.foreign_marks}:
                 type_, name = next(identifying_objects(shard))
-                yield ExistingObject(type_, name, world.strangers.get(shard.stack, f"govcloud {shard.stack}"))
+                yield ExistingObject(type_, name, fake_cloud.foreign_marks.get(shard.stack, f"govcloud {shard.stack}"))
 
     return claims
 
 
-def backends(world: World) -> Any:
-    """Return a maker of backends over the world."""
+def backends(fake_cloud: FakeCloud) -> Any:
+    """Return a factory of deploy backends over the fake sites."""
 
     def reach(sites: Mapping[str, str]) -> Mapping[str, GovcloudError]:
-        return {s: SiteUnreachable(Text("no answer", "没有应答"), where=s) for s in sites if s in world.dead}
+        return {
+            s: SiteUnreachable(Text("no answer", "没有应答"), where=s) for s in sites if s in fake_cloud.unreachable
+        }
 
     def make(workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> DeployBackends:
-        return DeployBackends(lambda _: FakeEngine(world), reach, lambda *_: {}, claims_in(world))
+        return DeployBackends(lambda _: FakeEngine(fake_cloud), reach, lambda *_: {}, fake_claims(fake_cloud))
 
     return make
 
 
 def records_of(home: Path) -> dict[str, dict[str, Any]]:
-    """Return the records below a home as plain JSON."""
+    """Return the build records under a GOVCLOUD_HOME as plain JSON."""
     return {p.stem: json.loads(p.read_text()) for p in home.glob("stacks/*/records/*.json")}

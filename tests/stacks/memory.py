@@ -1,4 +1,4 @@
-"""A site in memory that takes any resource type, refuses what a real site would refuse, and writes down each call."""
+"""An in-memory site that accepts any resource type, rejects what a real site would, and records each call."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class MemorySite:
         return MemoryProvider(self, inputs)
 
     def users_of(self, id_: str) -> list[str]:
-        """Return what would break if the object went; a server outlives its image and its flavor."""
+        """Return the objects that depend on this one; a server does not depend on its image or flavor."""
         held = [(type_, {**inputs, "imageId": "", "flavorId": ""}) for type_, inputs in self.objects.values()]
         return [f"{type_} {inputs.get('name')}" for type_, inputs in held if id_ in str(inputs)]
 
@@ -100,11 +100,13 @@ class MemoryProvider:
                 for id_, (of, held) in self._site.objects.items()
                 if of == type_ and id_ not in known and all(held.get(name) == inputs.get(name) for name in key)
             }
-            # A private key is told once, when its pair is made.
-            told = {
+            # The API returns a private key only when its key pair is created.
+            outputs_by_id = {
                 id_: {**self._outputs(id_), "publicKey": held.get("publicKey", "a b")} for id_, held in same.items()
             }
-            return [CloudObject(id_, {k: v for k, v in o.items() if k != "privateKey"}) for id_, o in told.items()]
+            return [
+                CloudObject(id_, {k: v for k, v in o.items() if k != "privateKey"}) for id_, o in outputs_by_id.items()
+            ]
 
     def invoke(self, token: str, args: Mapping[str, Any], seconds: float) -> Properties:
         with self._call("invoke", token):

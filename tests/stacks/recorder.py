@@ -1,4 +1,4 @@
-"""Runs a shard's program against a monitor that only writes down what is registered."""
+"""Runs a shard's program against a resource monitor that only records registrations."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class Recording:
 
 
 def outputs_of(foundation: FoundationInputs) -> dict[str, Any]:
-    """Return foundation outputs such as a deployed site has."""
+    """Return the outputs that a deployed foundation would have."""
     return {
         "roles": {name: f"role {name}" for name in foundation.roles},
         "groups": {name: f"group {name}" for name in foundation.groups},
@@ -77,7 +77,7 @@ def outputs_of(foundation: FoundationInputs) -> dict[str, Any]:
 
 
 class Monitor:
-    """Answers as a site would: an id, the inputs, and what only a site knows; in a preview nothing but the inputs."""
+    """A fake resource monitor that returns ids, inputs and site-assigned values, or only inputs in a preview."""
 
     def __init__(self, foundation: FoundationInputs, *, preview: bool) -> None:
         self.recording = Recording()
@@ -150,7 +150,7 @@ def _entry(request: Any) -> Entry:
 
 
 def _revealed(value: Any) -> Any:
-    """Return plain data: secrets in clear, whole numbers as integers, unknown values as a mark."""
+    """Return plain data: secrets decrypted, whole numbers as integers, unknown values as a placeholder."""
     if rpc.is_rpc_secret(value):
         return _revealed(rpc.unwrap_rpc_secret(value))
     if isinstance(value, dict):
@@ -179,7 +179,7 @@ def run_recorded(
     preview: bool = False,
     config: Mapping[str, str] | None = None,
 ) -> Recording:
-    """Run a program with its config in a runtime of its own; `foundation` is what stack references answer."""
+    """Run a program in an isolated runtime; stack references return the outputs of `foundation`."""
     assert isinstance(foundation, FoundationInputs)
     monitor = Monitor(foundation, preview=preview)
     settings = MockSettings(  # type: ignore[no-untyped-call]  # the SDK's own class for tests has no hints

@@ -75,7 +75,7 @@ def cloud(data: dict[str, Any] | None = None) -> Cloud:
 
 
 def contents(made: Cloud) -> dict[str, str]:
-    """Return what the files of its images hold, if there were any."""
+    """Return a fake content hash for each image of the cloud."""
     return {name: sha256(image.file.encode()).hexdigest() for name, image in made.images.items()}
 
 

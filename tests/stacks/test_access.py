@@ -19,8 +19,8 @@ def write_clouds(folder: Path, monkeypatch: pytest.MonkeyPatch, **entry: Any) ->
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(path))
 
 
-def test_read_access_full_entry_is_read_without_its_secrets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Address, region, certificate and interface are kept; the administrator's password is not."""
+def test_site_access_is_read_without_secrets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """URL, region, CA and interface are kept, and the administrator's password is not."""
     write_clouds(
         tmp_path,
         monkeypatch,
@@ -36,39 +36,41 @@ def test_read_access_full_entry_is_read_without_its_secrets(tmp_path: Path, monk
     assert "hidden" not in repr(access)
 
 
-def test_read_access_unverified_entry_is_insecure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An entry that turns certificate checks off is obeyed for departments too."""
+def test_unverified_entry_is_insecure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Disabling certificate verification also applies to department accounts."""
     write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"}, verify=False)
 
     assert read_site_access("east").insecure is True
 
 
-def test_read_access_unknown_entry_refused_by_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The message names the entry and how to add it."""
+def test_unknown_entry_is_refused_by_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error names the entry."""
     write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"})
 
-    with pytest.raises(InputInvalid, match=r"clouds\.yaml has no usable entry west"):
+    with pytest.raises(InputInvalid, match="west") as caught:
         read_site_access("west")
+    assert caught.value.code == "clouds-entry-unusable"
 
 
-def test_read_access_entry_without_an_address_refused_by_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The message names the key that is missing."""
+def test_entry_without_auth_url_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error names the missing key."""
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     (tmp_path / "clouds.yaml").write_text("clouds: {west: {auth: {username: a}}}", encoding="utf-8")
 
-    with pytest.raises(InputInvalid, match=r"no usable entry west.*auth_url"):
+    with pytest.raises(InputInvalid, match=r"west.*auth_url") as caught:
         read_site_access("west")
+    assert caught.value.code == "clouds-entry-unusable"
 
 
-def test_read_generations_of_what_has_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A cloud for good has none, nor has an entry that is not there."""
+def test_generation_is_read_per_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A site whose entry does not exist has no generation."""
     write_clouds(tmp_path, monkeypatch, auth={"auth_url": "https://east.test/v3"}, **{GENERATION_KEY: "1f"})
 
     assert read_generations({"donghai": "east", "anxi": "west"}) == {"donghai": "1f", "anxi": ""}
 
 
-def test_lab_and_stacks_mean_the_same_by_a_generation() -> None:
-    """One writes it and the other reads it."""
+def test_lab_and_stacks_use_the_same_generation_key() -> None:
+    """The lab writes the key, and the stacks read it."""
     assert clouds.GENERATION_KEY == GENERATION_KEY
 
 
@@ -88,7 +90,7 @@ APART = [
 def test_regions_of_one_keystone_are_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, urls: tuple[str, str], *, shared: bool
 ) -> None:
-    """However its address is written; an entry that is missing is told of elsewhere."""
+    """URLs are normalized before they are compared, and a missing entry is ignored."""
     clouds_ = {name: {"auth": {"auth_url": url}, "region_name": name} for name, url in zip("ab", urls, strict=True)}
     (tmp_path / "clouds.yaml").write_text(yaml.safe_dump({"clouds": clouds_}))
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
@@ -96,6 +98,7 @@ def test_regions_of_one_keystone_are_refused(
     if not shared:
         refuse_shared_keystone(entries)
         return
-    with pytest.raises(InputInvalid, match="one Keystone") as caught:
+    with pytest.raises(InputInvalid) as caught:
         refuse_shared_keystone(entries)
+    assert caught.value.code == "keystone-shared"
     assert caught.value.where == "donghai, anxi"

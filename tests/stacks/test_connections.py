@@ -1,4 +1,4 @@
-"""Connections: what bounds connecting, shaking hands and sending; proxies and authorities as requests has them."""
+"""Tests of HTTP connections: timeouts, proxies and CA settings."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 FILE = "/image/v2/images/i/file"
 STALL, CONNECT = 1.0, 0.2
 SIZE = 24 << 20
-"""More than the buffers of a loopback connection take."""
+"""Larger than the buffers of a loopback connection."""
 
 
 @pytest.fixture
@@ -36,8 +36,8 @@ def upload(site: FakeSite, pool: urllib3.PoolManager, folder: Path) -> int:
 
 
 @pytest.mark.slow
-def test_upload_that_stalls_longer_than_connecting_may_take_goes_on(site: FakeSite, tmp_path: Path) -> None:
-    """Also through a line that stood before: urllib3 sets its limits anew."""
+def test_upload_may_stall_longer_than_the_connect_timeout(site: FakeSite, tmp_path: Path) -> None:
+    """This also holds for a reused connection, whose timeouts urllib3 resets."""
     pool = create_pool_manager("", idle_timeout=5)
 
     assert upload(site, pool, tmp_path) == 204
@@ -47,8 +47,8 @@ def test_upload_that_stalls_longer_than_connecting_may_take_goes_on(site: FakeSi
 
 
 @pytest.mark.slow
-def test_upload_that_does_not_move_ends(site: FakeSite, tmp_path: Path) -> None:
-    """Each piece has its limit; and urllib3 by itself gives it no more than connecting: the negative control."""
+def test_stalled_upload_times_out(site: FakeSite, tmp_path: Path) -> None:
+    """The idle timeout ends it, and plain urllib3 already fails at its connect timeout."""
     for pool in (create_pool_manager("", idle_timeout=CONNECT), urllib3.PoolManager()):
         began = time.monotonic()
         with pytest.raises(urllib3.exceptions.HTTPError):
@@ -56,8 +56,8 @@ def test_upload_that_does_not_move_ends(site: FakeSite, tmp_path: Path) -> None:
         assert time.monotonic() - began < STALL
 
 
-def test_proxy_is_the_environments_unless_the_host_is_excepted(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As requests, which logs in, has it."""
+def test_proxy_comes_from_the_environment_unless_excluded(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The proxy is selected as in requests, which performs the login."""
     for name in ("http_proxy", "HTTP_PROXY", "no_proxy", "NO_PROXY", "all_proxy", "ALL_PROXY"):
         monkeypatch.delenv(name, raising=False)
     assert proxy_for_url("http://192.0.2.1:5000/v3") == ""
@@ -68,8 +68,8 @@ def test_proxy_is_the_environments_unless_the_host_is_excepted(monkeypatch: pyte
     assert proxy_for_url("http://192.0.2.1:5000/v3") == ""
 
 
-def test_proxy_is_asked_for_everything_and_shown_its_account(site: FakeSite) -> None:
-    """A proxy gets whole addresses."""
+def test_proxy_receives_the_full_url_and_credentials(site: FakeSite) -> None:
+    """The credentials are percent-decoded from the proxy URL."""
     site.stall = 0
     site.on("GET", "http://192.0.2.1/v3", answer(200, {}))
 
@@ -81,8 +81,8 @@ def test_proxy_is_asked_for_everything_and_shown_its_account(site: FakeSite) -> 
     assert site.seen[0].headers["proxy-authorization"] == "Basic dXNlcjpzZUBjcmV0"
 
 
-def test_authorities_are_those_of_requests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A file or a folder of them, the environment's where none is named, none at all when nothing is checked."""
+def test_ca_settings_match_those_of_requests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The CA is a file, a folder, the environment's bundle, or none without verification."""
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/bundle.pem")
     assert tls_settings(True) == {"cert_reqs": "CERT_REQUIRED", "ca_certs": "/bundle.pem"}
     assert tls_settings(str(tmp_path)) == {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir": str(tmp_path)}

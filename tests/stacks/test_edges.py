@@ -1,4 +1,4 @@
-"""Tests of external networks: made on what a site offers, or the site's own, which nobody touches."""
+"""Tests of external networks, which are either created or already provided by the site."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ ID = "6a0c4a1e-0f9b-4f43-9a55-0f3d6c1f7a11"
 
 
 def shards(**external: Any) -> dict[str, Shard]:
-    """Return the shards of the small cloud whose site east says this of its edge."""
+    """Return the small cloud's shards, with these external network settings at site east."""
     data = small.topology()
     if external:
         data["sites"]["east"]["external"] = {"edge": external}
@@ -27,7 +27,7 @@ def recorded(found: dict[str, Shard], name: str) -> Recording:
 
 
 def external_net(found: dict[str, Shard]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return what is asked for the external network and its subnet."""
+    """Return the inputs of the external network and its subnet."""
     recording = recorded(found, "foundation")
     inputs = [recording.of(f"networking/{kind}") for kind in ("network:Network", "subnet:Subnet")]
     network, subnet = (next(e.inputs for e in entries if e.name == "smallcity-edge") for entries in inputs)
@@ -42,8 +42,8 @@ def external_net(found: dict[str, Shard]) -> tuple[dict[str, Any], dict[str, Any
         ({"physical_network": "physnet1", "type": "flat"}, {"networkType": "flat", "physicalNetwork": "physnet1"}),
     ],
 )
-def test_edge_is_made_on_what_the_site_offers(external: dict[str, Any], segment: dict[str, Any]) -> None:
-    """The physical network, the kind and the number of the segment are the site's."""
+def test_edge_network_uses_the_segment_of_the_site(external: dict[str, Any], segment: dict[str, Any]) -> None:
+    """The site sets the physical network, the type and the segment id."""
     network, subnet = external_net(shards(**external))
 
     assert network["segments"] == [segment]
@@ -59,8 +59,10 @@ def test_edge_is_made_on_what_the_site_offers(external: dict[str, Any], segment:
         ({"pool": ["198.51.100.60", "198.51.100.70"]}, "198.51.100.1", ("198.51.100.60", "198.51.100.70")),
     ],
 )
-def test_edge_gives_out_what_its_provider_gives(external: dict[str, Any], gateway: str, pool: tuple[str, str]) -> None:
-    """A range that is smaller than a site block will do, and the provider's router is given to nobody else."""
+def test_edge_subnet_uses_the_range_of_the_provider(
+    external: dict[str, Any], gateway: str, pool: tuple[str, str]
+) -> None:
+    """A small range is accepted, and the pool excludes the gateway."""
     _, subnet = external_net(shards(cidr="198.51.100.0/25", **external))
 
     assert (subnet["cidr"], subnet["gatewayIp"]) == ("198.51.100.0/25", gateway)
@@ -71,8 +73,8 @@ def test_edge_gives_out_what_its_provider_gives(external: dict[str, Any], gatewa
     ("network", "asked", "pool"),
     [("provider net", {"name": "provider net"}, "provider net"), (ID, {"networkId": ID}, "the provider's")],
 )
-def test_edge_that_is_there_is_looked_up_and_not_made(network: str, asked: dict[str, str], pool: str) -> None:
-    """Gateways and floating addresses come from the provider's network; nothing of it is in any stack."""
+def test_provided_edge_is_looked_up_and_not_created(network: str, asked: dict[str, str], pool: str) -> None:
+    """Routers and floating IPs use the provider's network, which no stack manages."""
     found = shards(network=network)
     foundation, data = recorded(found, "foundation"), recorded(found, "data")
 
@@ -83,16 +85,16 @@ def test_edge_that_is_there_is_looked_up_and_not_made(network: str, asked: dict[
     assert len(foundation.openstack()) == count_resources(found["smallcity.east.foundation"].typed)
 
 
-def test_edge_of_one_site_leaves_the_others_alone() -> None:
-    """What east says it has changes the inputs of east only."""
+def test_edge_setting_of_one_site_does_not_affect_others() -> None:
+    """Only the inputs of east change."""
     before, after = shards(), shards(network="provider net")
     changed = {stack for stack, shard in after.items() if shard.digest != before[stack].digest}
 
     assert {stack.split(".")[1] for stack in changed} == {"east"}
 
 
-def test_edge_network_is_told_in_the_inputs() -> None:
-    """What looks at a site before it is built reads there what must be found."""
+def test_provided_edge_network_is_in_the_inputs() -> None:
+    """Preflight checks read the required network from the inputs."""
     found = shards(network="provider net")
     foundation, roads = (found[f"smallcity.east.{name}"].typed for name in ("foundation", "roads"))
 

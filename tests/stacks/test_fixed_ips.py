@@ -29,8 +29,8 @@ def addresses_of(names: list[str]) -> dict[tuple[str, int], str]:
 
 @pytest.mark.slow
 @given(names=service_names)
-def test_fixed_addresses_are_apart_and_kept_for_services(names: list[str]) -> None:
-    """Each server has its own address, none that OpenStack may give to another."""
+def test_fixed_addresses_are_unique_and_reserved(names: list[str]) -> None:
+    """Each server has its own address in the reserved range."""
     _, addresses = small.planned()
     kept = fixed_range(addresses.subnet("extranet", "east", "data"))
     found = addresses_of(names)
@@ -41,8 +41,8 @@ def test_fixed_addresses_are_apart_and_kept_for_services(names: list[str]) -> No
 
 @pytest.mark.slow
 @given(names=service_names)
-def test_fixed_addresses_last_service_gone_moves_nobody(names: list[str]) -> None:
-    """A service at the end of the file comes and goes without moving the others."""
+def test_removing_the_last_service_keeps_other_addresses(names: list[str]) -> None:
+    """The last service in the file does not affect the others' addresses."""
     before = addresses_of(names)
 
     assert addresses_of(names[:-1]) == {who: address for who, address in before.items() if who[0] != names[-1]}

@@ -1,4 +1,4 @@
-"""Tests of what the files of images hold."""
+"""Tests of hashing and checking image files."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ def image(tmp_path: Path) -> Path:
     return path
 
 
-def test_image_contents_are_the_sha256_of_the_files(tmp_path: Path, image: Path) -> None:
-    """Paths start from the folder of the topology."""
+def test_image_hash_is_the_sha256_of_the_file(tmp_path: Path, image: Path) -> None:
+    """Paths are relative to the topology's folder."""
     assert image_hashes(small.cloud(), tmp_path) == {"debian-12": sha256(b"first").hexdigest()}
 
 
-def test_image_contents_of_a_changed_file_are_others(tmp_path: Path, image: Path) -> None:
-    """Also when size and name are the same, and the file is put there by a rename."""
+def test_changed_image_has_another_hash(tmp_path: Path, image: Path) -> None:
+    """This holds for a file of the same name and size that was renamed into place."""
     before = image_hashes(small.cloud(), tmp_path)
     newer = tmp_path / "newer"
     newer.write_bytes(b"other")
@@ -38,23 +38,24 @@ def test_image_contents_of_a_changed_file_are_others(tmp_path: Path, image: Path
     assert before != image_hashes(small.cloud(), tmp_path)
 
 
-def test_require_images_without_a_file_names_it(tmp_path: Path) -> None:
-    """A file that is not there is told before anything is touched."""
+def test_missing_image_file_is_named(tmp_path: Path) -> None:
+    """The error gives the file's path."""
     contents = image_hashes(small.cloud(), tmp_path)
 
     assert contents == {"debian-12": ""}
-    with pytest.raises(InputInvalid, match="image debian-12 cannot be read") as refused:
+    with pytest.raises(InputInvalid, match="debian-12") as refused:
         require_images(small.cloud(), contents, tmp_path)
+    assert refused.value.code == "image-file-unreadable"
     assert refused.value.where == str(tmp_path / "images" / "debian-12.raw")
 
 
-def test_require_images_with_every_file_is_content(tmp_path: Path, image: Path) -> None:
-    """Nothing is said when all can be read."""
+def test_readable_images_are_accepted(tmp_path: Path, image: Path) -> None:
+    """No error is raised when every file can be read."""
     require_images(small.cloud(), image_hashes(small.cloud(), tmp_path), tmp_path)
 
 
-def test_image_that_leads_to_a_private_file_elsewhere_is_refused(tmp_path: Path, image: Path) -> None:
-    """What is opened decides: an administrator's file would be every tenant's; a shared one goes on being taken."""
+def test_link_to_a_private_file_elsewhere_is_refused(tmp_path: Path, image: Path) -> None:
+    """Uploading it would expose it to all tenants; a world-readable file is accepted."""
     folder, secret = image.parents[1] / "city", image.rename(tmp_path / "clouds.yaml")
     (folder / "images").mkdir(parents=True)
     (folder / "images" / image.name).symlink_to(secret)
@@ -62,7 +63,8 @@ def test_image_that_leads_to_a_private_file_elsewhere_is_refused(tmp_path: Path,
     contents = image_hashes(small.cloud(), folder)
 
     assert contents == {"debian-12": ""}
-    with pytest.raises(InputInvalid, match="not everybody may read"):
+    with pytest.raises(InputInvalid) as caught:
         require_images(small.cloud(), contents, folder)
+    assert caught.value.code == "image-file-private"
     secret.chmod(0o644)
     require_images(small.cloud(), image_hashes(small.cloud(), folder), folder)

@@ -1,4 +1,4 @@
-"""Tests of what servers accept from the network."""
+"""Tests of the ingress rules of servers."""
 
 from __future__ import annotations
 
@@ -39,16 +39,16 @@ def rules_of(data: dict[str, Any], group: str) -> tuple[IngressRuleInput, ...]:
         ("management", {"10.250.0.0/16"}),
     ],
 )
-def test_resolve_source_becomes_prefixes(source: str, prefixes: set[str | None]) -> None:
-    """`any` has no prefix, a zone is its whole plane, tenants are their zones and not the edge."""
+def test_source_resolves_to_prefixes(source: str, prefixes: set[str | None]) -> None:
+    """`any` has no prefix, a zone is its whole range, and `tenants` excludes the edge zone."""
     cloud, addresses = small.planned()
     found = resolve_ingress_rules([KindIngressRule("tcp", 443, source, REASON)], cloud, addresses, HERE)
 
     assert {opening.prefix for opening in found} == prefixes
 
 
-def test_resolve_department_is_its_subnets_at_all_its_sites() -> None:
-    """A department's servers reach each other across sites, which a security group by itself cannot say."""
+def test_department_resolves_to_its_subnets_at_all_sites() -> None:
+    """A security group reference cannot span sites, so prefixes are used."""
     cloud, addresses = small.planned()
     found = resolve_ingress_rules([KindIngressRule("tcp", 443, "department", REASON)], cloud, addresses, HERE)
 
@@ -57,16 +57,16 @@ def test_resolve_department_is_its_subnets_at_all_its_sites() -> None:
     }
 
 
-def test_resolve_the_same_need_twice_is_one_rule() -> None:
-    """Neutron refuses a rule that is there already."""
+def test_duplicate_rules_are_merged() -> None:
+    """Neutron rejects a rule that already exists."""
     cloud, addresses = small.planned()
     need = KindIngressRule("tcp", 443, "any", REASON)
 
     assert len(resolve_ingress_rules([need, need], cloud, addresses, HERE)) == 1
 
 
-def test_operators_of_one_site_are_let_in_there_beside_the_clouds_own() -> None:
-    """Servers of a site that sees operators from elsewhere accept them, in every group that lets operators in."""
+def test_site_management_network_is_allowed_in_addition() -> None:
+    """It is added to every management rule at that site only."""
     data = small.topology()
     data["sites"]["east"]["access"] = {"management": "203.0.113.0/28"}
     cloud, addresses = small.planned(data)
@@ -77,13 +77,13 @@ def test_operators_of_one_site_are_let_in_there_beside_the_clouds_own() -> None:
     assert shared_ingress_rules(cloud, "west") == shared_ingress_rules(small.cloud(), "west")
 
 
-def test_service_without_openings_gets_those_of_its_kind() -> None:
-    """A database that declares nothing can still be reached by its zone and by operators, and by nobody else."""
+def test_service_without_openings_gets_the_rules_of_its_kind() -> None:
+    """A database is reachable only from its zone and the management network."""
     assert rules_of(small.topology(), "service.citizen-db") == DATABASE
 
 
-def test_service_with_openings_gets_them_beside_those_of_its_kind() -> None:
-    """A service keeps what its kind needs to work; the topology adds to it."""
+def test_declared_openings_are_added_to_the_rules_of_the_kind() -> None:
+    """A service keeps the rules that its kind needs."""
     data = small.topology()
     data["services"]["citizen-db"]["openings"] = [{"port": 6432, "source": "private"}]
 

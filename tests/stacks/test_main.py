@@ -1,4 +1,4 @@
-"""Tests of the program as `pulumi up` starts it: from its folder, with config, under any working directory."""
+"""Tests of the program as `pulumi up` starts it: from its folder, with config, in any working directory."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ CLOUDS = {"clouds": {"east": {"auth": {"auth_url": "https://east.test/v3"}, "reg
 
 @pytest.fixture
 def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A topology file and a clouds.yaml on a desk that is not the repository."""
+    """A topology file and a clouds.yaml in a working directory outside the repository."""
     path = tmp_path / "small.yaml"
     data = small.topology()
-    # A file is checked: its database needs an etcd, which stands where no tested shard sees it.
+    # Validation requires an etcd for the database; place it in a department that no test builds.
     data["services"]["quorum"] = {"kind": "etcd", "department": "empty", "placement": {"east": 1}}
     path.write_text(yaml.safe_dump(json.loads(json.dumps(data)), allow_unicode=True), encoding="utf-8")
     clouds = tmp_path / "clouds.yaml"
@@ -46,8 +46,8 @@ def _run_folder() -> None:
 
 
 @pytest.mark.slow
-def test_main_config_names_a_shard_builds_what_the_plan_has(topology: Path) -> None:
-    """The CLI builds the same resources as the plan would, with the site's Keystone from clouds.yaml."""
+def test_main_builds_the_configured_shard(topology: Path) -> None:
+    """The CLI builds the planned resources, with the site's Keystone from clouds.yaml."""
     shards = {shard.stack: shard for shard in small.shards()}
     wanted = record(shards["smallcity.east.data"].typed, shards["smallcity.east.foundation"].typed)
     built = up(topology, "east", "data")
@@ -57,14 +57,14 @@ def test_main_config_names_a_shard_builds_what_the_plan_has(topology: Path) -> N
     assert own.inputs["authUrl"] == "https://east.test/v3"
 
 
-def test_main_unknown_shard_ends_with_one_message(topology: Path) -> None:
-    """A wrong config is told in one line, without a traceback of ours."""
+def test_main_with_an_unknown_shard_raises_a_run_error(topology: Path) -> None:
+    """Pulumi prints a RunError as one line, without a traceback."""
     with pytest.raises(pulumi.RunError, match="smallcity has no shard nobody at site east"):
         up(topology, "east", "nobody")
 
 
 def test_project_file_points_at_the_program() -> None:
-    """Pulumi.yaml names the project of the stack references, this program and its three settings."""
+    """Pulumi.yaml names the project, this program and its three settings."""
     project = yaml.safe_load((ROOT / "Pulumi.yaml").read_text(encoding="utf-8"))
 
     assert project["name"] == "govcloud"

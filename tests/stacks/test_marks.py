@@ -1,4 +1,4 @@
-"""Tests of the marks of ownership: on every object that can carry one, and put on in place."""
+"""Tests of ownership marks, which every object that supports one gets by an in-place update."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ def entries(stack: str) -> list[Entry]:
     return record(SHARDS[stack].typed, SHARDS[STACKS[0]].typed).openstack()
 
 
-def told(entry: Entry) -> str:
-    """Return what an object says of itself in the field of its type."""
+def mark_of(entry: Entry) -> str:
+    """Return the ownership mark in an object's inputs."""
     field = FIELDS[entry.type]
     value = entry.inputs[field] if field else ""
     return str(value["govcloud"] if isinstance(value, dict) else value)
 
 
 def unmarked(entry: Entry) -> dict[str, Any]:
-    """Return what the program asked for before there were marks."""
+    """Return an object's inputs without the ownership mark."""
     field = FIELDS[entry.type]
     kept = {key: value for key, value in entry.inputs.items() if key != field}
     if field == "metadata":
@@ -41,8 +41,8 @@ def unmarked(entry: Entry) -> dict[str, Any]:
     return kept
 
 
-def test_marks_table_names_every_type_that_programs_make() -> None:
-    """A type that is new in the programs needs a row: a mark, or by what its objects are told instead."""
+def test_mark_table_covers_every_resource_type() -> None:
+    """Each type has a mark field or a reason for having none."""
     made = {entry.type for stack in STACKS for entry in entries(stack)}
 
     assert made == set(FIELDS)
@@ -50,16 +50,16 @@ def test_marks_table_names_every_type_that_programs_make() -> None:
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_program_marks_all_that_can_carry_a_mark(stack: str) -> None:
-    """Whoever looks at a site sees the owner of each object."""
-    owners = {(entry.type, entry.name): parse_owner(told(entry)) for entry in entries(stack)}
+def test_program_marks_every_object_that_supports_it(stack: str) -> None:
+    """The owner of each object is visible at the site."""
+    owners = {(entry.type, entry.name): parse_owner(mark_of(entry)) for entry in entries(stack)}
 
     assert owners == {(type_, name): stack if FIELDS[type_] else "" for type_, name in owners}
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_marks_are_put_on_what_exists_without_replacing_it(stack: str) -> None:
-    """A city that was built before there were marks gets them by updates, under either engine."""
+def test_adding_marks_replaces_nothing(stack: str) -> None:
+    """A cloud built without marks gets them by updates, with either engine."""
     for entry in entries(stack):
         kind, field = KINDS[entry.type], FIELDS[entry.type]
         old, new = (check_resource_inputs(kind, inputs, None, "urn::x") for inputs in (unmarked(entry), entry.inputs))
@@ -70,7 +70,7 @@ def test_marks_are_put_on_what_exists_without_replacing_it(stack: str) -> None:
 
 
 def test_description_of_a_rule_would_replace_it() -> None:
-    """The control of the test above: Neutron has no update of rules, so they carry none."""
+    """Neutron cannot update rules, so they carry no mark."""
     kind = KINDS["openstack:networking/secGroupRule:SecGroupRule"]
 
     assert diff_inputs(kind, {}, {"description": owner_mark(STACKS[0])}, {}).replace == ("description",)

@@ -1,4 +1,4 @@
-"""One message per site and cause."""
+"""Tests of reporting one error per site and cause."""
 
 from __future__ import annotations
 
@@ -9,34 +9,44 @@ from govcloud.text import Text
 from stacks.messages import deduplicate_errors
 
 
-def of(kind: type[GovcloudError], where: str, what: str = "wrong") -> GovcloudError:
+def make_error(kind: type[GovcloudError], where: str, what: str = "wrong") -> GovcloudError:
     return kind(Text(what, "有误"), where=where)
 
 
 @pytest.mark.parametrize(
-    ("failed", "told"),
+    ("failed", "expected"),
     [
-        pytest.param([("east", of(OutsideFailed, "east"))], ["east: wrong"], id="one"),
-        pytest.param([("east", of(OutsideFailed, "east"))] * 2, ["east: wrong (2 stacks)"], id="stacks of a site"),
-        pytest.param([("east", of(SiteUnreachable, "east"))] * 2, ["east: wrong"], id="a site that is away"),
+        pytest.param([("east", make_error(OutsideFailed, "east"))], ["east: wrong"], id="one"),
         pytest.param(
-            [(site, of(OutsideFailed, site)) for site in ("east", "west")], ["east: wrong", "west: wrong"], id="sites"
+            [("east", make_error(OutsideFailed, "east"))] * 2, ["east: wrong (2 stacks)"], id="stacks of a site"
+        ),
+        pytest.param([("east", make_error(SiteUnreachable, "east"))] * 2, ["east: wrong"], id="an unreachable site"),
+        pytest.param(
+            [(site, make_error(OutsideFailed, site)) for site in ("east", "west")],
+            ["east: wrong", "west: wrong"],
+            id="sites",
         ),
         pytest.param(
-            [(site, of(InputInvalid, site)) for site in ("east", "west", "west")],
+            [(site, make_error(InputInvalid, site)) for site in ("east", "west", "west")],
             ["east: wrong", "west: wrong (2 stacks)"],
             id="input at sites",
         ),
         pytest.param(
-            [("east", of(InputInvalid, "a.raw")), ("west", of(InputInvalid, "a.raw")), ("east", of(InputInvalid, "b"))],
+            [
+                ("east", make_error(InputInvalid, "a.raw")),
+                ("west", make_error(InputInvalid, "a.raw")),
+                ("east", make_error(InputInvalid, "b")),
+            ],
             ["a.raw: wrong", "b: wrong"],
             id="files",
         ),
     ],
 )
-def test_distinct_tells_each_cause_once_where_it_is(failed: list[tuple[str, GovcloudError]], told: list[str]) -> None:
-    """Each keeps its kind, and so its exit code."""
+def test_errors_are_deduplicated_by_cause_and_location(
+    failed: list[tuple[str, GovcloudError]], expected: list[str]
+) -> None:
+    """Each error keeps its class, and therefore its exit code."""
     found = list(deduplicate_errors(failed))
 
-    assert [error.say("en") for error in found] == told
+    assert [error.say("en") for error in found] == expected
     assert {type(error) for error in found} == {type(error) for _, error in failed}

@@ -1,4 +1,4 @@
-"""Generated passwords and the policies of sites."""
+"""Tests of generated passwords against common password policies."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ POLICIES = (
     r"^(?=.*\d)(?=.*[a-z])(?=.*[A-Z])(?=.*\W).{12,}$",
     r"^(?=.*\d)(?=.*[a-z])(?=.*[A-Z])(?=.*[!@#$%^&*]).{12,}$",
 )
-"""Of Keystone's documentation, and two that ask for symbols."""
+"""The policy from Keystone's documentation, and two that require symbols."""
 
 
 @pytest.mark.parametrize(("symbols", "policies"), [(POLICY_SYMBOLS, POLICIES), (SAFE_SYMBOLS, POLICIES[:2])])
 def test_every_password_passes_ordinary_policies(symbols: str, policies: tuple[str, ...]) -> None:
-    """None of a thousand is refused, and none comes twice."""
+    """A thousand passwords all pass and are all different."""
     made = [generate_password(symbols) for _ in range(1000)]
     assert all(re.match(policy, each) for each in made for policy in policies)
     assert all(len(each) == PASSWORD_LENGTH and each[0].isalpha() for each in made)
     assert len(set(made)) == len(made)
 
 
-def test_random_text_alone_does_not_pass() -> None:
-    """The negative control: some of a thousand have no symbol."""
+def test_plain_random_tokens_fail_the_policy() -> None:
+    """As a negative control, some of a thousand tokens have no symbol."""
     assert not all(re.match(POLICIES[1], secrets.token_urlsafe(32)) for _ in range(1000))

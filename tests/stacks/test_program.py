@@ -54,8 +54,8 @@ def rows(recording: Recording) -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize("stack", ["smallcity.east.foundation", "smallcity.east.data", "smallcity.far.roads"])
-def test_program_small_shard_registers_its_golden_resources(stack: str) -> None:
-    """The whole list of resources is as agreed; renew it with GOVCLOUD_RENEW_GOLDEN=1 and read the difference."""
+def test_shard_registers_its_golden_resources(stack: str) -> None:
+    """To update the golden files, set GOVCLOUD_RENEW_GOLDEN=1 and review the diff."""
     golden = GOLDEN / f"{stack}.json"
     actual = json.dumps(rows(recorded(stack)), indent=1, sort_keys=True) + "\n"
     if os.environ.get(RENEW):
@@ -65,8 +65,8 @@ def test_program_small_shard_registers_its_golden_resources(stack: str) -> None:
     assert actual == golden.read_text(encoding="utf-8")
 
 
-def test_recorder_wrong_expectation_is_noticed() -> None:
-    """The harness fails on a wrong value: it compares plain data, not outputs that may never resolve."""
+def test_recorder_detects_a_wrong_expectation() -> None:
+    """The harness compares plain data, not outputs that may never resolve."""
     (project,) = recorded("smallcity.east.data").of("identity/project:Project")
 
     assert project.inputs["name"] == "data"
@@ -75,13 +75,13 @@ def test_recorder_wrong_expectation_is_noticed() -> None:
 
 
 @pytest.mark.parametrize("stack", sorted(shards()))
-def test_count_resources_every_shard_equals_what_is_registered(stack: str) -> None:
-    """The size that is checked against the limit is the real one."""
+def test_resource_count_equals_the_registered_resources(stack: str) -> None:
+    """The size checked against the shard limit is the real one."""
     assert len(recorded(stack).openstack()) == count_resources(shards()[stack].typed)
 
 
-def test_foundation_department_list_does_not_enter() -> None:
-    """Flavors come from templates and services, groups from duties; no department is named."""
+def test_foundation_does_not_depend_on_departments() -> None:
+    """Flavors come from templates and services, and groups from duties."""
     recording = recorded("smallcity.east.foundation")
 
     assert [f.name for f in recording.of("compute/flavor:Flavor")] == [
@@ -96,7 +96,7 @@ def test_foundation_department_list_does_not_enter() -> None:
 
 
 def test_foundations_of_two_clouds_share_no_name_and_no_segment() -> None:
-    """Two clouds can live on one OpenStack: what its APIs keep apart by name is named after the cloud."""
+    """Two clouds can share one OpenStack, because their names include the cloud's name."""
     other = {shard.stack: shard for shard in small.shards({**small.topology(), "cloud": "village"})}
     foundation = other["village.east.foundation"].typed
     theirs, ours = record(foundation, foundation), recorded("smallcity.east.foundation")
@@ -111,15 +111,15 @@ def test_foundations_of_two_clouds_share_no_name_and_no_segment() -> None:
 
 
 def test_foundation_roles_are_looked_up_by_duty() -> None:
-    """Keystone's own roles are used, so that every service's policy knows them."""
+    """Keystone's built-in roles are used, so that every service's policy knows them."""
     outputs = recorded("smallcity.east.foundation").outputs
 
     assert sorted(outputs["roles"]) == ["manager", "member", "reader"]
     assert sorted(outputs) == ["external", "flavors", "groups", "images", "roles", "shared_groups", "zones"]
 
 
-def test_foundation_image_moved_on_disk_is_no_change() -> None:
-    """The path of an upload differs between machines; only another content is another image."""
+def test_moving_an_image_file_is_not_a_change() -> None:
+    """The path differs between machines, so only the content identifies an image."""
     (image,) = recorded("smallcity.east.foundation").of("images/image:Image")
 
     assert (image.name, image.inputs["name"]) == (f"debian-12-{CONTENT[:12]}", "debian-12")
@@ -128,7 +128,7 @@ def test_foundation_image_moved_on_disk_is_no_change() -> None:
 
 
 def test_department_reads_the_foundation_of_its_site() -> None:
-    """The stack reference names organization, project and stack as both engines want it."""
+    """The stack reference names organization, project and stack, as both engines require."""
     waits = {wait for entry in recorded("smallcity.far.data").entries for wait in entry.waits}
 
     assert [wait for wait in waits if wait.startswith("StackReference")] == [
@@ -137,7 +137,7 @@ def test_department_reads_the_foundation_of_its_site() -> None:
 
 
 def test_department_builder_acts_in_its_project_only() -> None:
-    """The department's provider never names an entry of clouds.yaml, which would override the project."""
+    """The department's provider names no clouds.yaml entry, which would override the project."""
     (own,) = [
         e for e in recorded("smallcity.east.data").entries if e.type.startswith("pulumi:providers") and e.name == "data"
     ]
@@ -149,8 +149,8 @@ def test_department_builder_acts_in_its_project_only() -> None:
 
 
 @pytest.mark.slow
-def test_department_builder_cloud_in_environment_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
-    """OS_CLOUD on the operator's desk does not redirect a department into the administrator's project."""
+def test_department_builder_ignores_os_cloud(monkeypatch: pytest.MonkeyPatch) -> None:
+    """OS_CLOUD does not redirect a department into the administrator's project."""
     monkeypatch.setenv("OS_CLOUD", "elsewhere")
     foundation = shards()["smallcity.east.foundation"].typed
     recording = record(shards()["smallcity.east.roads"].typed, foundation)
@@ -160,7 +160,7 @@ def test_department_builder_cloud_in_environment_is_ignored(monkeypatch: pytest.
 
 
 def test_department_password_differs_each_run_and_is_ignored_later() -> None:
-    """The first password stays: later runs offer another one that the engine must not take."""
+    """The first password is kept, so the engine must ignore the one that later runs generate."""
     foundation = shards()["smallcity.east.foundation"].typed
     found = [record(shards()["smallcity.east.empty"].typed, foundation).of("identity/user:User")[0] for _ in range(2)]
 
@@ -169,12 +169,12 @@ def test_department_password_differs_each_run_and_is_ignored_later() -> None:
 
 
 def test_department_private_key_is_the_only_secret_output() -> None:
-    """Inventories read the key; nobody reads it in clear from a state."""
+    """The key that inventories read is encrypted in the state."""
     assert recorded("smallcity.east.data").secret_outputs == {"private_key"}
 
 
 def test_department_service_server_has_its_marks_and_planned_address() -> None:
-    """A service's server is known by its properties and keeps the address that was planned."""
+    """A service's server is identified by its metadata and has its planned address."""
     recording = recorded("smallcity.west.data")
     server = next(s for s in recording.of("compute/instance:Instance") if s.name == "citizen-db-west-1")
     row = next(r for r in recording.outputs["servers"] if r["name"] == "citizen-db-west-1")
@@ -192,15 +192,15 @@ def test_department_service_server_has_its_marks_and_planned_address() -> None:
 
 
 @pytest.mark.slow
-def test_department_servers_outlive_another_image() -> None:
-    """Nova would rebuild a server for another image, and its local disk would be lost."""
+def test_image_change_does_not_rebuild_servers() -> None:
+    """Nova would rebuild a server for another image and lose its local disk."""
     servers = recorded("smallcity.east.data").of("compute/instance:Instance")
 
     assert {server.ignores for server in servers} == {("imageId",)}
 
 
-def test_department_servers_of_an_application_are_kept_apart() -> None:
-    """Servers of an application never share a host, also those that come later."""
+def test_servers_of_an_application_have_anti_affinity() -> None:
+    """Servers of one application never share a hypervisor."""
     recording = recorded("smallcity.east.data")
     groups = recording.of("compute/serverGroup:ServerGroup")
     portals = [s for s in recording.of("compute/instance:Instance") if s.inputs["metadata"].get("application")]
@@ -212,8 +212,8 @@ def test_department_servers_of_an_application_are_kept_apart() -> None:
     assert [s.inputs["schedulerHints"] for s in portals] == [[{"group": "id of ServerGroup data-portal"}]] * 2
 
 
-def test_department_application_grows_and_gets_floating_without_touching_its_servers() -> None:
-    """One more server, an opening and a public address leave what a server was made with as it is."""
+def test_growing_an_application_leaves_its_servers_unchanged() -> None:
+    """Adding a server, an ingress rule and floating IPs changes no existing server."""
     data = small.topology()
     data["templates"]["office"] |= {"count": 2, "floating": True, "openings": [{"port": 443, "source": "any"}]}
     grown = {shard.stack: shard for shard in small.shards(data)}
@@ -223,29 +223,29 @@ def test_department_application_grows_and_gets_floating_without_touching_its_ser
     assert after.of("compute/instance:Instance")[0].inputs == before.inputs
 
 
-def test_department_floating_address_can_be_found_again() -> None:
-    """Each floating address tells its server's name, the only natural key it can have."""
+def test_floating_ip_description_names_its_server() -> None:
+    """The server's name is the only natural key that a floating IP can have."""
     addresses = recorded("smallcity.east.data").of("networking/floatingIp:FloatingIp")
 
-    told = [a.inputs["description"] for a in addresses]
-    assert told == [f"govcloud smallcity.east.data {server}" for server in ("data-portal-1", "data-portal-2")]
+    descriptions = [a.inputs["description"] for a in addresses]
+    assert descriptions == [f"govcloud smallcity.east.data {server}" for server in ("data-portal-1", "data-portal-2")]
     assert {a.inputs["pool"] for a in addresses} == {"smallcity-edge"}
 
 
-def test_departments_of_two_active_sites_differ_in_site_facts_only() -> None:
-    """Department parity: the same names, quotas, roles and groups at both sites."""
+def test_department_differs_between_sites_only_in_site_values() -> None:
+    """Names, quotas, roles and groups are the same at both active sites."""
     east, west = (recorded(f"smallcity.{site}.data") for site in ("east", "west"))
     facts = {"cidr", "gatewayIp", "allocationPools", "fixedIps", "password"}
 
     def plain(recording: Recording, site: str) -> list[str]:
         kept = [(e.type, e.name, {k: v for k, v in e.inputs.items() if k not in facts}) for e in recording.openstack()]
-        told = (json.dumps(row, sort_keys=True) for row in kept)
-        return sorted(row.replace(f"db-{site}-", "db-").replace(f"smallcity.{site}.", "") for row in told)
+        lines = (json.dumps(row, sort_keys=True) for row in kept)
+        return sorted(row.replace(f"db-{site}-", "db-").replace(f"smallcity.{site}.", "") for row in lines)
 
     assert plain(east, "east") == plain(west, "west")
 
 
-def test_program_all_cidrs_of_a_cloud_are_apart() -> None:
+def test_subnets_of_a_cloud_do_not_overlap() -> None:
     """No two subnets of the whole cloud overlap."""
     subnets = [s for stack in shards() for s in recorded(stack).of("networking/subnet:Subnet")]
     cidrs = sorted(IPv4Network(subnet.inputs["cidr"]) for subnet in subnets)
@@ -254,8 +254,8 @@ def test_program_all_cidrs_of_a_cloud_are_apart() -> None:
     assert [a for a, b in pairwise(cidrs) if a.overlaps(b)] == []
 
 
-def test_program_names_fit_openstack_and_repeat_nowhere() -> None:
-    """Every object has an explicit name, unique for its type and project, and servers fit a host name."""
+def test_names_are_unique_and_fit_openstack_limits() -> None:
+    """Names are unique per type and stack, and server names are valid host names."""
     for stack in shards():
         names = Counter((e.type, e.inputs["name"]) for e in recorded(stack).openstack() if "name" in e.inputs)
         assert [name for name, count in names.items() if count > 1] == []
@@ -263,15 +263,15 @@ def test_program_names_fit_openstack_and_repeat_nowhere() -> None:
         assert [s.name for s in recorded(stack).of("compute/instance:Instance") if len(s.name) > 63] == []
 
 
-def test_program_titles_never_leave_python() -> None:
-    """No title of the topology is in any input of any resource."""
+def test_titles_are_not_sent_to_openstack() -> None:
+    """No title from the topology appears in any resource's inputs."""
     texts = [json.dumps(row, ensure_ascii=False) for stack in shards() for row in rows(recorded(stack))]
 
     assert [text for text in texts if "市" in text or "Bureau" in text] == []
 
 
 def test_program_preview_registers_the_same_resources() -> None:
-    """A preview, where ids are unknown, reaches every resource."""
+    """A preview, in which ids are unknown, reaches every resource."""
     shard = shards()["smallcity.east.data"]
     foundation = shards()["smallcity.east.foundation"].typed
     previewed = record(shard.typed, foundation, preview=True)
@@ -281,16 +281,17 @@ def test_program_preview_registers_the_same_resources() -> None:
     )
 
 
-def test_read_inputs_unknown_shard_refused_by_name() -> None:
-    """A department that does not live at the site is an error before anything is built."""
+def test_unknown_shard_is_refused_by_name() -> None:
+    """A department that is not placed at the site is an error."""
     cloud, addresses = small.planned()
 
-    with pytest.raises(InputInvalid, match="smallcity has no shard empty at site west"):
+    with pytest.raises(InputInvalid, match=r"smallcity .* empty .* west") as caught:
         read_shard_inputs(cloud, addresses, "west", "empty", {})
+    assert caught.value.code == "shard-not-found"
 
 
-def test_read_inputs_every_planned_shard_equals_its_slice() -> None:
-    """What `pulumi up` builds for a config is what the plan would build."""
+def test_inputs_read_for_a_shard_equal_the_planned_ones() -> None:
+    """`pulumi up` builds the same inputs as the plan."""
     cloud, addresses = small.planned()
 
     assert [read_shard_inputs(cloud, addresses, s.site, s.name, small.contents(cloud)) for s in shards().values()] == [

@@ -1,4 +1,4 @@
-"""Tests of the program under the embedded engine: a first plan, a build, nothing to change, a way back."""
+"""Tests of the program under the embedded engine: planning, building, updating and destroying."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def objects(outcome: RunOutcome) -> Counter[Op]:
 def test_engine_first_plan_without_a_foundation_counts_everything(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """A city that is not there yet can be planned: what the foundation will say is unknown, and nothing is made."""
+    """A cloud can be planned before it exists, with unknown foundation outputs."""
     outcome = engine.preview(shards[DATA], EngineOptions())
 
     assert outcome.failures == []
@@ -58,7 +58,7 @@ def test_engine_first_plan_without_a_foundation_counts_everything(
 def test_engine_builds_foundation_and_department(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """The department stands on what the foundation says, and its outputs are whole."""
+    """The department uses the foundation's outputs and has complete outputs of its own."""
     first, second = engine.build(shards[FOUNDATION], EngineOptions()), engine.build(shards[DATA], EngineOptions())
 
     assert (first.failures, second.failures) == ([], [])
@@ -66,8 +66,8 @@ def test_engine_builds_foundation_and_department(
     assert [row["name"] for row in second.outputs["servers"]] == ["data-portal-1", "data-portal-2", "citizen-db-east-1"]
 
 
-def test_engine_built_again_changes_nothing(engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]) -> None:
-    """Neither the new password that each run offers nor anything else is a change."""
+def test_repeated_build_changes_nothing(engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]) -> None:
+    """Even the new password that each run generates is not a change."""
     for stack in (FOUNDATION, DATA):
         engine.build(shards[stack], EngineOptions())
     site.calls.clear()
@@ -77,10 +77,10 @@ def test_engine_built_again_changes_nothing(engine: EmbeddedEngine, site: Memory
     assert [call for call in site.calls if call[0] != "invoke"] == []
 
 
-def test_engine_uploads_a_changed_image_and_leaves_servers_as_they_are(
+def test_changed_image_is_uploaded_and_servers_are_unchanged(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """Another content is planned as a new image and the end of the old, which must be named; servers keep running."""
+    """New content creates an image and deletes the old one, with permission."""
     for stack in (FOUNDATION, DATA):
         engine.build(shards[stack], EngineOptions())
     cloud, addresses = small.planned()
@@ -96,10 +96,10 @@ def test_engine_uploads_a_changed_image_and_leaves_servers_as_they_are(
     assert [inputs["name"] for type_, inputs in site.objects.values() if type_ == old.type] == ["debian-12"]
 
 
-def test_engine_destroys_in_an_order_that_a_site_accepts(
+def test_engine_destroys_in_dependency_order(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """What uses a thing goes before it, and the account that builds goes last of all it built."""
+    """Dependents are deleted first, and the builder account after everything it created."""
     for stack in (FOUNDATION, DATA):
         engine.build(shards[stack], EngineOptions())
     gone = [engine.destroy(stack, EngineOptions()) for stack in (DATA, FOUNDATION)]
@@ -109,10 +109,10 @@ def test_engine_destroys_in_an_order_that_a_site_accepts(
     assert ("delete", USER) in site.calls
 
 
-def test_engine_plans_departments_over_a_foundation_that_was_cut_short(
+def test_department_is_planned_over_an_interrupted_foundation(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """What the foundation will say once it is finished is what its departments are planned with."""
+    """The plan uses the outputs that the finished foundation will have."""
     stop = threading.Event()
 
     def listen(progress: ProgressEvent) -> None:
@@ -131,10 +131,10 @@ def test_engine_plans_departments_over_a_foundation_that_was_cut_short(
     assert objects(department) == {Op.CREATE: count_resources(shards[DATA].typed)}
 
 
-def test_engine_over_a_state_whose_account_was_told_otherwise_changes_no_object(
+def test_older_provider_inputs_change_no_object(
     engine: EmbeddedEngine, tmp_path: Path, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """A state from before, with the account's id in the department's provider, is that provider's change alone."""
+    """A state with a user id in the department's provider only updates that provider."""
     for stack in (FOUNDATION, DATA):
         engine.build(shards[stack], EngineOptions())
     file = tmp_path / f"{DATA}.json"
@@ -150,10 +150,10 @@ def test_engine_over_a_state_whose_account_was_told_otherwise_changes_no_object(
     assert [call for call in site.calls if call[0] != "invoke"] == []
 
 
-def test_engine_moves_a_site_to_its_own_external_network(
+def test_engine_moves_a_site_to_a_provided_external_network(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """The plan names the network that goes; it goes once no department has its gateway there any more."""
+    """The old network is deleted once no department's router uses it."""
     for stack in (FOUNDATION, DATA):
         engine.build(shards[stack], EngineOptions())
     data = small.topology()
@@ -169,10 +169,10 @@ def test_engine_moves_a_site_to_its_own_external_network(
     assert "smallcity-edge" not in {inputs.get("name") for _, inputs in site.objects.values()}
 
 
-def test_engine_resizes_servers_when_they_are_let_go(
+def test_deferred_servers_are_resized_when_released(
     engine: EmbeddedEngine, site: MemorySite, shards: dict[str, Shard]
 ) -> None:
-    """Held, a server keeps its flavor, and the next plan still has it; everything else of the stack is done at once."""
+    """A deferred resize stays in the plan, while other changes apply at once."""
     for stack in (FOUNDATION, DATA):
         engine.build(shards[stack], EngineOptions())
     data = small.topology()

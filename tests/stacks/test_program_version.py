@@ -11,8 +11,8 @@ from stacks.program_version import PROGRAM_SOURCES, PROGRAM_VERSION, program_ver
 STACKS = Path(__file__).parent.parent.parent / "stacks"
 
 
-def test_program_version_source_edited_is_another(tmp_path: Path) -> None:
-    """An edit of any source plans every shard anew; a copy of the same sources does not."""
+def test_edited_source_changes_the_program_version(tmp_path: Path) -> None:
+    """A copy of the same sources has the same version."""
     for name in PROGRAM_SOURCES:
         shutil.copy(STACKS / name, tmp_path / name)
     same = program_version(tmp_path)
@@ -22,8 +22,8 @@ def test_program_version_source_edited_is_another(tmp_path: Path) -> None:
     assert program_version(tmp_path) != PROGRAM_VERSION
 
 
-def test_program_sources_hold_every_module_that_makes_resources() -> None:
-    """A module that uses resource classes and is not counted could change what is built unseen."""
+def test_program_sources_include_every_module_with_resources() -> None:
+    """An unlisted module could change resources without changing the version."""
     makers = {
         path.name
         for path in STACKS.glob("*.py")

@@ -1,4 +1,4 @@
-"""Tests of what a site has already: roles of other names, images, an availability zone."""
+"""Tests of what a site already provides: differently named roles, images and an availability zone."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ FOUNDATION = "smallcity.east.foundation"
 
 
 def shards(**has: Any) -> dict[str, Shard]:
-    """Return the shards of the small cloud whose site east has this."""
+    """Return the small cloud's shards, with these settings at site east."""
     data = small.topology()
     data["sites"]["east"] |= has
     return {shard.stack: shard for shard in small.shards(data)}
@@ -34,14 +34,14 @@ def looked_up(recording: Recording, function: str) -> list[dict[str, Any]]:
 
 
 def test_roles_are_looked_up_under_the_names_of_the_site() -> None:
-    """An older Keystone has no manager: two duties share a role, which is looked up once."""
+    """An older Keystone has no manager role, so two duties share one, which is looked up once."""
     foundation = recorded("foundation", roles={"manager": "member", "member": "_member_"})
 
     assert sorted(asked["name"] for asked in looked_up(foundation, "getRole")) == ["_member_", "member", "reader"]
 
 
-def test_grants_use_the_roles_of_the_site_each_once() -> None:
-    """Whoever holds a duty gets the role that the site has for it; nobody gets a role twice."""
+def test_grants_use_each_site_role_once() -> None:
+    """Each duty gets the site's role for it, without duplicate assignments."""
     grants = recorded("data", roles={"manager": "member"}).of("identity/roleAssignment:RoleAssignment")
     given = [(e.inputs["roleId"], e.inputs.get("groupId"), e.inputs.get("userId")) for e in grants]
 
@@ -55,7 +55,7 @@ def test_grants_use_the_roles_of_the_site_each_once() -> None:
 
 
 def test_image_that_the_site_has_is_not_uploaded() -> None:
-    """Only a public image counts: any tenant may give its own the same name, and an administrator sees it."""
+    """Only a public image matches, because any tenant can give a private image the same name."""
     foundation = recorded("foundation", images={"debian-12": "Debian 12"})
 
     assert foundation.of("images/image:Image") == []
@@ -64,8 +64,8 @@ def test_image_that_the_site_has_is_not_uploaded() -> None:
     assert len(foundation.openstack()) == count_resources(shards(images={"debian-12": "x"})[FOUNDATION].typed)
 
 
-def test_image_by_id_is_taken_as_it_is() -> None:
-    """An id names one image, whoever may see it."""
+def test_image_id_is_used_without_a_lookup() -> None:
+    """An id identifies one image, whatever its visibility."""
     assert recorded("foundation", images={"debian-12": ID}).outputs["images"] == {"debian-12": ID}
 
 
@@ -73,7 +73,7 @@ def test_image_by_id_is_taken_as_it_is() -> None:
 def test_image_file_is_read_only_where_some_site_lacks_the_image(
     tmp_path: Path, sites: tuple[str, ...], needed: list[str]
 ) -> None:
-    """The shipped recipe is no image: nobody must replace it who uploads nothing."""
+    """No image file is needed if every site provides the image."""
     data = small.topology()
     for site in sites:
         data["sites"][site]["images"] = {"debian-12": "Debian 12"}
@@ -85,23 +85,23 @@ def test_image_file_is_read_only_where_some_site_lacks_the_image(
         require_images(cloud, contents, tmp_path)
 
 
-def test_servers_stand_in_the_availability_zone_of_the_site() -> None:
-    """Left out, Nova chooses; another site is none of its business."""
+def test_servers_use_the_availability_zone_of_the_site() -> None:
+    """Without the setting, Nova chooses the zone."""
     there, chosen = recorded("data", availability_zone="az-2"), recorded("data")
     zones = [{s.inputs.get("availabilityZone") for s in r.of("compute/instance:Instance")} for r in (there, chosen)]
 
     assert zones == [{"az-2"}, {None}]
 
 
-def test_server_groups_are_allowed_for_as_many_as_there_may_be_servers() -> None:
-    """By default the eleventh set of servers of a department would be refused."""
+def test_server_group_quota_equals_the_server_quota() -> None:
+    """The default quota would reject a department's eleventh server group."""
     (quota,) = recorded("data").of("compute/quotaSetV2:QuotaSetV2")
 
     assert quota.inputs["serverGroups"] == quota.inputs["serverGroupMembers"] == quota.inputs["instances"] == 20
 
 
-def test_service_servers_are_entered_by_floating_addresses_where_the_site_says_so() -> None:
-    """Operators' addresses come on top of those that the department may use, and only service servers get them."""
+def test_service_servers_get_floating_ips_if_the_site_requires_them() -> None:
+    """These addresses are added to the department's quota."""
     found = shards(access={"floating": True})["smallcity.east.data"].typed
     there, usual = recorded("data", access={"floating": True}), recorded("data")
     entrances = [{r["name"]: r.get("entrance") for r in recording.outputs["servers"]} for recording in (there, usual)]
@@ -117,12 +117,13 @@ def test_service_servers_are_entered_by_floating_addresses_where_the_site_says_s
     assert len(there.openstack()) == count_resources(found) == len(usual.openstack()) + 2
 
 
-def test_entrances_without_an_edge_are_refused_before_anything_is_built() -> None:
-    """There is no network to take the floating addresses from."""
+def test_floating_access_without_an_edge_zone_is_refused() -> None:
+    """There is no network to allocate the floating IPs from."""
     data = small.topology()
     del data["zones"]["edge"]
     data["templates"]["web"]["floating"] = False
     data["sites"]["east"]["access"] = {"floating": True}
 
-    with pytest.raises(InputInvalid, match="citizen-db wants floating addresses"):
+    with pytest.raises(InputInvalid, match="citizen-db") as caught:
         small.shards(data)
+    assert caught.value.code == "edge-zone-missing"

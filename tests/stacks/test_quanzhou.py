@@ -1,4 +1,4 @@
-"""Tests of the flagship at full size: shard sizes, totals, addresses."""
+"""Tests of the full-size Quanzhou example: shard sizes, totals and addresses."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def shards() -> tuple[Shard, ...]:
 
 
 def test_quanzhou_shards_stay_small() -> None:
-    """Two applications fit into 40 resources; the base that carries the city's services is the largest."""
+    """A shard with two server sets has at most 40 resources, and the largest at most 80."""
     departments = [s.typed for s in shards() if isinstance(s.typed, DepartmentInputs)]
     sizes = {f"{d.site}.{d.department}": (len(d.sets), count_resources(d)) for d in departments}
 
@@ -36,7 +36,7 @@ def test_quanzhou_shards_stay_small() -> None:
 
 
 def test_quanzhou_each_site_has_a_foundation_and_the_same_departments() -> None:
-    """Every department lives at all three sites."""
+    """Every department is placed at all three sites."""
     found: dict[str, set[str | None]] = {}
     for shard in shards():
         found.setdefault(shard.site, set()).add(shard.department)
@@ -46,7 +46,7 @@ def test_quanzhou_each_site_has_a_foundation_and_the_same_departments() -> None:
 
 
 def test_quanzhou_no_two_subnets_overlap() -> None:
-    """All planned subnets of all three sites are apart."""
+    """The planned subnets of all three sites are disjoint."""
     nets = [net for shard in shards() for net in _nets(shard)]
     cidrs = sorted(IPv4Network(net.cidr) for net in nets)
 
@@ -55,7 +55,7 @@ def test_quanzhou_no_two_subnets_overlap() -> None:
 
 
 def test_quanzhou_service_servers_are_unique_in_the_cloud() -> None:
-    """An inventory over all sites can use the servers' names."""
+    """An inventory of all sites can use the server names as host names."""
     names = Counter(
         server.name
         for shard in shards()
@@ -73,7 +73,7 @@ def test_quanzhou_service_servers_are_unique_in_the_cloud() -> None:
     "stack", ["quanzhou.anxi.foundation", "quanzhou.donghai.data-bureau", "quanzhou.changle.health"]
 )
 def test_quanzhou_shard_registers_as_many_as_counted(stack: str) -> None:
-    """The counted size of real shards is what the program registers."""
+    """The counted size of real shards equals what the program registers."""
     by_stack = {shard.stack: shard for shard in shards()}
     base = by_stack[f"quanzhou.{by_stack[stack].site}.foundation"].typed
 

@@ -1,4 +1,4 @@
-"""Tests of the shard plan: what each shard holds, and whose digest a change may touch."""
+"""Tests of shard planning: the contents of each shard, and which digests a change affects."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def grown(name: str, drawn: dict[str, Any]) -> dict[str, Any]:
 
 
 def test_plan_shards_small_cloud_names_every_stack() -> None:
-    """One foundation per site, one shard per department and site it lives in, foundation first."""
+    """Each site has a foundation, followed by one shard per department placed there."""
     shards = small.shards()
 
     assert [shard.stack for shard in shards] == [
@@ -58,7 +58,7 @@ def test_plan_shards_small_cloud_names_every_stack() -> None:
 
 
 def test_plan_shards_department_needs_the_foundation_of_its_site() -> None:
-    """A department waits for its own site and for nothing else."""
+    """A department depends only on the foundation of its own site."""
     shards = shards_of()
 
     assert shards["smallcity.west.data"].needs == ("smallcity.west.foundation",)
@@ -68,8 +68,8 @@ def test_plan_shards_department_needs_the_foundation_of_its_site() -> None:
 @pytest.mark.slow
 @settings(max_examples=50, deadline=None)
 @given(name=new_names, drawn=new_departments)
-def test_digests_department_added_touch_only_its_shards(name: str, drawn: dict[str, Any]) -> None:
-    """Whatever the new department is, all other shards keep their digests."""
+def test_added_department_changes_no_other_digest(name: str, drawn: dict[str, Any]) -> None:
+    """All existing shards keep their digests."""
     ledger = small.planned()[1].ledger
     before = digests(small.topology(), ledger)
     after = digests(grown(name, drawn), ledger)
@@ -81,8 +81,8 @@ def test_digests_department_added_touch_only_its_shards(name: str, drawn: dict[s
 @pytest.mark.slow
 @settings(max_examples=50, deadline=None)
 @given(name=new_names, drawn=new_departments)
-def test_digests_department_removed_touch_no_other_shard(name: str, drawn: dict[str, Any]) -> None:
-    """A department that goes leaves every other shard as it was."""
+def test_removed_department_changes_no_other_digest(name: str, drawn: dict[str, Any]) -> None:
+    """All remaining shards keep their digests."""
     crowded = grown(name, drawn)
     ledger = plan_addresses(small.cloud(crowded)).ledger
     before = digests(crowded, ledger)
@@ -91,8 +91,8 @@ def test_digests_department_removed_touch_no_other_shard(name: str, drawn: dict[
     assert after == {stack: digest for stack, digest in before.items() if not stack.endswith(f".{name}")}
 
 
-def test_digests_quota_changed_touch_that_department_everywhere() -> None:
-    """The counterpart of the properties above: a change that matters does change digests."""
+def test_changed_quota_changes_the_department_at_every_site() -> None:
+    """As a positive control, a relevant change does change digests."""
     data = small.topology()
     data["departments"]["roads"]["quota"]["vcpus"] = 17
     before, after = digests(small.topology()), digests(data)
@@ -101,8 +101,8 @@ def test_digests_quota_changed_touch_that_department_everywhere() -> None:
     assert changed == {"smallcity.east.roads", "smallcity.west.roads", "smallcity.far.roads"}
 
 
-def test_digests_template_image_changed_touch_its_users_only() -> None:
-    """A template matters to the departments that use it."""
+def test_changed_template_affects_only_its_users() -> None:
+    """Only departments that use the template get new digests."""
     data = small.topology()
     data["images"]["debian-13"] = {"file": "images/debian-13.raw"}
     new_image = digests(data)
@@ -112,8 +112,8 @@ def test_digests_template_image_changed_touch_its_users_only() -> None:
     assert {stack.rsplit(".", 1)[1] for stack in after if new_image[stack] != after[stack]} == {"roads"}
 
 
-def test_digests_titles_changed_touch_nothing() -> None:
-    """Titles are for people: they never reach a site."""
+def test_changed_titles_change_no_digest() -> None:
+    """Titles are only displayed and never sent to a site."""
     data = small.topology()
     data["title"] = {"en": "another"}
     data["departments"]["data"]["title"] = {"en": "another"}
@@ -121,8 +121,8 @@ def test_digests_titles_changed_touch_nothing() -> None:
     assert digests(data) == digests(small.topology())
 
 
-def test_digests_service_appended_moves_no_other_service() -> None:
-    """Services keep their addresses when one is appended to the file."""
+def test_appended_service_keeps_other_addresses() -> None:
+    """Existing services keep their addresses when one is appended to the file."""
     data = small.topology()
     for number in range(5):
         data["services"][f"extra-{number}"] = copy.deepcopy(data["services"]["citizen-db"])
@@ -134,45 +134,49 @@ def test_digests_service_appended_moves_no_other_service() -> None:
     assert all(row in after for row in before)
 
 
-def test_inputs_canonical_json_holds_no_title() -> None:
-    """The free text of the topology is nowhere in what a program reads."""
+def test_shard_inputs_contain_no_title() -> None:
+    """The topology's free text is not part of the program's inputs."""
     texts = [json.dumps(shard.inputs, ensure_ascii=False) for shard in small.shards()]
 
     assert [text for text in texts if "市" in text or "Bureau" in text] == []
 
 
-def test_plan_shards_too_many_servers_refused_by_name() -> None:
-    """A shard over the limit is an error that names the stack and its size."""
+def test_shard_over_the_size_limit_is_refused() -> None:
+    """The error names the stack and its size."""
     data = small.topology()
     data["departments"]["roads"]["applications"]["permits"]["count"] = 600
 
-    with pytest.raises(InputInvalid, match=r"smallcity\.east\.roads would hold 12\d\d resources"):
+    with pytest.raises(InputInvalid, match=r"smallcity\.east\.roads .* 12\d\d ") as caught:
         small.shards(data)
+    assert caught.value.code == "shard-too-large"
 
 
-def test_plan_shards_servers_of_one_name_refused() -> None:
+def test_duplicate_server_name_is_refused() -> None:
     """An application and a service may not give two servers the same name."""
     data = small.topology()
     data["services"]["data-portal"] = {"kind": "app", "department": "data", "placement": {"east": 1}}
     data["departments"]["data"]["applications"]["portal-east"] = {"template": "office", "tier": "critical"}
 
-    with pytest.raises(InputInvalid, match="two servers would be named data-portal-east-1"):
+    with pytest.raises(InputInvalid, match="data-portal-east-1") as caught:
         small.shards(data)
+    assert caught.value.code == "server-name-duplicate"
 
 
-def test_plan_shards_more_services_than_kept_addresses_refused() -> None:
-    """A subnet that keeps eight addresses cannot hold nine service servers."""
+def test_more_servers_than_reserved_addresses_is_refused() -> None:
+    """Eight reserved addresses are too few for nine service servers."""
     data = small.topology()
     data["services"]["citizen-db"]["placement"] = {"east": 9}
 
-    with pytest.raises(InputInvalid, match=r"9 service servers, but .* keeps 8 addresses"):
+    with pytest.raises(InputInvalid, match=r"\b9 .* 8 ") as caught:
         small.shards(data)
+    assert caught.value.code == "fixed-addresses-exhausted"
 
 
-def test_plan_shards_floating_without_an_edge_refused() -> None:
-    """An address that nobody can give is an error before anything is built."""
+def test_floating_ips_without_an_edge_zone_are_refused() -> None:
+    """The error is raised during planning, before anything is built."""
     data = small.topology()
     del data["zones"]["edge"]
 
-    with pytest.raises(InputInvalid, match="data-portal wants floating addresses"):
+    with pytest.raises(InputInvalid, match="data-portal") as caught:
         small.shards(data)
+    assert caught.value.code == "edge-zone-missing"

@@ -1,4 +1,4 @@
-"""Tests of the policy's table."""
+"""Tests of the table of stateful resource types."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ def built() -> frozenset[str]:
 
 
 @pytest.mark.parametrize("row", STATEFUL_TYPES, ids=[row.type for row in STATEFUL_TYPES])
-def test_is_stateful_row_is_a_type_that_is_really_built(row: StatefulType) -> None:
-    """A row with a misspelt type would protect nothing."""
+def test_every_stateful_type_is_built_by_the_program(row: StatefulType) -> None:
+    """A misspelled type would protect nothing."""
     assert row.type in built()
 
 
 @pytest.mark.parametrize("type_", ["openstack:networking/secGroupRule:SecGroupRule", "pulumi:providers:openstack", ""])
-def test_is_stateful_other_type_may_go_unnamed(type_: str) -> None:
-    """What a rerun brings back needs no permission."""
+def test_other_types_are_not_stateful(type_: str) -> None:
+    """Resources that a rerun re-creates need no permission to be deleted."""
     assert not is_stateful(type_)

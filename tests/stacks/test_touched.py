@@ -1,4 +1,4 @@
-"""What an assessment says a change does to servers is what the program and the provider's rules make of it."""
+"""Tests that the server changes predicted by an assessment match what the program and provider do."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ VOLUME = "openstack:blockstorage/volume:Volume"
 Program = dict[tuple[str, str], dict[str, Any]]
 SITE = "east"
 OWNERS = ("departments.data.", "services.citizen-db")
-"""Whose servers the department's program makes."""
+"""The topology paths whose servers the department's program creates."""
 
 
 def changed(path: str, value: Any) -> dict[str, Any]:
@@ -37,19 +37,19 @@ def program(data: dict[str, Any]) -> Program:
     return {(entry.type, entry.name): entry.inputs for entry in record(own.typed, foundation.typed).entries}
 
 
-def carried_out(before: Program, after: Program) -> Counter[str]:
-    """Return how many servers are touched in each way, by the provider's own rows."""
+def actual_changes(before: Program, after: Program) -> Counter[str]:
+    """Return the number of servers per kind of change, according to the provider's rules."""
     found: Counter[str] = Counter()
     for name in {name for type_, name in (*before, *after) if type_ == INSTANCE}:
         if (INSTANCE, name) not in before or (INSTANCE, name) not in after:
             found["make" if (INSTANCE, name) in after else "delete"] += 1
             continue
         changes = {type_: _changes(before[type_, name], after[type_, name]) for type_ in (INSTANCE, PORT)}
-        anew = any(KINDS[type_].by_name[key].force_new for type_, keys in changes.items() for key in keys)
-        found["replace"] += anew
+        is_replaced = any(KINDS[type_].by_name[key].force_new for type_, keys in changes.items() for key in keys)
+        found["replace"] += is_replaced
         smaller = disk_of(before[INSTANCE, name]) > disk_of(after[INSTANCE, name])
-        found["refuse-disk"] += not anew and smaller
-        found["resize"] += not anew and not smaller and "flavorId" in changes[INSTANCE]
+        found["refuse-disk"] += not is_replaced and smaller
+        found["resize"] += not is_replaced and not smaller and "flavorId" in changes[INSTANCE]
         old, new = (side.get((VOLUME, name), {}).get("size", 0) for side in (before, after))
         found["lose-volume"] += bool(old and not new)
         found["refuse-volume"] += bool(new and old > new)
@@ -81,14 +81,12 @@ def _changes(old: dict[str, Any], new: dict[str, Any]) -> set[str]:
         ("departments.data.title", {"en": "Data"}, {}),
     ],
 )
-def test_servers_said_to_be_touched_are_those_that_the_program_touches(
-    path: str, value: Any, acts: dict[str, int]
-) -> None:
-    """Each row of the table, by recording the program before and after."""
+def test_predicted_server_changes_match_the_program(path: str, value: Any, acts: dict[str, int]) -> None:
+    """Each kind of change is checked by recording the program before and after."""
     data = changed(path, value)
-    said: Counter[str] = Counter()
+    predicted: Counter[str] = Counter()
     for one in list_server_changes(small.cloud(), small.cloud(data)):
-        said[one.act.id] += one.servers * (one.site == SITE and one.owner.startswith(OWNERS))
+        predicted[one.act.id] += one.servers * (one.site == SITE and one.owner.startswith(OWNERS))
 
-    assert carried_out(program(small.topology()), program(data)) == acts
-    assert +said == acts
+    assert actual_changes(program(small.topology()), program(data)) == acts
+    assert +predicted == acts

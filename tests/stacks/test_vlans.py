@@ -1,4 +1,4 @@
-"""Tests of numbers by the hash of a name."""
+"""Tests of VLAN ids derived from the hash of a name."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ names = st.from_regex(r"[a-z][a-z0-9-]{0,20}", fullmatch=True)
 
 @pytest.mark.slow
 @given(cloud=names, zones=st.lists(names, unique=True, max_size=8))
-def test_edge_vlans_of_a_cloud_are_apart_and_in_range(cloud: str, zones: list[str]) -> None:
-    """Every edge zone has a segment of its own that the site's network offers."""
+def test_edge_vlans_are_unique_and_in_range(cloud: str, zones: list[str]) -> None:
+    """Every edge zone has its own VLAN within the allowed range."""
     vlans = edge_vlans(cloud, zones)
 
     assert list(vlans) == zones
@@ -24,18 +24,18 @@ def test_edge_vlans_of_a_cloud_are_apart_and_in_range(cloud: str, zones: list[st
 
 
 def test_edge_vlans_of_two_clouds_differ() -> None:
-    """The same zone name in two clouds is two segments; a known value holds through every release."""
+    """The id depends on the cloud's name and must stay the same across releases."""
     assert edge_vlans("quanzhou", ["edge"]) == {"edge": 1819}
     assert edge_vlans("xiamen", ["edge"]) != edge_vlans("quanzhou", ["edge"])
 
 
-def test_edge_vlans_another_zone_later_in_the_file_moves_nobody() -> None:
-    """A segment in use cannot be changed."""
+def test_appended_zone_keeps_existing_vlans() -> None:
+    """The VLAN of a network in use cannot be changed."""
     assert edge_vlans("quanzhou", ["edge", "second"])["edge"] == edge_vlans("quanzhou", ["edge"])["edge"]
 
 
-def test_seat_that_is_taken_gives_the_next_and_wraps() -> None:
-    """The last number is followed by the first."""
+def test_taken_slot_yields_the_next_and_wraps() -> None:
+    """The last slot is followed by the first."""
     start = find_free_slot("a", 10, ())
 
     assert find_free_slot("a", 10, {start}) == (start + 1) % 10

@@ -1,4 +1,4 @@
-"""The CLI's events as ours."""
+"""Tests of converting Pulumi CLI events into engine events."""
 
 from __future__ import annotations
 
@@ -21,45 +21,45 @@ def event(kind: str, op: str = "create", **more: Any) -> EngineEvent:
 
 
 def diagnostic(message: str, severity: str) -> EngineEvent:
-    told = {"message": message, "color": "never", "severity": severity}
-    return EngineEvent.from_json({"sequence": 1, "timestamp": 1, "diagnosticEvent": told})
+    details = {"message": message, "color": "never", "severity": severity}
+    return EngineEvent.from_json({"sequence": 1, "timestamp": 1, "diagnosticEvent": details})
 
 
-def test_events_of_an_update_are_counted_when_they_end() -> None:
-    """Begun is progress, ended is a change."""
-    heard: list[ProgressEvent] = []
-    told = CliEventCollector(heard.append)
-    told.handle_event(event("resourcePreEvent", "update", diffs=["tags"]))
-    assert told.outcome.changes == []
-    told.handle_event(event("resOutputsEvent", "update", diffs=["tags"]))
-    assert told.outcome.changes == [ResourceChange(Op.UPDATE, URN, TYPE, "", ("tags",))]
-    assert [progress.phase for progress in heard] == ["start", "done"]
+def test_update_is_counted_when_it_ends() -> None:
+    """The start of a step is reported as progress, and its end as a change."""
+    progress_events: list[ProgressEvent] = []
+    collector = CliEventCollector(progress_events.append)
+    collector.handle_event(event("resourcePreEvent", "update", diffs=["tags"]))
+    assert collector.outcome.changes == []
+    collector.handle_event(event("resOutputsEvent", "update", diffs=["tags"]))
+    assert collector.outcome.changes == [ResourceChange(Op.UPDATE, URN, TYPE, "", ("tags",))]
+    assert [progress.phase for progress in progress_events] == ["start", "done"]
 
 
-def test_events_of_a_preview_are_counted_when_they_begin() -> None:
-    """Nothing ends in a preview, and nothing is progress."""
-    heard: list[ProgressEvent] = []
-    told = CliEventCollector(heard.append, preview=True)
-    told.handle_event(event("resourcePreEvent"))
-    told.handle_event(event("resOutputsEvent"))
-    assert told.outcome.changes == [ResourceChange(Op.CREATE, URN, TYPE)]
-    assert heard == []
+def test_preview_step_is_counted_when_it_starts() -> None:
+    """A preview counts each step once and reports no progress."""
+    progress_events: list[ProgressEvent] = []
+    collector = CliEventCollector(progress_events.append, preview=True)
+    collector.handle_event(event("resourcePreEvent"))
+    collector.handle_event(event("resOutputsEvent"))
+    assert collector.outcome.changes == [ResourceChange(Op.CREATE, URN, TYPE)]
+    assert progress_events == []
 
 
 @pytest.mark.parametrize("op", ["create-replacement", "delete-replaced", "refresh", "discard"])
-def test_events_of_parts_of_a_replacement_do_not_count(op: str) -> None:
-    """A replacement is one change."""
-    told = CliEventCollector(lambda _: None)
-    told.handle_event(event("resOutputsEvent", op))
-    assert told.outcome.changes == []
-    told.handle_event(event("resOutputsEvent", "replace"))
-    assert [change.op for change in told.outcome.changes] == [Op.REPLACE]
+def test_replacement_counts_as_one_change(op: str) -> None:
+    """The create and delete steps of a replacement are not counted separately."""
+    collector = CliEventCollector(lambda _: None)
+    collector.handle_event(event("resOutputsEvent", op))
+    assert collector.outcome.changes == []
+    collector.handle_event(event("resOutputsEvent", "replace"))
+    assert [change.op for change in collector.outcome.changes] == [Op.REPLACE]
 
 
-def test_events_of_a_failure_carry_the_reason() -> None:
-    """What the CLI said as an error is why."""
-    told = CliEventCollector(lambda _: None)
-    told.handle_event(diagnostic("fine so far", "info"))
-    told.handle_event(diagnostic("HTTP 409:\n  in use", "error"))
-    told.handle_event(event("resOpFailedEvent", "delete"))
-    assert told.outcome.failures == [ResourceFailure(URN, Op.DELETE, "HTTP 409: in use")]
+def test_failure_has_the_cli_error_as_its_reason() -> None:
+    """The last error diagnostic becomes the failure's message."""
+    collector = CliEventCollector(lambda _: None)
+    collector.handle_event(diagnostic("fine so far", "info"))
+    collector.handle_event(diagnostic("HTTP 409:\n  in use", "error"))
+    collector.handle_event(event("resOpFailedEvent", "delete"))
+    assert collector.outcome.failures == [ResourceFailure(URN, Op.DELETE, "HTTP 409: in use")]

@@ -1,4 +1,4 @@
-"""Taking a cloud down."""
+"""Tests of destroying a cloud."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from stacks.rollout.deploy import deploy
 from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.run import JobVerdict
-from tests.stacks.city import FakeTerminal, World, backends, records_of, write_city
+from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
 
 
 @pytest.fixture
@@ -21,58 +21,59 @@ def city(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def world(city: Path) -> World:
-    world = World()
-    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(world))
-    return world
+def fake_cloud(city: Path) -> FakeCloud:
+    fake_cloud = FakeCloud()
+    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
+    return fake_cloud
 
 
-def test_destroy_takes_everything_and_its_records(city: Path, world: World, tmp_path: Path) -> None:
-    """Nothing is left in the world or here."""
-    report = destroy(city, RunOptions(yes=True), FakeTerminal(), backends(world))
+def test_destroy_deletes_all_resources_and_records(city: Path, fake_cloud: FakeCloud, tmp_path: Path) -> None:
+    """Nothing remains at the sites or in the state directory."""
+    report = destroy(city, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
     assert report.exit_code == 0
-    assert world.held == {}
+    assert fake_cloud.deployed == {}
     assert records_of(tmp_path / "home") == {}
 
 
 @pytest.mark.parametrize("answer", ["yes", "", "smalltow"])
-def test_destroy_without_the_name_of_the_cloud_touches_nothing(city: Path, world: World, answer: str) -> None:
-    """Only the cloud's own name is a yes."""
-    with pytest.raises(GateRefused, match="not confirmed"):
-        destroy(city, RunOptions(), FakeTerminal(says=answer), backends(world))
-    assert len(world.held) == 6
+def test_destroy_with_a_wrong_confirmation_changes_nothing(city: Path, fake_cloud: FakeCloud, answer: str) -> None:
+    """Only the cloud's exact name confirms."""
+    with pytest.raises(GateRefused) as caught:
+        destroy(city, RunOptions(), FakeTerminal(says=answer), backends(fake_cloud))
+    assert caught.value.code == "not-confirmed"
+    assert len(fake_cloud.deployed) == 6
 
 
-def test_destroy_with_the_name_of_the_cloud_goes_on(city: Path, world: World) -> None:
-    """The question tells how much goes."""
+def test_destroy_confirmed_with_the_cloud_name_proceeds(city: Path, fake_cloud: FakeCloud) -> None:
+    """The prompt shows the number of resources and stacks."""
     terminal = FakeTerminal(says="smalltown")
-    destroy(city, RunOptions(), terminal, backends(world))
-    assert "12 things in 6 stacks" in terminal.questions[0]
-    assert world.held == {}
+    destroy(city, RunOptions(), terminal, backends(fake_cloud))
+    assert [word for word in terminal.questions[0].split() if word.isdigit()] == ["12", "6"]
+    assert fake_cloud.deployed == {}
 
 
-def test_destroy_with_a_dark_site_keeps_what_is_known_of_it(city: Path, world: World, tmp_path: Path) -> None:
-    """The rest goes; the rerun takes the rest."""
-    world.dead = {"west"}
-    report = destroy(city, RunOptions(yes=True), FakeTerminal(), backends(world))
+def test_destroy_keeps_the_records_of_an_unreachable_site(city: Path, fake_cloud: FakeCloud, tmp_path: Path) -> None:
+    """The other site is destroyed, and a rerun finishes the job."""
+    fake_cloud.unreachable = {"west"}
+    report = destroy(city, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
     assert report.exit_code == 5
-    assert {stack.split(".")[1] for stack in world.held} == {"west"}
-    assert set(records_of(tmp_path / "home")) == set(world.held)
-    world.dead = set()
-    assert destroy(city, RunOptions(yes=True), FakeTerminal(), backends(world)).exit_code == 0
-    assert world.held == {}
+    assert {stack.split(".")[1] for stack in fake_cloud.deployed} == {"west"}
+    assert set(records_of(tmp_path / "home")) == set(fake_cloud.deployed)
+    fake_cloud.unreachable = set()
+    assert destroy(city, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud)).exit_code == 0
+    assert fake_cloud.deployed == {}
 
 
-def test_destroy_of_one_site_leaves_the_other(city: Path, world: World) -> None:
-    """--site narrows it."""
-    report = destroy(city, RunOptions(sites=("east",), yes=True), FakeTerminal(), backends(world))
+def test_destroy_of_one_site_leaves_the_other(city: Path, fake_cloud: FakeCloud) -> None:
+    """With --site, only that site is destroyed."""
+    report = destroy(city, RunOptions(sites=("east",), yes=True), FakeTerminal(), backends(fake_cloud))
     assert {end.verdict for end in report.ended} == {JobVerdict.DONE}
-    assert {stack.split(".")[1] for stack in world.held} == {"west"}
+    assert {stack.split(".")[1] for stack in fake_cloud.deployed} == {"west"}
 
 
-def test_destroy_of_nothing_asks_nothing(city: Path, world: World) -> None:
-    """A cloud that is gone is gone."""
-    destroy(city, RunOptions(yes=True), FakeTerminal(), backends(world))
+def test_destroy_of_an_empty_cloud_does_not_prompt(city: Path, fake_cloud: FakeCloud) -> None:
+    """Destroying a cloud a second time succeeds without a prompt."""
+    destroy(city, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
     terminal = FakeTerminal()
-    assert destroy(city, RunOptions(), terminal, backends(world)).exit_code == 0
+    assert destroy(city, RunOptions(), terminal, backends(fake_cloud)).exit_code == 0
     assert terminal.questions == []

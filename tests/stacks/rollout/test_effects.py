@@ -1,4 +1,4 @@
-"""What a planned change does to whom: each row of the table, and what it leaves alone."""
+"""Tests of how planned changes affect running servers."""
 
 from __future__ import annotations
 
@@ -38,21 +38,23 @@ def change(type_: str, name: str, *keys: str, op: Op = Op.UPDATE, site: str = "e
     return ResourceChange(op, urn(type_, name, site), type_, "1", keys)
 
 
-def judged(*changes: ResourceChange, site: str = "east", was: ServerSize = UNKNOWN, disk_gb: int = 10) -> StackChanges:
-    """Return the department of the small city with these changes; all its servers had one size."""
+def stack_changes(
+    *changes: ResourceChange, site: str = "east", was: ServerSize = UNKNOWN, disk_gb: int = 10
+) -> StackChanges:
+    """Return the data department's stack with these changes; all its servers had the size `was`."""
     (shard,) = (shard for shard in small.shards() if shard.stack == f"smallcity.{site}.data")
     assert isinstance(shard.typed, DepartmentInputs)
-    names = [server.name for one in shard.typed.sets for server in one.servers]
-    disks = {one.flavor: disk_gb for one in shard.typed.sets}
+    names = [server.name for item in shard.typed.sets for server in item.servers]
+    disks = {item.flavor: disk_gb for item in shard.typed.sets}
     return StackChanges(shard.stack, site, changes, shard.typed.sets, dict.fromkeys(names, was), disks)
 
 
-def found(*stacks: StackChanges) -> list[AffectedServers]:
+def affected(*stacks: StackChanges) -> list[AffectedServers]:
     return list(find_affected_servers(stacks, lambda _: WritePause(5.0)))
 
 
 @pytest.mark.parametrize(
-    ("made", "was", "effect"),
+    ("planned", "was", "effect"),
     [
         (change(INSTANCE, "citizen-db-east-1", "flavorId"), ServerSize(10), ServerEffect.RESIZES),
         (change(INSTANCE, "citizen-db-east-1", "flavorId"), ServerSize(11), ServerEffect.REFUSED),
@@ -66,22 +68,24 @@ def found(*stacks: StackChanges) -> list[AffectedServers]:
         (change(PORT, "citizen-db-east-1", "securityGroupIds"), ServerSize(10), None),
     ],
 )
-def test_change_does_to_a_server_what_its_row_says(
-    made: ResourceChange, was: ServerSize, effect: ServerEffect | None
+def test_change_has_the_effect_of_its_rule(
+    planned: ResourceChange, was: ServerSize, effect: ServerEffect | None
 ) -> None:
-    """What grows, is renamed or is new stops nobody."""
-    assert [one.rule.effect for one in found(judged(made, was=was))] == ([effect] if effect else [])
+    """Growing a volume, changing metadata and creating a server have no effect."""
+    assert [item.rule.effect for item in affected(stack_changes(planned, was=was))] == ([effect] if effect else [])
 
 
-def test_servers_of_one_service_are_told_together_over_all_sites() -> None:
-    """With the pause of their database; those of an application have none."""
-    east = judged(
+def test_affected_servers_are_grouped_by_service_across_sites() -> None:
+    """A database has a write pause, and an application has none."""
+    east = stack_changes(
         change(INSTANCE, "citizen-db-east-1", "flavorId"),
         change(INSTANCE, "data-portal-2", "flavorId"),
         was=ServerSize(10),
     )
-    west = judged(change(INSTANCE, "citizen-db-west-1", "flavorId", site="west"), site="west", was=ServerSize(10))
-    database, portal = found(east, west)
+    west = stack_changes(
+        change(INSTANCE, "citizen-db-west-1", "flavorId", site="west"), site="west", was=ServerSize(10)
+    )
+    database, portal = affected(east, west)
 
     assert [server.name for server in database.servers] == ["citizen-db-east-1", "citizen-db-west-1"]
     assert (database.owner, database.service, database.pause) == ("citizen-db", "citizen-db", WritePause(5.0))
@@ -89,8 +93,8 @@ def test_servers_of_one_service_are_told_together_over_all_sites() -> None:
     assert database.document()["servers"] == ["citizen-db-east-1", "citizen-db-west-1"]
 
 
-def test_every_change_of_a_server_in_place_is_judged() -> None:
-    """A step that the provider learns must be called harmless or have a row; the program never changes an image."""
+def test_every_in_place_server_update_is_classified() -> None:
+    """Each update step is harmless, has a rule, or is never used by the program."""
     known = {row.property for row in EFFECT_RULES if row.type == INSTANCE}
     steps = {name for names in server_update._STEPS for name in names}
 
@@ -101,16 +105,16 @@ def test_every_change_of_a_server_in_place_is_judged() -> None:
     assert RESTARTING_EFFECTS - set(ServerEffect) == set()
 
 
-def test_sizes_are_read_from_what_a_stack_holds() -> None:
-    """The disk is that of the flavor; one that nobody knows any more is 0."""
-    held = [
+def test_server_sizes_are_read_from_the_state() -> None:
+    """The disk size comes from the flavor and is 0 if the flavor is unknown."""
+    resources = [
         {"urn": urn(INSTANCE, "a"), "type": INSTANCE, "inputs": {"flavorId": "f1"}},
         {"urn": urn(VOLUME, "a"), "type": VOLUME, "inputs": {"size": 20}},
         {"urn": urn(INSTANCE, "b"), "type": INSTANCE, "inputs": {"flavorId": "gone"}},
     ]
     flavors = flavor_disk_sizes(
-        [{"urn": urn(FLAVOR, "x"), "type": FLAVOR, "id": "f1", "inputs": {"disk": 40}}, held[0]]
+        [{"urn": urn(FLAVOR, "x"), "type": FLAVOR, "id": "f1", "inputs": {"disk": 40}}, resources[0]]
     )
 
     assert flavors == {"f1": 40}
-    assert server_sizes(held, flavors) == {"a": ServerSize(40, 20), "b": ServerSize(0, 0)}
+    assert server_sizes(resources, flavors) == {"a": ServerSize(40, 20), "b": ServerSize(0, 0)}

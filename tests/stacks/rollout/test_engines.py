@@ -1,4 +1,4 @@
-"""Which engine a stack gets."""
+"""Tests of selecting the engine of a stack."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ PULUMI = BuildRecord("c.east.a", "east", "department", "d", "p", "pulumi", Build
         (None, "pulumi", "pulumi"),
     ],
 )
-def test_engine_is_the_one_asked_for_else_the_first_else_ours(
+def test_engine_is_the_requested_then_the_recorded_then_embedded(
     record: BuildRecord | None, asked: str, expected: str
 ) -> None:
-    """A CLI that happens to be on PATH changes nothing."""
+    """The selection does not depend on whether pulumi is on PATH."""
     assert select_engine(record, asked) == expected
 
 
-def test_engine_other_than_the_first_is_refused_with_the_way_to_move() -> None:
-    """Another engine would build everything a second time."""
+def test_other_engine_is_refused_with_migration_commands() -> None:
+    """Another engine would create every resource a second time."""
     with pytest.raises(GateRefused) as refused:
         require_same_engine(PULUMI, "embedded")
     assert "govcloud state import c.east.a c.east.a.json --engine embedded" in refused.value.say("en")
@@ -38,9 +38,10 @@ def test_engine_other_than_the_first_is_refused_with_the_way_to_move() -> None:
     require_same_engine(None, "embedded")
 
 
-def test_pulumi_engine_without_the_cli_says_what_is_missing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One clear message, exit code 5."""
+def test_pulumi_engine_without_the_cli_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error says that pulumi is not installed, with exit code 5."""
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(OutsideFailed, match="not on PATH") as failed:
+    with pytest.raises(OutsideFailed) as failed:
         require_pulumi()
+    assert failed.value.code == "pulumi-not-installed"
     assert failed.value.exit_code == 5

@@ -1,4 +1,4 @@
-"""What clouds.yaml says of the sites together is judged before anything is touched."""
+"""Tests of the checks on clouds.yaml entries that run before any change."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.drift import drift
 from stacks.rollout.options import RunOptions
 from stacks.rollout.status import status
-from tests.stacks.city import FakeTerminal, World, backends, write_city
+from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
 
 
 @pytest.fixture
@@ -33,26 +33,31 @@ def entry(url: str, **more: Any) -> dict[str, Any]:
 
 
 def test_sites_that_are_regions_of_one_keystone_are_refused(city: Path, tmp_path: Path) -> None:
-    """By plan and deploy, of one site too: the other one may be built tomorrow."""
-    world, one = World(), "https://keystone.test/v3"
+    """Plan and deploy refuse even for a single site, because the other may be built later."""
+    fake_cloud, one = FakeCloud(), "https://keystone.test/v3"
     write_entries(tmp_path, entry(one), entry(f"{one}/", region_name="two"))
     for command in (preview, deploy):
-        with pytest.raises(InputInvalid, match="regions of one Keystone") as caught:
-            command(city, RunOptions(sites=("east",), yes=True), FakeTerminal(), backends(world))
+        with pytest.raises(InputInvalid) as caught:
+            command(city, RunOptions(sites=("east",), yes=True), FakeTerminal(), backends(fake_cloud))
+        assert caught.value.code == "keystone-shared"
         assert caught.value.where == "east, west"
-    assert not world.calls
+    assert not fake_cloud.calls
 
 
-def test_site_whose_certificate_nobody_checks_is_told_once_a_command(city: Path, tmp_path: Path) -> None:
-    """By name; one that is checked is not mentioned."""
+def test_disabled_tls_verification_is_reported_once_per_command(city: Path, tmp_path: Path) -> None:
+    """The warning names only the sites that are not verified."""
     write_entries(tmp_path, entry("https://east.test/v3", verify=False), entry("https://west.test/v3"))
     for command in (preview, deploy, drift):
         terminal = FakeTerminal()
-        command(city, RunOptions(yes=True), terminal, backends(World()))
-        (told,) = [note for note in terminal.notes if "not checked" in note]
-        assert told.startswith("the certificates of east are not checked")
-    dark = {site: SiteUnreachable(Text("dark", "暗"), where=site) for site in ("east", "west")}
-    report = status(city, lambda *_: dark)
-    assert [told.exit_code for told in report.messages if "not checked" in told.what.en] == [5]
+        command(city, RunOptions(yes=True), terminal, backends(FakeCloud()))
+        (message,) = [note for note in terminal.notes if "verify: false" in note]
+        assert ("east" in message, "west" in message) == (True, False)
+    unreachable = {site: SiteUnreachable(Text("dark", "暗"), where=site) for site in ("east", "west")}
+    report = status(city, lambda *_: unreachable)
+    assert [message.exit_code for message in report.messages if message.code == "tls-verification-disabled"] == [5]
     write_entries(tmp_path, entry("https://east.test/v3"), entry("https://west.test/v3"))
-    assert not [told for told in status(city, lambda *_: dark).messages if "not checked" in told.what.en]
+    assert not [
+        message
+        for message in status(city, lambda *_: unreachable).messages
+        if message.code == "tls-verification-disabled"
+    ]

@@ -1,4 +1,4 @@
-"""What is known of clouds that are no more: set aside, kept once, and only that."""
+"""Tests of archiving the state of OpenStack installations that were re-created."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from stacks.rollout.obsolete_state import ARCHIVE_FOLDER, obsolete_records, reco
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackStatus
 from stacks.rollout.records import BuildRecord, BuildResult
-from tests.stacks.city import FakeTerminal, World, backends, records_of, write_city
+from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
 
 ONE = {"health": 4}
 YES = RunOptions(yes=True)
@@ -26,8 +26,8 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "home"
 
 
-def raised(folder: Path, east: str, west: str) -> None:
-    """Write a clouds.yaml of clouds of these generations; "" is one that is never thrown away."""
+def write_generations(folder: Path, east: str, west: str) -> None:
+    """Write a clouds.yaml with these generations; "" means a permanent installation."""
     entries = {f"small-{site}": {GENERATION_KEY: one} if one else {} for site, one in (("east", east), ("west", west))}
     (folder / "clouds.yaml").write_text(yaml.safe_dump({"clouds": entries}), encoding="utf-8")
 
@@ -48,50 +48,53 @@ def record(generation: str, engine: str = "embedded") -> BuildRecord:
         ("1f", "pulumi", "2a", False),
     ],
 )
-def test_void_is_only_what_another_generation_had(built_on: str, engine: str, now: str, *, is_void: bool) -> None:
-    """A real cloud's state is never set aside, whatever clouds.yaml says of it now; the CLI's own is left alone."""
+def test_only_records_of_another_generation_are_obsolete(
+    built_on: str, engine: str, now: str, *, is_void: bool
+) -> None:
+    """Records without a generation and stacks of the Pulumi CLI are never obsolete."""
     assert bool(obsolete_records(records_with_generation([record(built_on, engine)]), {"east": now})) is is_void
 
 
-def test_deploy_on_a_cloud_made_anew_builds_everything_again(tmp_path: Path, home: Path) -> None:
-    """The site whose cloud is the same keeps what it has; the state of the lost one is kept beside."""
+def test_deploy_rebuilds_a_recreated_site(tmp_path: Path, home: Path) -> None:
+    """The old state of that site is archived, and the other site is unchanged."""
     source = write_city(tmp_path, ONE)
-    raised(tmp_path, "1f", "1f")
-    deploy(source, YES, FakeTerminal(), backends(World()))
+    write_generations(tmp_path, "1f", "1f")
+    deploy(source, YES, FakeTerminal(), backends(FakeCloud()))
     state = home / "stacks" / "smalltown" / "states" / "smalltown.east.health.json"
     state.write_text("{}")
-    raised(tmp_path, "2a", "1f")
-    terminal, world = FakeTerminal(), World()
+    write_generations(tmp_path, "2a", "1f")
+    terminal, fake_cloud = FakeTerminal(), FakeCloud()
 
-    report = deploy(source, YES, terminal, backends(world))
+    report = deploy(source, YES, terminal, backends(fake_cloud))
 
     assert report.exit_code == 0
-    assert set(world.held) == {"smalltown.east.foundation", "smalltown.east.health"}
+    assert set(fake_cloud.deployed) == {"smalltown.east.foundation", "smalltown.east.health"}
     assert {r["generation"] for r in records_of(home).values() if r["site"] == "east"} == {"2a"}
-    kept = home / "stacks" / "smalltown" / ARCHIVE_FOLDER / "1f"
+    archive = home / "stacks" / "smalltown" / ARCHIVE_FOLDER / "1f"
     assert not state.exists()
-    assert (kept / "states" / state.name).read_text() == "{}"
-    assert len(list((kept / "records").iterdir())) == 2
-    assert "clouds of east are others" in terminal.notes[0]
+    assert (archive / "states" / state.name).read_text() == "{}"
+    assert len(list((archive / "records").iterdir())) == 2
+    assert " east " in terminal.notes[0]
+    assert str(archive.parent) in terminal.notes[0]
 
 
-def test_preview_of_a_cloud_made_anew_shows_everything_new(tmp_path: Path, home: Path) -> None:
-    """A plan tells the same as the deployment that follows."""
+def test_plan_for_recreated_sites_shows_all_stacks_as_new(tmp_path: Path, home: Path) -> None:
+    """The plan matches what the next deploy does."""
     source = write_city(tmp_path, ONE)
-    raised(tmp_path, "1f", "1f")
-    deploy(source, YES, FakeTerminal(), backends(World()))
-    raised(tmp_path, "2a", "2a")
+    write_generations(tmp_path, "1f", "1f")
+    deploy(source, YES, FakeTerminal(), backends(FakeCloud()))
+    write_generations(tmp_path, "2a", "2a")
 
-    plan = preview(source, RunOptions(), FakeTerminal(), backends(World()))
+    plan = preview(source, RunOptions(), FakeTerminal(), backends(FakeCloud()))
 
     assert {stack.status for stack in plan.stacks} == {StackStatus.NEW}
 
 
-def test_deploy_keeps_only_the_last_generation(tmp_path: Path, home: Path) -> None:
-    """Many a lab comes and goes on one machine; the disk does not fill with what none can use."""
+def test_archive_keeps_only_the_last_generation(tmp_path: Path, home: Path) -> None:
+    """Re-creating a lab many times does not fill the disk."""
     source = write_city(tmp_path, ONE)
     for one in ("1f", "2a", "3b"):
-        raised(tmp_path, one, one)
-        deploy(source, YES, FakeTerminal(), backends(World()))
+        write_generations(tmp_path, one, one)
+        deploy(source, YES, FakeTerminal(), backends(FakeCloud()))
 
     assert [path.name for path in (home / "stacks" / "smalltown" / ARCHIVE_FOLDER).iterdir()] == ["2a"]

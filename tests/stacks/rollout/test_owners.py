@@ -1,4 +1,4 @@
-"""Whose an object is, by what is written into it."""
+"""Tests of determining an object's owner from its ownership mark."""
 
 from __future__ import annotations
 
@@ -44,25 +44,27 @@ CASES = {
 
 
 @pytest.mark.parametrize("row", OWNERSHIP_RULES, ids=lambda row: row.id)
-def test_claim_of_what_is_written_follows_its_row(row: object) -> None:
-    """Each row decides its own cases and no other row does."""
-    for type_, told, wanted in CASES[row.id]:
+def test_ownership_is_decided_by_the_expected_rule(row: object) -> None:
+    """Each rule is the first to match its own cases."""
+    for type_, description, wanted in CASES[row.id]:
         decided = next(
-            each for each in OWNERSHIP_RULES if each.matches(OwnershipQuery(type_, told.split(), STACK, "desk-1"))
+            each
+            for each in OWNERSHIP_RULES
+            if each.matches(OwnershipQuery(type_, description.split(), STACK, "desk-1"))
         )
-        assert (decided.id, determine_ownership(type_, told, STACK, "desk-1")) == (row.id, wanted), told
+        assert (decided.id, determine_ownership(type_, description, STACK, "desk-1")) == (row.id, wanted), description
 
 
 @pytest.mark.parametrize(
-    ("told", "whose"),
+    ("description", "whose"),
     [(f"govcloud {STACK}", STACK), ("govcloud xiamen a", "xiamen"), ("of Wang", ""), ("govcloud ", "")],
 )
-def test_owner_in_a_description_is_named(told: str, whose: str) -> None:
-    """The stack, or the cloud that an older version wrote; nothing where there is no mark."""
-    assert parse_owner(told) == whose
+def test_owner_is_parsed_from_a_description(description: str, whose: str) -> None:
+    """The owner is a stack, a cloud for a legacy mark, or empty without a mark."""
+    assert parse_owner(description) == whose
 
 
-def found(id_: str, **outputs: object) -> CloudObject:
+def cloud_object(id_: str, **outputs: object) -> CloudObject:
     return CloudObject(id_, outputs)
 
 
@@ -70,39 +72,46 @@ OWN, OLDER = "govcloud quanzhou.donghai.health", ""
 
 
 @pytest.mark.parametrize(
-    ("type_", "there", "chosen"),
+    ("type_", "candidates", "chosen"),
     [
         (NETWORK, [], None),
-        (NETWORK, [found("a", description=OLDER)], "a"),
-        (NETWORK, [found("a", description=OLDER), found("b", description=OWN)], "b"),
-        (NETWORK, [found("a", description="of Wang"), found("b", description=OWN)], "b"),
-        (PROJECT, [found("a", description="renamed by hand", tags=["quanzhou", "govcloud"])], "a"),
-        (SERVER, [found("a", metadata={}, allMetadata={"govcloud": OWN})], "a"),
-        (IMAGE, [found("a", metadata={}, properties={"govcloud": OWN}), found("b", properties={})], "a"),
-        (ADDRESS, [found("a", description=f"{OWN} desk-2"), found("b", description=f"{OWN} desk-1")], "b"),
-        (ADDRESS, [found("a", description="desk-2"), found("b", description="desk-1")], "b"),
-        (ADDRESS, [found("a", description="desk-2")], None),
+        (NETWORK, [cloud_object("a", description=OLDER)], "a"),
+        (NETWORK, [cloud_object("a", description=OLDER), cloud_object("b", description=OWN)], "b"),
+        (NETWORK, [cloud_object("a", description="of Wang"), cloud_object("b", description=OWN)], "b"),
+        (PROJECT, [cloud_object("a", description="renamed by hand", tags=["quanzhou", "govcloud"])], "a"),
+        (SERVER, [cloud_object("a", metadata={}, allMetadata={"govcloud": OWN})], "a"),
+        (IMAGE, [cloud_object("a", metadata={}, properties={"govcloud": OWN}), cloud_object("b", properties={})], "a"),
+        (
+            ADDRESS,
+            [cloud_object("a", description=f"{OWN} desk-2"), cloud_object("b", description=f"{OWN} desk-1")],
+            "b",
+        ),
+        (ADDRESS, [cloud_object("a", description="desk-2"), cloud_object("b", description="desk-1")], "b"),
+        (ADDRESS, [cloud_object("a", description="desk-2")], None),
     ],
 )
-def test_choice_among_what_stands_follows_the_marks(type_: str, there: list[CloudObject], chosen: str | None) -> None:
-    """Today's mark comes before an older one; others of the name do not hinder it."""
-    one = select_owned_object(STACK, type_, "desk-1", there)
-    assert (one and one.id) == chosen
+def test_existing_object_is_selected_by_its_mark(type_: str, candidates: list[CloudObject], chosen: str | None) -> None:
+    """A current mark wins over a legacy one, and unrelated objects are ignored."""
+    selected = select_owned_object(STACK, type_, "desk-1", candidates)
+    assert (selected and selected.id) == chosen
 
 
 @pytest.mark.parametrize(
-    ("there", "words"),
+    ("candidates", "pattern"),
     [
-        ([found("a", description=OWN), found("b", description=OWN)], "several could be it: a, b; give the right one"),
         (
-            [found("b", description=OLDER), found("a", description=OLDER)],
-            "several could be it: a, b; give the right one",
+            [cloud_object("a", description=OWN), cloud_object("b", description=OWN)],
+            "a, b; .*govcloud quanzhou.donghai.health",
         ),
-        ([found("a", description="govcloud xiamen.a.b")], "a has its name and is of xiamen.a.b"),
-        ([found("a", description="of Wang")], "a has its name and is of an unknown owner"),
+        (
+            [cloud_object("b", description=OLDER), cloud_object("a", description=OLDER)],
+            "a, b; .*govcloud quanzhou.donghai.health",
+        ),
+        ([cloud_object("a", description="govcloud xiamen.a.b")], "^a .* xiamen.a.b"),
+        ([cloud_object("a", description="of Wang")], "^a .* unknown owner"),
     ],
 )
-def test_choice_that_is_unclear_is_refused(there: list[CloudObject], words: str) -> None:
-    """The objects are named, with whose they are or how to tell them apart."""
-    with pytest.raises(ResourceError, match=words):
-        select_owned_object(STACK, NETWORK, "health-extranet", there)
+def test_ambiguous_or_foreign_object_is_refused(candidates: list[CloudObject], pattern: str) -> None:
+    """The error names the objects and their owner, or the mark to set."""
+    with pytest.raises(ResourceError, match=pattern):
+        select_owned_object(STACK, NETWORK, "health-extranet", candidates)

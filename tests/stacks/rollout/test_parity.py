@@ -1,4 +1,4 @@
-"""Tests of department parity: sites compared with what the topology says."""
+"""Tests of department parity: sites compared with the topology."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ def with_department(summary: SiteSummary, name: str, department: DepartmentSumma
     return replace(summary, departments={**summary.departments, name: department})
 
 
-def test_expected_summary_same_departments_are_alike_at_their_sites() -> None:
-    """Two sites differ in which departments live there, in nothing else."""
+def test_department_is_expected_to_be_identical_at_all_its_sites() -> None:
+    """Two sites differ only in which departments they have."""
     east, west = expected("east"), expected("west")
 
     assert set(east.departments) - set(west.departments) == {"empty"}
@@ -32,13 +32,13 @@ def test_expected_summary_same_departments_are_alike_at_their_sites() -> None:
     assert (east.flavors, east.images) == (west.flavors, west.images)
 
 
-def test_compare_site_as_expected_has_no_rows() -> None:
-    """Nothing differs, nothing is said."""
+def test_site_as_expected_has_no_differences() -> None:
+    """Comparing identical summaries finds nothing."""
     assert compare_site("east", expected(), expected()) == ()
 
 
-def test_compare_quota_changed_by_hand_is_one_row() -> None:
-    """The row says where, what was wanted and what is there."""
+def test_changed_quota_is_one_difference() -> None:
+    """The difference has the location, the expected value and the actual value."""
     data = expected().departments["data"]
     changed = replace(data, quota={**data.quota, "cores": 99})
 
@@ -47,8 +47,8 @@ def test_compare_quota_changed_by_hand_is_one_row() -> None:
     )
 
 
-def test_compare_access_taken_and_given_by_hand_are_rows() -> None:
-    """A role that is missing and a role that nobody declared are both found."""
+def test_removed_and_added_roles_are_differences() -> None:
+    """Both a missing role and an undeclared role are found."""
     data = expected().departments["data"]
     stranger, own = ("visitors", "admin"), ("data-use", "member")
     changed = replace(data, access=(data.access - {own}) | {stranger})
@@ -59,8 +59,8 @@ def test_compare_access_taken_and_given_by_hand_are_rows() -> None:
     )
 
 
-def test_compare_things_missing_are_rows_of_their_aspect() -> None:
-    """Department, group, flavor and image are each named when they are gone."""
+def test_missing_objects_are_reported_by_aspect() -> None:
+    """A missing department, group, flavor and image are each named."""
     bare = SiteSummary({}, frozenset(), {}, frozenset())
     found = {(row.aspect, row.name) for row in compare_site("east", expected(), bare)}
 
@@ -70,8 +70,8 @@ def test_compare_things_missing_are_rows_of_their_aspect() -> None:
     assert (ParityAspect.IMAGE, "debian-12") in found
 
 
-def test_compare_flavor_of_another_size_is_one_row() -> None:
-    """A flavor made again by hand with other sizes under the same name is found."""
+def test_flavor_of_another_size_is_one_difference() -> None:
+    """A flavor re-created with the same name and other sizes is found."""
     actual = replace(expected(), flavors={**expected().flavors, "smallcity-1c-1g-10d": (1, 2, 10)})
 
     assert compare_site("east", expected(), actual) == (
@@ -79,8 +79,8 @@ def test_compare_flavor_of_another_size_is_one_row() -> None:
     )
 
 
-def test_compare_quota_that_a_site_cannot_tell_is_no_row() -> None:
-    """A site without block storage answers no block storage quota."""
+def test_quota_that_a_site_does_not_report_is_ignored() -> None:
+    """A site without block storage has no volume quota to compare."""
     data = expected().departments["data"]
     partial = replace(data, quota={k: v for k, v in data.quota.items() if k != "volumes"})
 

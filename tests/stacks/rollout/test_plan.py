@@ -1,4 +1,4 @@
-"""The decisions of a plan."""
+"""Tests of a plan's decisions: stack status, data loss and refusals."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ NONE: frozenset[str] = frozenset()
         (replace(RECORD, result=BuildResult.UNKNOWN), StackStatus.UNFINISHED),
     ],
 )
-def test_standing_of_a_shard_follows_its_record(record: BuildRecord | None, expected: StackStatus) -> None:
-    """Only a finished record of the same inputs, program and foundation lets a shard be skipped."""
+def test_stack_status_follows_its_record(record: BuildRecord | None, expected: StackStatus) -> None:
+    """A stack is unchanged only if it finished with the same inputs, program and foundation."""
     assert stack_status(SHARD, record, "p", "") is expected
 
 
@@ -42,51 +42,51 @@ def stack_of(kind: StackStatus, *changes: ResourceChange) -> StackPlan:
     return StackPlan("c.east.a", "east", "department", kind, changes)
 
 
-def asks(stack: StackPlan, replace_: frozenset[str] = NONE, delete: frozenset[str] = NONE) -> list[str]:
+def required_options(stack: StackPlan, replace_: frozenset[str] = NONE, delete: frozenset[str] = NONE) -> list[str]:
     return [loss.required_option for loss in find_losses(stack, lambda t: t == PROJECT, replace_, delete)]
 
 
 @pytest.mark.parametrize(("op", "option"), [(Op.DELETE, "--delete 'u'"), (Op.REPLACE, "--replace 'u'")])
-def test_losses_of_what_holds_data_need_to_be_named(op: Op, option: str) -> None:
-    """The exact option is given; naming the URN, and only in the right way, allows it."""
+def test_loss_of_a_stateful_resource_needs_permission(op: Op, option: str) -> None:
+    """Only the matching option with the resource's URN permits it."""
     stack = stack_of(StackStatus.CHANGED, ResourceChange(op, "u", PROJECT))
     named, other = (frozenset({"u"}), NONE) if op is Op.REPLACE else (NONE, frozenset({"u"}))
-    assert asks(stack) == [option]
-    assert asks(stack, other, named) == [option]
-    assert asks(stack, named, other) == [""]
+    assert required_options(stack) == [option]
+    assert required_options(stack, other, named) == [option]
+    assert required_options(stack, named, other) == [""]
 
 
-def test_losses_of_what_holds_no_data_need_no_name() -> None:
-    """They are listed and need nothing."""
-    assert asks(stack_of(StackStatus.CHANGED, ResourceChange(Op.DELETE, "u", GROUP))) == [""]
+def test_loss_of_a_stateless_resource_needs_no_permission() -> None:
+    """The loss is listed without a required option."""
+    assert required_options(stack_of(StackStatus.CHANGED, ResourceChange(Op.DELETE, "u", GROUP))) == [""]
 
 
 @pytest.mark.parametrize("named", ["c.east.a", "u"])
-def test_losses_of_a_removed_department_are_allowed_by_its_stack_or_project(named: str) -> None:
-    """One name is enough for all that is in the stack."""
+def test_removed_department_is_permitted_by_stack_or_project(named: str) -> None:
+    """One name permits deleting everything in the stack."""
     network = ResourceChange(Op.DELETE, "n", PROJECT + "x")
     gone = stack_of(StackStatus.REMOVED, ResourceChange(Op.DELETE, "u", PROJECT), network)
-    assert asks(gone) == ["--delete c.east.a", ""]
-    assert asks(gone, delete=frozenset({named})) == ["", ""]
+    assert required_options(gone) == ["--delete c.east.a", ""]
+    assert required_options(gone, delete=frozenset({named})) == ["", ""]
 
 
-def test_losses_of_a_living_stack_are_not_allowed_by_its_name() -> None:
-    """The name of a stack stands for its removal only."""
+def test_stack_name_permits_no_loss_in_a_remaining_stack() -> None:
+    """A stack's name only permits removing the whole stack."""
     stack = stack_of(StackStatus.CHANGED, ResourceChange(Op.DELETE, "u", PROJECT))
-    assert asks(stack, delete=frozenset({"c.east.a"})) == ["--delete 'u'"]
+    assert required_options(stack, delete=frozenset({"c.east.a"})) == ["--delete 'u'"]
 
 
-def test_losses_of_what_an_interrupted_run_left_unusable_need_no_name() -> None:
-    """Nothing can be lost with an object that nobody could ever use."""
+def test_loss_of_an_unusable_resource_needs_no_permission() -> None:
+    """A resource left half-created by an interrupted run holds no data."""
     stack = stack_of(StackStatus.UNFINISHED, ResourceChange(Op.REPLACE, "u", PROJECT))
-    assert asks(stack) == ["--replace 'u'"]
-    assert asks(replace(stack, unusable_urns=frozenset({"u"}))) == [""]
+    assert required_options(stack) == ["--replace 'u'"]
+    assert required_options(replace(stack, unusable_urns=frozenset({"u"}))) == [""]
 
 
-def test_losses_of_creations_are_none() -> None:
-    """Nothing is lost where nothing is destroyed."""
+def test_creates_and_updates_are_not_losses() -> None:
+    """Only deletions and replacements can lose data."""
     assert (
-        asks(
+        required_options(
             stack_of(StackStatus.NEW, ResourceChange(Op.CREATE, "u", PROJECT), ResourceChange(Op.UPDATE, "v", PROJECT))
         )
         == []
@@ -94,7 +94,7 @@ def test_losses_of_creations_are_none() -> None:
 
 
 def test_refusal_lists_each_option_once() -> None:
-    """The message can be copied into the next command."""
+    """The options can be copied into the next command."""
     gone = stack_of(
         StackStatus.REMOVED, ResourceChange(Op.DELETE, "u", PROJECT), ResourceChange(Op.DELETE, "v", PROJECT)
     )
@@ -103,11 +103,12 @@ def test_refusal_lists_each_option_once() -> None:
     assert report.exit_code == 4
     (refused,) = plan_refusals(report)
     assert refused.say("en").count("--delete c.east.a") == 1
-    assert "2 thing(s)" in refused.say("en")
+    assert refused.code == "data-loss-not-allowed"
+    assert " 2 " in refused.what.en
 
 
-def test_plan_of_what_no_cloud_can_do_is_refused_with_the_way_out() -> None:
-    """The servers, the size that they have, and what to write."""
+def test_shrinking_a_volume_is_refused_with_a_fix() -> None:
+    """The error names the server, the sizes and the value to set."""
     row = next(row for row in EFFECT_RULES if row.id == "refuse-volume")
     smaller = AffectedServers(
         row, "db", "db", (StackServer("db-east-1", "east", "c.east.a"),), ServerSize(10, 500), ServerSize(10, 400)
@@ -116,13 +117,14 @@ def test_plan_of_what_no_cloud_can_do_is_refused_with_the_way_out() -> None:
     (refused,) = plan_refusals(report)
 
     assert report.exit_code == 4
-    assert "db-east-1: volume_gb cannot go from 500 to 400" in refused.say("en")
-    assert "volume_gb: 500" in refused.say("zh")
+    assert refused.code == "disk-shrink-refused"
+    assert all(part in refused.what.en for part in ("db-east-1", "volume_gb", "500 to 400"))
+    assert all(part in refused.fix.zh for part in ("volume_gb", "500"))
     assert report.document()["servers"][0]["effect"] == "refused"
 
 
-def test_counts_leave_out_the_structure_of_the_program() -> None:
-    """Providers, components and the stack itself are nothing at a site."""
+def test_counts_include_only_cloud_resources() -> None:
+    """Providers, components and the stack itself are not counted."""
     kinds = ("pulumi:providers:openstack", "pulumi:pulumi:Stack", "govcloud:stacks:Foundation", GROUP)
     stack = stack_of(StackStatus.NEW, *(ResourceChange(Op.CREATE, kind, kind) for kind in kinds))
     assert stack.counts == {Op.CREATE: 1}

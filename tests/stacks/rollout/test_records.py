@@ -1,4 +1,4 @@
-"""The records of what was last built."""
+"""Tests of the build records."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ RECORD = BuildRecord(
 )
 
 
-def test_finish_then_read_gives_the_record_back(tmp_path: Path) -> None:
-    """What was written is read."""
+def test_finished_record_is_read_back(tmp_path: Path) -> None:
+    """A record is read exactly as it was written."""
     BuildRecordStore(tmp_path).finish(RECORD)
     assert BuildRecordStore(tmp_path).read() == {"c.east.a": RECORD}
 
 
 def test_begin_makes_the_record_unfinished(tmp_path: Path) -> None:
-    """A stack that was touched and not finished must not look unchanged."""
+    """A stack whose build started but did not finish must not look unchanged."""
     records = BuildRecordStore(tmp_path)
     records.finish(RECORD)
     records.begin(replace(RECORD, digest="d2"))
@@ -29,8 +29,8 @@ def test_begin_makes_the_record_unfinished(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "{", '{"stack": "c.east.a"}', "[]", '{"result": "fine"}'])
-def test_read_of_a_damaged_record_leaves_it_out(tmp_path: Path, text: str) -> None:
-    """A record that cannot be read makes its stack be looked at, not skipped."""
+def test_corrupt_record_is_omitted(tmp_path: Path, text: str) -> None:
+    """A stack with an unreadable record is planned again instead of skipped."""
     records = BuildRecordStore(tmp_path)
     records.finish(RECORD)
     records.finish(replace(RECORD, stack="c.east.b"))
@@ -39,12 +39,12 @@ def test_read_of_a_damaged_record_leaves_it_out(tmp_path: Path, text: str) -> No
 
 
 def test_read_of_a_missing_folder_is_empty(tmp_path: Path) -> None:
-    """A cloud never deployed has no records."""
+    """A cloud that was never deployed has no records."""
     assert BuildRecordStore(tmp_path / "none").read() == {}
 
 
 def test_forget_removes_the_record(tmp_path: Path) -> None:
-    """A destroyed stack leaves nothing."""
+    """A destroyed stack leaves no file behind."""
     records = BuildRecordStore(tmp_path)
     records.finish(RECORD)
     records.forget("c.east.a")

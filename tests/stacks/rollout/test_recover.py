@@ -1,4 +1,4 @@
-"""A second machine rebuilds the state of a city from what stands, with the real programs and the real engine."""
+"""Tests of rebuilding lost state from deployed resources, with the real program and engine."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from stacks.access import SiteAccess
+from stacks.encryption import open_secrets
 from stacks.engine.provider import Properties
 from stacks.engine.values import reveal_secrets
 from stacks.rollout import embedded
 from stacks.rollout.claims import NETWORK, PROJECT, ExistingObject, SiteClaims, match_claims
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.embedded import EmbeddedEngine
-from stacks.rollout.encryption import open_secrets
 from stacks.rollout.lost_ledger import SUBNET, ListedSubnet
 from stacks.rollout.options import RunOptions
 from stacks.rollout.owners import ALWAYS_MARKED, read_mark
@@ -47,8 +47,8 @@ STACKS = {f"smallcity.east.{shard}" for shard in ("foundation", "data", "empty",
 CHANGES = {"create", "update", "delete"}
 
 
-class City:
-    """Three sites in memory, the topology that they are built from, and the machines of two operators."""
+class DeployedCloud:
+    """Three in-memory sites, their topology, and the machines of two operators."""
 
     def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.folder, self.sites = folder, {site: MemorySite() for site in ("east", "west", "far")}
@@ -59,13 +59,13 @@ class City:
         self.path.write_text(yaml.safe_dump(content, allow_unicode=True), encoding="utf-8")
         (folder / "images").mkdir(exist_ok=True)
         (folder / "images" / "debian-12.raw").write_bytes(b"an image")
-        self.dark: set[str] = set()
+        self.unreachable_sites: set[str] = set()
         self.servers: dict[str, str] = {}
         self._monkeypatch = monkeypatch
         monkeypatch.setattr(embedded, "read_site_access", lambda entry: SiteAccess(auth_url=f"https://{entry}"))
-        self.sit_at("first")
+        self.switch_machine("first")
 
-    def sit_at(self, machine: str) -> None:
+    def switch_machine(self, machine: str) -> None:
         self._monkeypatch.setenv("GOVCLOUD_HOME", str(self.folder / machine))
         for site in self.sites.values():
             site.calls.clear()
@@ -75,7 +75,7 @@ class City:
         return Counter(f"{op} {type_}" for site in self.sites.values() for op, type_ in site.calls if op in CHANGES)
 
     def of(self, type_: str, site: str = "east") -> dict[str, Properties]:
-        return {id_: held for id_, (of, held) in self.sites[site].objects.items() if of == type_}
+        return {id_: properties for id_, (of, properties) in self.sites[site].objects.items() if of == type_}
 
     def make(self, workspace: Workspace, options: RunOptions, terminal: FakeTerminal) -> DeployBackends:
         secrets = open_secrets(workspace.home, os.environ, terminal.note)
@@ -87,7 +87,9 @@ class City:
         return self.sites[entry].connect(package, inputs)
 
     def _reach(self, sites: Mapping[str, str]) -> Mapping[str, GovcloudError]:
-        return {site: SiteUnreachable(Text("dark", "暗"), where=site) for site in sites if site in self.dark}
+        return {
+            site: SiteUnreachable(Text("dark", "暗"), where=site) for site in sites if site in self.unreachable_sites
+        }
 
     def _claims(self, sites: Mapping[str, str], shards: Sequence[Shard]) -> dict[str, SiteClaims | GovcloudError]:
         def seen(site: str) -> list[ExistingObject]:
@@ -100,9 +102,9 @@ class City:
         return {site: match_claims([s for s in shards if s.site == site], seen(site)) for site in sites}
 
     def subnets(self, sites: Mapping[str, str]) -> Mapping[str, Sequence[ListedSubnet] | GovcloudError]:
-        dark = self._reach(sites)
+        errors = self._reach(sites)
         return {
-            s: dark.get(s) or [ListedSubnet(o["name"], o["cidr"], read_mark(o)) for o in self.of(SUBNET, s).values()]
+            s: errors.get(s) or [ListedSubnet(o["name"], o["cidr"], read_mark(o)) for o in self.of(SUBNET, s).values()]
             for s in sites
         }
 
@@ -118,23 +120,23 @@ class City:
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> City:
-    """A city whose eastern site was built by the first machine."""
+def built(tmp_path_factory: pytest.TempPathFactory) -> DeployedCloud:
+    """A cloud whose east site was deployed from the first machine."""
     folder = tmp_path_factory.mktemp("built")
     with pytest.MonkeyPatch.context() as patched:
-        city = City(folder, patched)
+        city = DeployedCloud(folder, patched)
         city.deploy("east")
     return city
 
 
 @pytest.fixture
-def city(built: City, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> City:
-    """A copy of it; the test is at the second machine."""
+def city(built: DeployedCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> DeployedCloud:
+    """A copy of the deployed cloud, seen from the second machine."""
     copytree(built.folder, tmp_path, dirs_exist_ok=True)
-    city = City(tmp_path, monkeypatch)
+    city = DeployedCloud(tmp_path, monkeypatch)
     for name, site in city.sites.items():
         site.objects, site.numbers = deepcopy(built.sites[name].objects), itertools.count(1000)
-    city.sit_at("second")
+    city.switch_machine("second")
     return city
 
 
@@ -144,8 +146,8 @@ def new_key(folder: Path, kind: str = "ed25519", phrase: str = "") -> Path:
     return path
 
 
-def test_recovered_city_has_nothing_to_change(city: City) -> None:
-    """Refused before, rebuilt, and planned as it stands; only the accounts that build were changed."""
+def test_recovered_cloud_has_nothing_to_change(city: DeployedCloud) -> None:
+    """Recovery changes only the builder accounts, and the next plan is empty."""
     assert city.plan("east").exit_code == 4
     report = city.recover("east")
     changed = city.changes()
@@ -165,31 +167,31 @@ def test_recovered_city_has_nothing_to_change(city: City) -> None:
     }
 
 
-def test_recovered_state_holds_what_the_lost_one_held(city: City, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each resource with the id it had, and the outputs that inventories read."""
+def test_recovered_state_equals_the_lost_state(city: DeployedCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Resource ids and the outputs that inventories read are the same."""
 
-    def held() -> dict[str, Any]:
+    def read_state() -> dict[str, Any]:
         home = get_state_directory("smallcity", os.environ)
         engine = EmbeddedEngine(
             home.states, open_secrets(home, os.environ, lambda _: None), city._connect, city.folder, 4
         )
         outputs = {stack: reveal_secrets(dict(engine._outputs(stack) or {})) for stack in STACKS}
-        for told in outputs.values():
-            told.pop("private_key", None)
+        for stack_outputs in outputs.values():
+            stack_outputs.pop("private_key", None)
         ids = {
             r["urn"]: r.get("id") for stack in STACKS for r in engine.resources(stack) if r["type"][:9] == "openstack"
         }
         return {"outputs": outputs, "ids": ids}
 
     city.recover("east")
-    recovered = held()
+    recovered = read_state()
     monkeypatch.setenv("GOVCLOUD_HOME", str(city.folder / "first"))
-    assert recovered == held()
+    assert recovered == read_state()
     assert len(recovered["ids"]) > 80
 
 
-def test_recovery_tells_of_private_keys_that_are_lost(city: City) -> None:
-    """It is no full success, and says how to get in again; servers are told of before the state counts."""
+def test_recovery_reports_lost_private_keys(city: DeployedCloud) -> None:
+    """The exit code is 1, the report explains --key, and service servers are passed on."""
     report = city.recover("east")
     problems = {row.stack: row.problems for row in report.rows if row.problems}
     assert report.exit_code == 1
@@ -200,18 +202,18 @@ def test_recovery_tells_of_private_keys_that_are_lost(city: City) -> None:
     assert set(city.servers.values()) < set(city.of("openstack:compute/instance:Instance"))
 
 
-def test_operators_own_key_takes_the_place_of_lost_ones(city: City, tmp_path: Path) -> None:
-    """Also afterwards: the pairs become his, no server is touched, and nothing is left to change."""
+def test_operator_key_replaces_lost_keys(city: DeployedCloud, tmp_path: Path) -> None:
+    """A second recovery with --key replaces the key pairs without changing any server."""
     key = new_key(tmp_path)
     city.recover("east")
-    city.sit_at("second")
+    city.switch_machine("second")
     report = city.recover("east", keys=[key])
 
     assert (report.exit_code, {row.stack for row in report.rows}) == (
         0,
         {"smallcity.east.data", "smallcity.east.roads"},
     )
-    assert {held["publicKey"] for held in city.of(KEYPAIR).values()} == {read_private_key(key).public}
+    assert {properties["publicKey"] for properties in city.of(KEYPAIR).values()} == {read_private_key(key).public}
     assert city.changes() == {f"update {USER}": 2, f"delete {KEYPAIR}": 2, f"create {KEYPAIR}": 2}
     assert city.plan("east").stacks_to_run == ()
     assert key.read_text() not in "".join(
@@ -219,50 +221,59 @@ def test_operators_own_key_takes_the_place_of_lost_ones(city: City, tmp_path: Pa
     )
 
 
-def test_private_key_of_a_pair_is_put_back(city: City, tmp_path: Path) -> None:
-    """Whoever still has it changes nothing at the site."""
+def test_original_private_key_is_restored(city: DeployedCloud, tmp_path: Path) -> None:
+    """Supplying the key of an existing pair leaves the pair unchanged."""
     keys = [new_key(tmp_path, "rsa"), new_key(tmp_path)]
-    for held in city.of(KEYPAIR).values():
-        held["publicKey"] = f"{read_private_key(keys[1]).public} made by Nova"
+    for properties in city.of(KEYPAIR).values():
+        properties["publicKey"] = f"{read_private_key(keys[1]).public} made by Nova"
     assert city.recover("east", keys=keys).exit_code == 0
     assert city.changes() == {f"update {USER}": 3}
 
 
-def test_key_that_cannot_be_used_is_refused(tmp_path: Path) -> None:
-    """Neither a file that is none nor one sealed by a passphrase; nothing of it is in the message."""
+def test_unusable_private_key_is_refused(tmp_path: Path) -> None:
+    """A file that is not a key and a key with a passphrase are both invalid input."""
     (tmp_path / "text").write_text("not a key")
     for path in (tmp_path / "text", new_key(tmp_path, phrase="sealed")):
-        with pytest.raises(GovcloudError, match="no private key that can be used") as refused:
+        with pytest.raises(GovcloudError) as refused:
             read_private_key(path)
+        assert refused.value.code == "private-key-unusable"
         assert refused.value.exit_code == 3
 
 
-def test_recovery_not_confirmed_touches_nothing(city: City) -> None:
-    """The question says what old states lose."""
-    with pytest.raises(GateRefused, match="not confirmed"):
+def test_unconfirmed_recovery_changes_nothing(city: DeployedCloud) -> None:
+    """Neither the sites nor the local records change."""
+    with pytest.raises(GateRefused) as caught:
         city.recover("east", says="no")
+    assert caught.value.code == "not-confirmed"
     assert (city.changes(), records_of(city.folder / "second")) == ({}, {})
 
 
-def test_stack_that_is_unclear_is_left_out(city: City) -> None:
-    """Two networks that could be it: the department stays unknown, the others count; marked, it is found."""
+def test_stack_with_an_ambiguous_resource_is_not_recovered(city: DeployedCloud) -> None:
+    """The other stacks are recovered, and this one once its mark is unique."""
     type_, name = NETWORK, "data-extranet"
-    ((id_, held),) = ((id_, held) for id_, held in city.of(type_).items() if held["name"] == name)
-    city.sites["east"].objects["#twin#"] = (type_, dict(held))
+    ((id_, properties),) = (
+        (id_, properties) for id_, properties in city.of(type_).items() if properties["name"] == name
+    )
+    city.sites["east"].objects["#twin#"] = (type_, dict(properties))
     report = city.recover("east")
 
     assert {row.stack for row in report.rows} == STACKS - {"smallcity.east.data"}
-    assert f"Network {name}: several could be it: {', '.join(sorted((id_, '#twin#')))}" in report.messages[0].say("en")
+    assert f"Network {name}: " in report.messages[0].what.en
+    assert ", ".join(sorted((id_, "#twin#"))) in report.messages[0].what.en
     assert city.plan("east").exit_code == 4
 
-    city.sites["east"].objects["#twin#"] = (type_, {**held, "description": "a copy of Wang's"})
+    city.sites["east"].objects["#twin#"] = (type_, {**properties, "description": "a copy of Wang's"})
     assert {row.stack for row in city.recover("east").rows} == {"smallcity.east.data"}
     assert city.plan("east").stacks_to_run == ()
 
 
-def test_object_that_is_missing_is_planned_and_no_more(city: City) -> None:
-    """What was deleted by hand is made by the next deployment."""
-    (id_,) = (id_ for id_, held in city.of("openstack:identity/groupV3:GroupV3").items() if held["name"] == "roads-use")
+def test_missing_object_is_planned_after_recovery(city: DeployedCloud) -> None:
+    """The next deploy creates what was deleted manually."""
+    (id_,) = (
+        id_
+        for id_, properties in city.of("openstack:identity/groupV3:GroupV3").items()
+        if properties["name"] == "roads-use"
+    )
     city.sites["east"].objects.pop(id_)
     city.recover("east")
     plan = city.plan("east")
@@ -272,13 +283,13 @@ def test_object_that_is_missing_is_planned_and_no_more(city: City) -> None:
     }
 
 
-def test_city_from_before_the_marks_gets_them_with_the_next_deployment(city: City) -> None:
-    """Recognised by what versions before wrote; marking it is all that is planned."""
-    for type_, held in city.sites["east"].objects.values():
-        server = str(held.get("description") or "").split()[2:]
-        held["description"] = "govcloud smallcity data" if type_ in ALWAYS_MARKED else "".join(server)
-        held.pop("properties", None)
-        (held.get("metadata") or {}).pop("govcloud", None)
+def test_cloud_with_legacy_marks_is_recovered(city: DeployedCloud) -> None:
+    """The next plan only updates the objects, to add current marks."""
+    for type_, properties in city.sites["east"].objects.values():
+        server = str(properties.get("description") or "").split()[2:]
+        properties["description"] = "govcloud smallcity data" if type_ in ALWAYS_MARKED else "".join(server)
+        properties.pop("properties", None)
+        (properties.get("metadata") or {}).pop("govcloud", None)
     report = city.recover("east")
     assert report.errors == ()
 
@@ -286,8 +297,8 @@ def test_city_from_before_the_marks_gets_them_with_the_next_deployment(city: Cit
     assert set(city.plan("east").counts("east")) == {"same", "update"}
 
 
-def test_lost_ledger_is_read_back_from_the_subnets(city: City, tmp_path: Path) -> None:
-    """Also numbers that no hash would give."""
+def test_lost_ledger_is_rebuilt_from_the_subnets(city: DeployedCloud, tmp_path: Path) -> None:
+    """The rebuilt ledger has the original entries."""
     file = tmp_path / "city.addresses.yaml"
     before = file.read_text()
     file.unlink()
@@ -297,29 +308,33 @@ def test_lost_ledger_is_read_back_from_the_subnets(city: City, tmp_path: Path) -
     assert city.plan("east").stacks_to_run == ()
 
 
-def test_lost_ledger_waits_for_a_dark_site(city: City, tmp_path: Path) -> None:
-    """Its numbers cannot be guessed."""
+def test_lost_ledger_is_not_rebuilt_while_a_site_is_unreachable(city: DeployedCloud, tmp_path: Path) -> None:
+    """The addresses of an unreachable site cannot be guessed."""
     (tmp_path / "city.addresses.yaml").unlink()
-    city.dark = {"far"}
-    with pytest.raises(GateRefused, match="its addresses are not known"):
+    city.unreachable_sites = {"far"}
+    with pytest.raises(GateRefused) as caught:
         city.recover("east")
+    assert caught.value.code == "site-subnets-unreadable"
     assert not (tmp_path / "city.addresses.yaml").exists()
 
 
-def test_ledger_of_another_city_is_refused(city: City, tmp_path: Path) -> None:
-    """Under other addresses every network would be planned anew."""
+def test_ledger_of_another_cloud_is_refused(city: DeployedCloud, tmp_path: Path) -> None:
+    """With other addresses, every network would be replaced."""
     file = tmp_path / "city.addresses.yaml"
     content = yaml.safe_load(file.read_text())
     content["departments"]["data"] += 1
     file.write_text(yaml.safe_dump(content, sort_keys=False))
-    with pytest.raises(GateRefused, match="data-extranet stands at east as"):
+    with pytest.raises(GateRefused, match="data-extranet at east") as caught:
         city.recover("east")
+    assert caught.value.code == "ledger-deployment-mismatch"
     assert city.changes() == {}
 
 
-def test_recovery_with_a_dark_site_does_the_others(city: City, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The dark one is told; where nothing stands, nothing is rebuilt."""
-    city.dark = {"far"}
+def test_recovery_with_an_unreachable_site_recovers_the_others(
+    city: DeployedCloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The unreachable site is reported, and an empty site is skipped."""
+    city.unreachable_sites = {"far"}
     report = city.recover()
     assert (report.exit_code, {row.stack for row in report.rows}) == (5, STACKS)
     assert [message.where for message in report.messages] == ["far"]
@@ -328,9 +343,9 @@ def test_recovery_with_a_dark_site_does_the_others(city: City, monkeypatch: pyte
     assert json.dumps(document)
 
 
-def test_recovery_where_all_is_known_does_nothing(city: City) -> None:
-    """It may be repeated."""
+def test_repeated_recovery_does_nothing(city: DeployedCloud) -> None:
+    """With complete state, recovery neither prompts nor changes anything."""
     city.recover("east")
-    city.sit_at("second")
+    city.switch_machine("second")
     report = city.recover("east", says="never asked")
     assert (report.exit_code, report.rows, city.changes()) == (0, (), {})

@@ -1,4 +1,4 @@
-"""A deployment of the program itself over sites in memory: servers that must stop wait for their turn."""
+"""Tests of deploying server changes with the real program against in-memory sites."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ pytestmark = pytest.mark.slow
 DATABASES = ("citizen-db-east-1", "citizen-db-west-1", "citizen-db-far-1")
 
 
-class Town:
-    """The small city in a folder, with its sites in memory."""
+class SmallCloud:
+    """The small cloud in a folder, with its sites in memory."""
 
     def __init__(self, folder: Path) -> None:
         self.folder, self.site, self.data = folder, MemorySite(), small.topology()
@@ -52,7 +52,7 @@ class Town:
     def make(self, workspace: Workspace, options: RunOptions, _: FakeTerminal) -> DeployBackends:
         engine = EmbeddedEngine(workspace.home.states, SecretsCipher("words"), self.site.connect, workspace.folder, 4)
         return DeployBackends(
-            lambda _: engine, lambda _: {}, lambda *_: {}, lambda sites, _: dict.fromkeys(sites, NOBODY)
+            lambda _: engine, lambda _: {}, lambda *_: {}, lambda sites, _: dict.fromkeys(sites, NO_CLAIMS)
         )
 
     def write(self) -> Path:
@@ -71,23 +71,23 @@ class Town:
         return {str(one["name"]): names.get(str(one["flavorId"]), "gone") for one in servers}
 
 
-NOBODY = SiteClaims({})
+NO_CLAIMS = SiteClaims({})
 
 
 @pytest.fixture
-def town(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Town:
+def town(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SmallCloud:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.setattr(embedded, "read_site_access", lambda _: REACH)
-    made = Town(tmp_path)
+    made = SmallCloud(tmp_path)
     assert made.deploy().exit_code == 0
     return made
 
 
-def test_database_gets_its_size_server_by_server_and_later_goes_on(town: Town) -> None:
-    """Where the second does not come back, the third keeps its size; the next deployment changes it alone."""
+def test_database_resize_stops_on_failure_and_resumes(town: SmallCloud) -> None:
+    """If the second server does not recover, the next deploy resizes the third."""
     town.data["services"]["citizen-db"]["flavor"] = {"vcpus": 2, "ram_gb": 8, "disk_gb": 10}
-    (told,) = preview(town.write(), RunOptions(), FakeTerminal(), town.make).affected_servers
-    assert {server.name for server in told.servers} == set(DATABASES)
+    (affected,) = preview(town.write(), RunOptions(), FakeTerminal(), town.make).affected_servers
+    assert {server.name for server in affected.servers} == set(DATABASES)
     seen: list[int] = []
 
     def turn(_: str, servers: Sequence[str], __: Event) -> str:
@@ -108,24 +108,23 @@ def test_database_gets_its_size_server_by_server_and_later_goes_on(town: Town) -
 
 
 @pytest.mark.parametrize(
-    ("field", "value", "way_out"),
-    [("volume_gb", 40, "volume_gb: 50"), ("flavor", {"vcpus": 1, "ram_gb": 1, "disk_gb": 5}, "disk_gb: 10")],
+    ("field", "value", "advice"),
+    [("volume_gb", 40, "volume_gb to 50"), ("flavor", {"vcpus": 1, "ram_gb": 1, "disk_gb": 5}, "disk_gb to 10")],
 )
-def test_what_would_have_to_shrink_is_refused_before_anything_changes(
-    town: Town, field: str, value: Any, way_out: str
-) -> None:
-    """With the size to write."""
+def test_shrinking_a_disk_is_refused_before_any_change(town: SmallCloud, field: str, value: Any, advice: str) -> None:
+    """The error gives the size to set."""
     town.data["services"]["citizen-db"][field] = value
     town.site.calls.clear()
     with pytest.raises(GateRefused) as refused:
         town.deploy()
 
-    assert way_out in refused.value.say("en")
+    assert refused.value.code == "disk-shrink-refused"
+    assert advice in refused.value.fix.en
     assert {call for call, _ in town.site.calls} <= {"invoke"}
 
 
-def test_server_is_not_moved_to_another_address(town: Town) -> None:
-    """An older ledger is completed by a deployment that changes nothing; one that would move a server is refused."""
+def test_change_of_a_server_address_is_refused(town: SmallCloud) -> None:
+    """Deploy completes an older ledger and refuses one that would move a server."""
     path = ledger.ledger_path(town.write())
     whole = ledger.read_ledger(path)
     ledger.write_ledger(path, replace(whole, servers={}))
@@ -133,5 +132,6 @@ def test_server_is_not_moved_to_another_address(town: Town) -> None:
     assert ledger.read_ledger(path) == whole
 
     ledger.write_ledger(path, replace(whole, servers={key: (number + 1) % 8 for key, number in whole.servers.items()}))
-    with pytest.raises(GateRefused, match=r"other addresses: .*citizen-db-east-1 10\."):
+    with pytest.raises(GateRefused, match=r"citizen-db-east-1 10\.") as caught:
         town.deploy()
+    assert caught.value.code == "server-address-change"

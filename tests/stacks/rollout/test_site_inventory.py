@@ -1,4 +1,4 @@
-"""What a site has, read from a local OpenStack."""
+"""Tests of reading a site's inventory from a fake OpenStack API."""
 
 from __future__ import annotations
 
@@ -16,7 +16,9 @@ from tests.health.preflight import stock_site
 from tests.stacks import small
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
-pytestmark = pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK50Warning")  # of its own doing
+pytestmark = pytest.mark.filterwarnings(
+    "ignore::openstack.warnings.RemovedInSDK50Warning"
+)  # raised inside openstacksdk
 CLOUD, PROJECT = "smallcity", "p1"
 VERSIONS = {"identity": "v3.14", "network": "v2.0", "compute": "v2.1", "image": "v2.16", "block-storage": "v3.70"}
 EMPTY = {
@@ -39,8 +41,8 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
     fake = stock_site.stock_site()
     for service, version in VERSIONS.items():
         links = [{"rel": "self", "href": f"{fake.url}/{service}{VERSION_SUFFIXES.get(service, '')}/"}]
-        told = {"id": version, "status": "CURRENT", "links": links}
-        stock_site.instead(fake, f"/{service}", answer(200, {"versions": [told]}))
+        version_info = {"id": version, "status": "CURRENT", "links": links}
+        stock_site.instead(fake, f"/{service}", answer(200, {"versions": [version_info]}))
     for path, key in EMPTY.items():
         stock_site.instead(fake, path, answer(200, {key: []}))
     stock_site.instead(fake, "/identity/v3/projects", answer(200, {"projects": [{"id": PROJECT, "name": "data"}]}))
@@ -59,23 +61,24 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSite]:
 
 
 def quota() -> dict[str, int]:
-    """Return what the site tells of the department's quota."""
-    world = read_site_inventories({"east": "east"}, CLOUD, 4)["east"]
-    assert not isinstance(world, GovcloudError), world.what.en
-    return dict(world.summary.departments["data"].quota)
+    """Return the department's quota as the site reports it."""
+    inventory = read_site_inventories({"east": "east"}, CLOUD, 4)["east"]
+    assert not isinstance(inventory, GovcloudError), inventory.what.en
+    return dict(inventory.summary.departments["data"].quota)
 
 
-def test_claims_at_a_busy_site_are_told_in_its_own_words(site: FakeSite) -> None:
-    """Nothing is planned there, and the message says what to do."""
+def test_claims_error_includes_the_api_message(site: FakeSite) -> None:
+    """HTTP 503 counts as an unreachable site, and the error names the service."""
     stock_site.instead(site, "/network/v2.0/networks", answer(503, {"message": "come back later"}))
     found = read_claims({"east": "east"}, [shard for shard in small.shards() if shard.site == "east"])["east"]
     assert isinstance(found, SiteUnreachable)
-    assert found.what.en == "network answers 503: come back later"
-    assert "try again" in found.fix.en
+    assert found.code == "site-api-server-error"
+    assert all(part in found.what.en for part in ("network", "503", "come back later"))
+    assert "network" in found.fix.en
 
 
-def test_world_of_a_site_without_block_storage_is_read_all_the_same(site: FakeSite) -> None:
-    """A department may live where nothing holds volumes: its other quotas are compared."""
+def test_inventory_is_read_without_block_storage(site: FakeSite) -> None:
+    """The other quotas are still read at a site without volumes."""
     assert quota() == {"cores": 4, "ram_mb": 8, "servers": 2, "volumes": 3, "disk_gb": 9}
     del site.services["block-storage"]
     assert quota() == {"cores": 4, "ram_mb": 8, "servers": 2}

@@ -1,4 +1,4 @@
-"""Asking sites: each trouble has its name, a dark one is told soon, a slow one is waited for."""
+"""Tests of querying sites: error causes, fast failure of unreachable sites, and timeouts."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from govcloud.errors import GovcloudError, SiteUnreachable
-from stacks.rollout.sites import check_site_logins, require_reachable
+from stacks.rollout.sites import check_site_logins, query_sites, require_reachable
 from tests.stacks.engine.openstack.certificates import secured
 from tests.stacks.engine.openstack.fake_site import FakeSite
 
@@ -30,7 +30,7 @@ def _no_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Entry], None]:
-    """Write the clouds.yaml of these sites; what is said of each goes over a login that is right."""
+    """Return a function that writes clouds.yaml entries, each with valid credentials and any overrides."""
 
     def write_entries(sites: Entry) -> None:
         account = {
@@ -50,7 +50,7 @@ def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Entry], 
     return write_entries
 
 
-def told(write: Callable[[Entry], None], url: str, **more: Any) -> GovcloudError | None:
+def login_error(write: Callable[[Entry], None], url: str, **more: Any) -> GovcloudError | None:
     write({"a": (url, more)})
     return check_site_logins({"a": "a"}, {"a": 5.0}).get("a")
 
@@ -67,112 +67,121 @@ def serving(**settings: Any) -> Iterator[FakeSite]:
 @pytest.mark.parametrize(
     ("fault", "expected"),
     [
-        ({}, ("signed by an authority that is not known", "cacert")),
-        ({"days": (-9, -1)}, ("has expired", "renewed")),
-        ({"days": (1, 9)}, ("not valid yet", "clock")),
-        ({"address": "192.0.2.1"}, ("is for another name", "auth_url")),
+        ({}, ("api-certificate-untrusted", "cacert")),
+        ({"days": (-9, -1)}, ("api-certificate-expired", "renew")),
+        ({"days": (1, 9)}, ("api-certificate-premature", "clock")),
+        ({"address": "192.0.2.1"}, ("api-certificate-name-mismatch", "auth_url")),
     ],
 )
-def test_certificate_that_is_refused_is_called_by_its_fault(
+def test_rejected_certificate_is_reported_with_its_cause(
     write: Callable[[Entry], None], tmp_path: Path, fault: Any, expected: tuple[str, str]
 ) -> None:
-    """Not a site that does not answer; with the authority named, one without a fault is accepted."""
+    """The site does not count as unreachable, and a valid certificate passes with its CA."""
     tls, authority = secured(tmp_path, **fault)
     with serving(tls=tls) as site:
         url = f"{site.url}/identity/v3"
-        error = told(write, url, **({"cacert": str(authority)} if fault else {}))
+        error = login_error(write, url, **({"cacert": str(authority)} if fault else {}))
         assert error is not None
         assert not isinstance(error, SiteUnreachable)
         assert error.exit_code == 5
-        assert expected[0] in error.what.en
+        assert error.code == expected[0]
         assert expected[1] in error.fix.en
-        assert (told(write, url, cacert=str(authority)) is None) == (not fault)
+        assert (login_error(write, url, cacert=str(authority)) is None) == (not fault)
 
 
-def test_authority_below_the_home_is_found(
+def test_ca_path_under_the_home_directory_is_expanded(
     write: Callable[[Entry], None], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """And one that is not there is an input to correct."""
+    """A CA file that does not exist is invalid input."""
     tls, _ = secured(tmp_path)
     monkeypatch.setenv("HOME", str(tmp_path))
     with serving(tls=tls) as site:
-        assert told(write, f"{site.url}/identity/v3", cacert="~/authority.pem") is None
-        error = told(write, f"{site.url}/identity/v3", cacert="~/other.pem")
+        assert login_error(write, f"{site.url}/identity/v3", cacert="~/authority.pem") is None
+        error = login_error(write, f"{site.url}/identity/v3", cacert="~/other.pem")
     assert error is not None
     assert error.exit_code == 3
     assert f"{tmp_path}/other.pem" in error.what.en
 
 
-def test_proxy_that_is_dead_is_no_dead_site(write: Callable[[Entry], None], monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is named, without its account; for a host that is excepted it does not matter."""
-    with serving() as site, socket.socket() as shut:
-        shut.bind(("127.0.0.1", 0))
-        place = f"127.0.0.1:{shut.getsockname()[1]}"
-        monkeypatch.setenv("http_proxy", f"http://me:hunter2@{place}")
-        error = told(write, f"{site.url}/identity/v3")
+def test_failed_proxy_is_not_an_unreachable_site(
+    write: Callable[[Entry], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The error names the proxy without its password, and no_proxy bypasses it."""
+    with serving() as site, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        proxy = f"127.0.0.1:{closed.getsockname()[1]}"
+        monkeypatch.setenv("http_proxy", f"http://me:hunter2@{proxy}")
+        error = login_error(write, f"{site.url}/identity/v3")
         monkeypatch.setenv("no_proxy", "127.0.0.1")
-        assert told(write, f"{site.url}/identity/v3") is None
+        assert login_error(write, f"{site.url}/identity/v3") is None
     assert error is not None
     assert not isinstance(error, SiteUnreachable)
-    assert f"the proxy http://{place}" in error.what.en
+    assert error.code == "api-proxy-failed"
+    assert f"http://{proxy}" in error.what.en
     assert "NO_PROXY" in error.fix.zh
     assert "hunter2" not in error.say("en")
 
 
-def test_address_without_keystone_is_an_input_to_correct(write: Callable[[Entry], None]) -> None:
-    """Its path is wrong, with and without a version; nobody's credentials are."""
+def test_url_without_keystone_is_invalid_input(write: Callable[[Entry], None]) -> None:
+    """A wrong path is reported as such, with or without an API version."""
     with serving() as site:
         for path in ("/v3", "/wrong"):
-            error = told(write, site.url + path)
+            error = login_error(write, site.url + path)
             assert error is not None
             assert error.exit_code == 3
-            assert f"no Keystone at {site.url}{path}" in error.what.en
+            assert error.code == "keystone-not-found"
+            assert f"{site.url}{path}" in error.what.en
 
 
-@pytest.mark.parametrize(("status", "expected"), [(401, "credentials"), (403, "may not do this"), (500, "HTTP 500")])
-def test_refused_login_tells_who_from_what_one_may(write: Callable[[Entry], None], status: int, expected: str) -> None:
-    """401 is about who we are, 403 about what we may."""
+@pytest.mark.parametrize(
+    ("status", "expected"), [(401, "api-credentials-rejected"), (403, "api-permission-denied"), (500, "site-api-error")]
+)
+def test_rejected_login_is_reported_by_http_status(write: Callable[[Entry], None], status: int, expected: str) -> None:
+    """401 means wrong credentials, 403 missing permission, and 500 an API error."""
     with serving() as site:
         site.login_status = status
-        error = told(write, f"{site.url}/identity/v3")
+        error = login_error(write, f"{site.url}/identity/v3")
     assert error is not None
     assert not isinstance(error, SiteUnreachable)
     assert error.exit_code == 5
-    assert expected in error.what.en
+    assert error.code == expected
+    assert status < 500 or "HTTP 500" in error.what.en
 
 
-def test_plain_server_behind_https_says_so(write: Callable[[Entry], None]) -> None:
-    """A frequent slip."""
+def test_https_url_of_a_plain_http_server_is_reported(write: Callable[[Entry], None]) -> None:
+    """The error says that the server does not offer TLS."""
     with serving() as site:
-        error = told(write, site.url.replace("http:", "https:") + "/v3")
+        error = login_error(write, site.url.replace("http:", "https:") + "/v3")
     assert error is not None
-    assert "speaks no TLS" in error.what.en
+    assert error.code == "api-tls-not-offered"
 
 
 @contextmanager
-def deaf() -> Iterator[str]:
-    """Yield an address that takes no connection: its queue is full."""
-    with socket.socket() as door, socket.socket() as first, socket.socket() as second:
-        door.bind(("127.0.0.1", 0))
-        door.listen(0)
+def unresponsive_url() -> Iterator[str]:
+    """Yield a URL that accepts no connection, because its listen queue is full."""
+    with socket.socket() as listener, socket.socket() as first, socket.socket() as second:
+        listener.bind(("127.0.0.1", 0))
+        listener.listen(0)
         for filler in (first, second):
             filler.setblocking(False)
-            filler.connect_ex(door.getsockname())
-        yield f"http://127.0.0.1:{door.getsockname()[1]}"
+            filler.connect_ex(listener.getsockname())
+        yield f"http://127.0.0.1:{listener.getsockname()[1]}"
 
 
 @pytest.mark.slow
-def test_slow_site_is_waited_for_and_a_dark_one_is_not(write: Callable[[Entry], None]) -> None:
-    """All at once: the dark one is given up by connecting, the slow one has the time of an answer."""
-    with serving() as site, deaf() as dark:
+def test_slow_site_is_awaited_and_unreachable_site_fails_fast(write: Callable[[Entry], None]) -> None:
+    """The connect timeout is short, and the API timeout is per site."""
+    with serving() as site, unresponsive_url() as unresponsive:
         site.login_seconds = 3.0
-        write({"slow": (f"{site.url}/identity/v3", {}), "dark": (f"{dark}/v3", {})})
+        write({"slow": (f"{site.url}/identity/v3", {}), "dark": (f"{unresponsive}/v3", {})})
         check_site_logins({}, {})
-        began = time.monotonic()
+        started_at = time.monotonic()
         assert set(check_site_logins({"dark": "dark"}, {"dark": 60.0})) == {"dark"}
-        assert time.monotonic() - began < 3
+        assert time.monotonic() - started_at < 3
         found = check_site_logins({"slow": "slow", "dark": "dark"}, {"slow": 10.0, "dark": 10.0})
-        assert "takes no connection within 2 s" in found.pop("dark").what.en
+        error = found.pop("dark")
+        assert error.code == "site-unreachable"
+        assert " 2 s" in error.what.en
         assert not found
         late = check_site_logins({"slow": "slow"}, {"slow": 1.0})["slow"]
     assert isinstance(late, SiteUnreachable)
@@ -180,27 +189,45 @@ def test_slow_site_is_waited_for_and_a_dark_one_is_not(write: Callable[[Entry], 
 
 
 @pytest.mark.slow
-def test_name_that_is_looked_up_for_long_holds_nobody_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A name server may be at the dark site."""
+def test_slow_dns_lookup_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The DNS server may be at the unreachable site."""
 
     def look_up(*_: Any, **__: Any) -> None:
         time.sleep(2)
         raise socket.gaierror
 
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
-    began = time.monotonic()
-    with pytest.raises(SiteUnreachable, match=r"api\.example:5000 takes no connection"):
+    started_at = time.monotonic()
+    with pytest.raises(SiteUnreachable, match=r"api\.example:5000 .* 0\.2 s"):
         require_reachable("http://api.example:5000/v3", 0.2)
-    assert time.monotonic() - began < 1.5
+    assert time.monotonic() - started_at < 1.5
     time.sleep(1.5)  # the thread that was left behind ends before the patch does
 
 
-def test_site_without_a_way_to_it_says_the_kernels_reason(monkeypatch: pytest.MonkeyPatch) -> None:
-    """At once: nothing took two seconds."""
+def test_unroutable_site_reports_the_system_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error gives the operating system's reason instead of a timeout."""
 
     def unreachable(*_: Any) -> None:
         raise OSError(errno.EHOSTUNREACH, "No route to host")
 
     monkeypatch.setattr(socket, "create_connection", unreachable)
-    with pytest.raises(SiteUnreachable, match=r"dark: 192\.0\.2\.1:5000: No route to host"):
+    with pytest.raises(SiteUnreachable, match=r"192\.0\.2\.1:5000: No route to host"):
         require_reachable("http://192.0.2.1:5000/v3")
+
+
+@pytest.mark.parametrize("response", [[], {}, 0, False, None])
+def test_empty_response_is_not_a_timeout(monkeypatch: pytest.MonkeyPatch, response: object) -> None:
+    """A site that responds with an empty result, such as no subnets, has responded."""
+    monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
+
+    assert query_sites({"a": "a"}, lambda *_: response, {"a": 20.0}) == {"a": response}
+
+
+def test_query_that_raises_reports_an_invalid_response(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An unexpected exception in a query becomes that site's error."""
+    monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
+
+    error = query_sites({"a": "a"}, lambda *_: int("not a number"), {"a": 20.0})["a"]
+
+    assert isinstance(error, GovcloudError)
+    assert (error.code, error.where) == ("site-response-invalid", "a")

@@ -1,4 +1,4 @@
-"""States moved in and out, listed, checked."""
+"""Tests of listing, verifying, exporting and importing stack states."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ import pytest
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import StateDirectory
+from stacks.encryption import open_secrets
 from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from stacks.engine.values import mark_secret
-from stacks.rollout.encryption import open_secrets
 from stacks.rollout.records import BuildRecord, BuildRecordStore, BuildResult
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.states import export_state, import_state, list_states, verify_states
@@ -48,14 +48,14 @@ def state(home: StateDirectory) -> StackState:
     return state
 
 
-def test_listing_counts_objects_and_knows_states_without_a_record(home: StateDirectory, state: StackState) -> None:
-    """A state alone is unfinished, so that the next deploy looks at it."""
+def test_state_without_a_record_is_listed_as_unfinished(home: StateDirectory, state: StackState) -> None:
+    """The listing counts its resources, and the next deploy plans it again."""
     row = list_states(None).rows[0]
     assert (row.stack, row.engine, row.result, row.resources) == (STACK, "embedded", "acting", 1)
 
 
 def test_export_then_import_gives_the_same_state(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
-    """What goes out comes in again, secrets sealed on the way."""
+    """Secrets are encrypted in the export and readable after the import."""
     text = export_state(STACK)
     assert json.loads(text)["version"] == 3
     assert "dark" not in text
@@ -69,48 +69,53 @@ def test_export_then_import_gives_the_same_state(home: StateDirectory, state: St
     assert known_stacks(home)[STACK].result is BuildResult.IN_PROGRESS
 
 
-def test_import_over_a_state_asks_first(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
-    """What is there is not replaced without a yes."""
+def test_import_over_a_state_needs_confirmation(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
+    """An existing state is not replaced without a yes."""
     (tmp_path / "s.json").write_text(export_state(STACK))
-    with pytest.raises(GateRefused, match="not confirmed"):
+    with pytest.raises(GateRefused) as caught:
         import_state(STACK, tmp_path / "s.json", FakeTerminal(says="no"), yes=False)
+    assert caught.value.code == "not-confirmed"
 
 
 @pytest.mark.parametrize(
-    ("text", "words"),
+    ("text", "code"),
     [
-        ("{", "not JSON"),
-        ("[]", "not a Pulumi deployment"),
-        ('{"version": 2, "deployment": {}}', "not a Pulumi deployment"),
+        ("{", "state-import-not-json"),
+        ("[]", "stack-state-invalid"),
+        ('{"version": 2, "deployment": {}}', "stack-state-invalid"),
         (
             '{"version": 3, "deployment": {"resources": [{"urn": "urn:pulumi:a.b.c::p::t::n", "type": "t"}]}}',
-            "stack 'a.b.c'",
+            "state-import-wrong-stack",
         ),
     ],
 )
-def test_import_of_what_is_no_deployment_of_the_stack_changes_nothing(
-    home: StateDirectory, state: StackState, tmp_path: Path, text: str, words: str
+def test_invalid_import_changes_nothing(
+    home: StateDirectory, state: StackState, tmp_path: Path, text: str, code: str
 ) -> None:
-    """The file is judged before anything is touched."""
+    """The file is validated before the state is written."""
     path = home.states / f"{STACK}.json"
     before = path.read_bytes()
     (tmp_path / "s.json").write_text(text)
-    with pytest.raises(InputInvalid, match=words):
+    with pytest.raises(InputInvalid) as caught:
         import_state(STACK, tmp_path / "s.json", FakeTerminal(), yes=True)
+    assert caught.value.code == code
+    assert ("a.b.c" in caught.value.what.en) == ("a.b.c" in text)
     assert path.read_bytes() == before
 
 
 @pytest.mark.parametrize("name", ["../x", "x", "a.b", "A.b.c", "a.b.c.d.e", "a..c"])
-def test_names_that_are_none_are_wrong_usage(home: StateDirectory, name: str) -> None:
-    """The name of a stack becomes a path: only names may."""
-    with pytest.raises(WrongUsage, match="not the name of a stack"):
+def test_invalid_stack_name_is_a_usage_error(home: StateDirectory, name: str) -> None:
+    """Stack names become file paths, so they are validated."""
+    with pytest.raises(WrongUsage) as caught:
         export_state(name)
+    assert caught.value.code == "stack-name-invalid"
 
 
 def test_export_of_an_unknown_stack_is_invalid_input(home: StateDirectory) -> None:
-    """Nothing is made up."""
-    with pytest.raises(InputInvalid, match="no such stack"):
+    """No empty state is exported for a stack that does not exist."""
+    with pytest.raises(InputInvalid) as caught:
         export_state(STACK)
+    assert caught.value.code == "stack-not-found"
 
 
 def problems() -> str:
@@ -119,52 +124,63 @@ def problems() -> str:
     return " ".join(problem for row in report.rows for problem in row.problems)
 
 
-def test_verify_of_a_sound_state_is_well(home: StateDirectory, state: StackState) -> None:
-    """Nothing to say, exit code 0."""
+def test_verify_of_a_valid_state_passes(home: StateDirectory, state: StackState) -> None:
+    """There are no problems, and the exit code is 0."""
     assert problems() == ""
 
 
-def test_verify_shows_an_operation_that_never_ended(home: StateDirectory, state: StackState) -> None:
-    """A kill leaves an intent, and verify tells of it."""
+def test_verify_reports_an_unfinished_operation(home: StateDirectory, state: StackState) -> None:
+    """A killed command leaves an intent in the journal."""
     again = StackState.open(home.states, STACK, open_secrets(home, {}, lambda _: None))
     again.record_intent(
         "creating", resource(PROJECT.replace("::health", "::roads"), "openstack:identity/project:Project")
     )
     again.close()
-    assert "was begun and not ended" in problems()
+    assert f"creating {PROJECT.replace('::health', '::roads')}" in problems()
 
 
-def test_verify_shows_a_damaged_file_and_the_others(home: StateDirectory, state: StackState) -> None:
-    """One unreadable state does not hide the rest."""
+def test_verify_reports_a_corrupt_file_and_continues(home: StateDirectory, state: StackState) -> None:
+    """One unreadable state does not hide the others."""
     (home.states / "smalltown.west.health.json").write_text("{")
-    assert "damaged" in problems()
+    assert "smalltown.west.health.json" in problems()
     assert len(verify_states(None).rows) == 2
 
 
-def test_verify_shows_a_provider_that_is_not_there(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
+def test_verify_reports_a_missing_provider(home: StateDirectory, state: StackState, tmp_path: Path) -> None:
     """Every resource's provider must be in its stack."""
     path = home.states / f"{STACK}.json"
     data = json.loads(path.read_text())
     kept = [r for r in data["deployment"]["resources"] if r["urn"] != PROVIDER]
     data["deployment"]["resources"] = kept
     path.write_text(json.dumps(data))
-    assert f"names {PROVIDER}, which is not in the stack" in problems()
+    assert f"{PROJECT} depends on {PROVIDER}" in problems()
 
 
-def test_verify_shows_a_passphrase_that_is_not_the_right_one(home: StateDirectory, state: StackState) -> None:
-    """Secrets nobody can open are a problem."""
+def test_verify_reports_a_wrong_passphrase(home: StateDirectory, state: StackState) -> None:
+    """Secrets that cannot be decrypted are a problem."""
     home.key_file.write_text("another\n")
     assert "passphrase" in problems()
 
 
-def test_export_of_a_stack_of_the_cli_without_the_cli_says_so(
-    home: StateDirectory, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Its state is not ours to read."""
+def test_export_of_a_pulumi_stack_needs_the_cli(home: StateDirectory, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Only the Pulumi CLI can read the state of its stacks."""
     home.make()
     BuildRecordStore(home.records).finish(
         BuildRecord(STACK, "east", "department", "d", "p", "pulumi", BuildResult.DONE, "now")
     )
     monkeypatch.setenv("PATH", str(home.root))
-    with pytest.raises(OutsideFailed, match="not on PATH"):
+    with pytest.raises(OutsideFailed) as caught:
         export_state(STACK)
+    assert caught.value.code == "pulumi-not-installed"
+
+
+def test_leftover_temporary_files_are_not_listed_as_stacks(home: StateDirectory, state: StackState) -> None:
+    """The temporary files of an atomic write that was killed are neither states nor records."""
+    other = "smalltown.west.health"
+    records = BuildRecordStore(home.records)
+    records.finish(BuildRecord(other, "west", "department", "d", "p", "embedded", BuildResult.DONE, "now"))
+    records.path(other).rename(home.records / f".{other}.json.4242.new")
+    (home.states / f".{other}.json.4242.new").write_text("{")
+
+    assert list(known_stacks(home)) == [STACK]
+    assert problems() == ""

@@ -1,10 +1,11 @@
-"""Status of all sites."""
+"""Tests of the status of a cloud's sites."""
 
 from __future__ import annotations
 
 import json
+import socket
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -19,10 +20,10 @@ from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackStatus
 from stacks.rollout.sites import Connection, query_sites
 from stacks.rollout.status import SiteObservation, count_queries, count_site_resources, status
-from tests.stacks.city import FakeTerminal, World, backends, write_city
+from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
-Question = Callable[[str, Connection], bool]
+Query = Callable[[str, Connection], bool]
 
 
 @pytest.fixture
@@ -31,22 +32,30 @@ def city(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return write_city(tmp_path, {"health": 4, "roads": 4})
 
 
-def silent(
-    sites: Mapping[str, str], _question: Question, _seconds: Mapping[str, float]
+@pytest.fixture
+def closed_port() -> Iterator[int]:
+    """Yield a local port that is reserved and refuses connections."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield reserved.getsockname()[1]
+
+
+def all_unreachable(
+    sites: Mapping[str, str], _question: Query, _seconds: Mapping[str, float]
 ) -> Mapping[str, bool | GovcloudError]:
     return {site: SiteUnreachable(Text("silent", "无应答"), where=site) for site in sites}
 
 
-def answering(
-    sites: Mapping[str, str], _question: Question, _seconds: Mapping[str, float]
+def all_reachable(
+    sites: Mapping[str, str], _question: Query, _seconds: Mapping[str, float]
 ) -> Mapping[str, bool | GovcloudError]:
     return dict.fromkeys(sites, True)
 
 
-def test_status_of_dark_sites_is_unknown_with_what_is_known_here(city: Path) -> None:
-    """A dark site has no numbers of its own, never zeros; the records still speak."""
-    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(World()))
-    report = status(city, silent)
+def test_unreachable_site_shows_only_local_status(city: Path) -> None:
+    """Its counts are unknown rather than zero, and the local records are shown."""
+    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(FakeCloud()))
+    report = status(city, all_unreachable)
     assert report.exit_code == 5
     for site in report.sites:
         assert site.error
@@ -56,26 +65,24 @@ def test_status_of_dark_sites_is_unknown_with_what_is_known_here(city: Path) -> 
     assert report.document()["sites"]["east"]["servers"] == {"active": None, "total": None}
 
 
-def test_status_gives_each_site_its_own_time(city: Path) -> None:
-    """As the topology allows it."""
+def test_status_uses_the_timeout_of_each_site(city: Path) -> None:
+    """The timeout comes from `limits.api` in the topology."""
     given: list[Mapping[str, float]] = []
     text = city.read_text(encoding="utf-8")
     city.write_text(
         text.replace("openstack: small-east,", "openstack: small-east, limits: {api: 45s},"), encoding="utf-8"
     )
 
-    def ask(sites: Mapping[str, str], question: Question, seconds: Mapping[str, float]) -> Any:
+    def ask(sites: Mapping[str, str], question: Query, seconds: Mapping[str, float]) -> Any:
         given.append(seconds)
-        return silent(sites, question, seconds)
+        return all_unreachable(sites, question, seconds)
 
     status(city, ask)
     assert given == [{"east": 45.0, "west": 10.0}]
 
 
-def test_status_of_a_slow_site_is_an_answer_with_its_seconds(
-    city: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A login of more than a second, and two lists after it, are no reason to call a site unknown."""
+def test_slow_site_is_reported_with_its_latency(city: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A login of more than a second makes a site slow, not unknown."""
     slow_site, quick = FakeSite(), FakeSite()
     slow_site.login_seconds = 1.2
     clouds = {}
@@ -105,11 +112,11 @@ def test_status_of_a_slow_site_is_an_answer_with_its_seconds(
     assert str(next(status_tables(report)).rows[0][2].en).startswith("slow, 1.")
 
 
-def test_status_of_a_changed_topology_counts_stacks_by_standing(city: Path, tmp_path: Path) -> None:
-    """Deployed, changed, never deployed and removed are told apart."""
-    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(World()))
+def test_status_counts_stacks_by_status(city: Path, tmp_path: Path) -> None:
+    """Unchanged, changed, new and removed stacks are counted separately."""
+    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(FakeCloud()))
     write_city(tmp_path, {"health": 5, "schools": 4})
-    east = status(city, answering).sites[0]
+    east = status(city, all_reachable).sites[0]
     assert dict(east.stacks) == {
         StackStatus.UNCHANGED: 1,
         StackStatus.CHANGED: 1,
@@ -118,14 +125,14 @@ def test_status_of_a_changed_topology_counts_stacks_by_standing(city: Path, tmp_
     }
 
 
-def test_status_never_deployed_says_so(city: Path) -> None:
-    """Before the first deploy nothing is claimed."""
-    east = status(city, answering).sites[0]
+def test_status_before_the_first_deploy_shows_new_stacks(city: Path) -> None:
+    """There is no deploy time, and every stack is new."""
+    east = status(city, all_reachable).sites[0]
     assert (east.deployed, east.stacks[StackStatus.NEW]) == ("", 3)
 
 
 class Pages:
-    """Answers with one page after the other, as Keystone or as Nova links them."""
+    """A fake session that returns the given pages in order and records the requests."""
 
     def __init__(self, *pages: Mapping[str, Any]) -> None:
         self._pages, self.asked = list(pages), list[tuple[str, Mapping[str, str]]]()
@@ -140,31 +147,31 @@ class Pages:
     "link", [{"servers_links": [{"rel": "next", "href": "http://nova/2"}]}, {"links": {"next": "http://nova/2"}}]
 )
 def test_servers_on_more_than_one_page_are_all_counted(link: Mapping[str, Any]) -> None:
-    """The page after is asked for as it was given, without the words of the first."""
+    """The next page is requested by its link, without the first request's parameters."""
     pages = Pages({"servers": [{}, {}], **link}, {"servers": [{}], "links": {"next": None}})
-    seen = SiteObservation()
+    observation = SiteObservation()
 
-    count_site_resources(pages, "http://nova/v2.1", count_queries("quanzhou")[2], seen)
+    count_site_resources(pages, "http://nova/v2.1", count_queries("quanzhou")[2], observation)
 
-    assert seen.active == 3
+    assert observation.active == 3
     asked = [("http://nova/v2.1/servers", {"all_tenants": "true", "status": "ACTIVE"}), ("http://nova/2", {})]
     assert pages.asked == asked
 
 
 @pytest.mark.parametrize("url", ["http://keystone", "http://keystone/v3", "http://keystone/v3/"])
 def test_projects_are_counted_by_the_tags_of_the_cloud(url: str) -> None:
-    """Another cloud's departments at the same site are not ours; a catalogue may leave the version out."""
+    """Other clouds' projects are excluded, and the catalog URL may omit the version."""
     pages = Pages({"projects": [{}]})
-    seen = SiteObservation()
+    observation = SiteObservation()
 
-    count_site_resources(pages, url, count_queries("quanzhou")[0], seen)
+    count_site_resources(pages, url, count_queries("quanzhou")[0], observation)
 
-    assert (seen.projects, pages.asked) == (1, [("http://keystone/v3/projects", {"tags": "govcloud,quanzhou"})])
+    assert (observation.projects, pages.asked) == (1, [("http://keystone/v3/projects", {"tags": "govcloud,quanzhou"})])
 
 
 @pytest.mark.slow
-def test_ask_all_with_a_site_that_hangs_is_over_in_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """One total for all sites, and the quick one's answer is kept."""
+def test_query_sites_times_out_a_hanging_site(monkeypatch: pytest.MonkeyPatch) -> None:
+    """All sites share one deadline, and the fast site's response is kept."""
     monkeypatch.setattr("stacks.budget.SITE_CONNECT_TIMEOUT_S", 0.0)
     monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
 
@@ -181,10 +188,8 @@ def test_ask_all_with_a_site_that_hangs_is_over_in_time(monkeypatch: pytest.Monk
     assert isinstance(answers["b"], SiteUnreachable)
 
 
-def test_ask_all_without_an_entry_in_clouds_yaml_says_what_to_do(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A missing entry is an input to correct, not a dead site."""
+def test_missing_clouds_entry_is_invalid_input(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error mentions OS_CLIENT_CONFIG_FILE instead of an unreachable site."""
     (tmp_path / "clouds.yaml").write_text("clouds: {}\n")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     answer = query_sites({"a": "none"}, lambda *_: True, {"a": 10.0})["a"]
@@ -193,19 +198,21 @@ def test_ask_all_without_an_entry_in_clouds_yaml_says_what_to_do(
     assert "OS_CLIENT_CONFIG_FILE" in answer.say("en")
 
 
-def test_ask_all_at_a_closed_port_is_unreachable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nobody listens: the site does not answer."""
-    auth = "{auth_url: 'http://127.0.0.1:9/v3', username: a, password: b, project_name: c}"
+def test_site_at_a_closed_port_is_unreachable(
+    closed_port: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A refused connection counts as an unreachable site."""
+    auth = f"{{auth_url: 'http://127.0.0.1:{closed_port}/v3', username: a, password: b, project_name: c}}"
     (tmp_path / "clouds.yaml").write_text(f"clouds:\n  shut: {{auth: {auth}, region_name: r}}\n")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(tmp_path / "clouds.yaml"))
     answer = query_sites({"a": "shut"}, lambda _, c: bool(c.session.get_token()), {"a": 20.0})["a"]
     assert isinstance(answer, SiteUnreachable)
 
 
-def test_status_without_the_state_of_a_city_says_that_it_stands(city: Path) -> None:
-    """To look is never refused: the exit code is that of the sites."""
+def test_status_warns_about_missing_state(city: Path) -> None:
+    """The warning does not change the exit code."""
 
-    def ask(sites: Mapping[str, str], question: Question, _seconds: Any) -> Mapping[str, bool | GovcloudError]:
+    def ask(sites: Mapping[str, str], question: Query, _seconds: Any) -> Mapping[str, bool | GovcloudError]:
         endpoints = {"identity": [{"url": "http://keystone/v3"}]}
         access = SimpleNamespace(service_catalog=SimpleNamespace(get_endpoints=lambda **_: endpoints))
         page = SimpleNamespace(json=lambda: {"projects": [{}, {}]}, status_code=200)
@@ -216,10 +223,11 @@ def test_status_without_the_state_of_a_city_says_that_it_stands(city: Path) -> N
         return dict.fromkeys(sites, True)
 
     unknown = status(city, ask)
-    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(World()))
+    deploy(city, RunOptions(yes=True), FakeTerminal(), backends(FakeCloud()))
     known = status(city, ask)
 
-    (told,) = unknown.messages
-    assert "no state of: east (2), west (2)" in told.say("en")
+    (warning,) = unknown.messages
+    assert warning.code == "state-missing"
+    assert "east (2), west (2)" in warning.say("en")
     assert (unknown.exit_code, known.exit_code, known.messages) == (0, 0, ())
     assert unknown.document()["sites"]["east"]["departments"] == {"expected": 2, "found": 2, "known": 0}

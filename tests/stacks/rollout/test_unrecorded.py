@@ -1,4 +1,4 @@
-"""A machine without the state of a city that stands: it says so, and touches nothing."""
+"""Tests of commands on a machine that lacks the state of a deployed cloud."""
 
 from __future__ import annotations
 
@@ -18,125 +18,131 @@ from stacks.rollout.drift import drift
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
 from stacks.rollout.workspace import open_workspace
-from tests.stacks.city import FakeTerminal, World, backends, records_of, write_city
+from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
 
 TWO = {"health": 4, "roads": 4}
 
 
 @pytest.fixture
-def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
-    """A city that the first machine has built; the test is at a second one."""
+def fake_cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeCloud:
+    """A cloud deployed from a first machine, seen from a second one."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "first"))
-    world = World()
-    deploy(write_city(tmp_path, TWO), RunOptions(yes=True), FakeTerminal(), backends(world))
+    fake_cloud = FakeCloud()
+    deploy(write_city(tmp_path, TWO), RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "second"))
-    world.calls.clear()
-    return world
+    fake_cloud.calls.clear()
+    return fake_cloud
 
 
-def test_plan_without_the_state_of_a_city_says_where_it_stands(tmp_path: Path, world: World) -> None:
-    """One message for all sites, with both ways out; nothing is planned to be made."""
-    plan = preview(tmp_path / "smalltown.yaml", RunOptions(), FakeTerminal(), backends(world))
-    (told,) = plan.messages
+def test_plan_without_state_names_the_deployed_sites(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+    """One error covers all sites and gives both fixes, and nothing is planned."""
+    plan = preview(tmp_path / "smalltown.yaml", RunOptions(), FakeTerminal(), backends(fake_cloud))
+    (detail,) = plan.messages
 
     assert plan.exit_code == 4
     assert sum(plan.counts(site)[Op.CREATE] for site in plan.sites) == 0
-    assert "the city smalltown stands at east (3 objects marked), west (3 objects marked)" in told.say("en")
-    assert all(way in told.say("en") for way in ("GOVCLOUD_HOME", "govcloud state recover", str(tmp_path / "second")))
+    assert detail.code == "state-missing"
+    assert all(part in detail.what.en for part in ("smalltown", "east (3 ", "west (3 "))
+    assert all(way in detail.say("en") for way in ("GOVCLOUD_HOME", "govcloud state recover", str(tmp_path / "second")))
 
 
-def test_deploy_without_the_state_of_a_city_touches_nothing(tmp_path: Path, world: World) -> None:
-    """Neither the sites nor the records here."""
-    held = dict(world.held)
-    with pytest.raises(StateMissing, match="smalltown stands at east"):
-        deploy(tmp_path / "smalltown.yaml", RunOptions(yes=True), FakeTerminal(), backends(world))
-    assert (world.held, dict(world.calls), records_of(tmp_path / "second")) == (held, {}, {})
+def test_deploy_without_state_changes_nothing(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+    """Neither the sites nor the local records change."""
+    held = dict(fake_cloud.deployed)
+    with pytest.raises(StateMissing, match=r"smalltown .* east") as caught:
+        deploy(tmp_path / "smalltown.yaml", RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
+    assert caught.value.code == "state-missing"
+    assert (fake_cloud.deployed, dict(fake_cloud.calls), records_of(tmp_path / "second")) == (held, {}, {})
 
 
-def test_destroy_without_the_state_of_a_city_leaves_it(tmp_path: Path, world: World) -> None:
-    """It is no success to have destroyed nothing of a city that stands."""
-    report = destroy(tmp_path / "smalltown.yaml", RunOptions(yes=True), FakeTerminal(), backends(world))
-    assert (report.exit_code, len(world.held), dict(world.calls)) == (4, 6, {})
+def test_destroy_without_state_fails(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+    """Destroying nothing of a deployed cloud is not a success."""
+    report = destroy(tmp_path / "smalltown.yaml", RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
+    assert (report.exit_code, len(fake_cloud.deployed), dict(fake_cloud.calls)) == (4, 6, {})
     assert [type(message) for message in report.messages] == [StateMissing]
 
 
-def test_drift_without_the_state_of_a_city_is_unknown(tmp_path: Path, world: World) -> None:
-    """What was built by another machine is not said to be made by hand, nor to be missing."""
-    report = drift(tmp_path / "smalltown.yaml", RunOptions(), FakeTerminal(), backends(world))
+def test_drift_without_state_is_unknown(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+    """Resources built by another machine count as neither extra nor missing."""
+    report = drift(tmp_path / "smalltown.yaml", RunOptions(), FakeTerminal(), backends(fake_cloud))
     assert (report.exit_code, report.rows) == (4, ())
     assert report.document()["sites"] == {"east": "unknown", "west": "unknown"}
 
 
-def test_home_that_lacks_one_stack_is_told_which(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A department that a colleague has built is not built beside his; destroying what is ours goes on."""
+def test_stack_without_local_state_is_named(
+    tmp_path: Path, fake_cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A colleague's department is not built twice, and destroy removes only known stacks."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "first"))
-    world.held["smalltown.east.schools"] = "a colleague's"
+    fake_cloud.deployed["smalltown.east.schools"] = "a colleague's"
     path = write_city(tmp_path, {**TWO, "schools": 4})
     with pytest.raises(StateMissing) as refused:
-        deploy(path, RunOptions(yes=True), FakeTerminal(), backends(world))
-    assert "no state of it: smalltown.east.schools" in refused.value.say("en")
-    assert not world.calls
+        deploy(path, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
+    assert "smalltown.east.schools" in refused.value.say("en")
+    assert not fake_cloud.calls
 
-    report = destroy(path, RunOptions(yes=True), FakeTerminal(), backends(world))
-    assert (report.exit_code, set(world.held)) == (4, {"smalltown.east.schools"})
+    report = destroy(path, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
+    assert (report.exit_code, set(fake_cloud.deployed)) == (4, {"smalltown.east.schools"})
 
 
 @pytest.mark.parametrize(
-    ("told", "owner"), [("govcloud xiamen.east.schools", "of xiamen.east.schools"), ("of Wang", "of an unknown owner")]
+    ("detail", "owner"), [("govcloud xiamen.east.schools", "xiamen.east.schools"), ("of Wang", "unknown")]
 )
-def test_name_that_another_has_is_neither_made_nor_adopted(
-    tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch, told: str, owner: str
+def test_name_in_use_is_neither_created_nor_adopted(
+    tmp_path: Path, fake_cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch, detail: str, owner: str
 ) -> None:
-    """The message says whose it is; the other site gets its department."""
+    """The error names the owner, and the other site gets its department."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "first"))
-    world.strangers["smalltown.east.schools"] = told
+    fake_cloud.foreign_marks["smalltown.east.schools"] = detail
     path = write_city(tmp_path, {**TWO, "schools": 4})
-    report = deploy(path, RunOptions(yes=True), FakeTerminal(), backends(world))
+    report = deploy(path, RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
 
     (message,) = report.messages
-    assert (report.exit_code, set(world.calls)) == (4, {"smalltown.west.schools"})
-    assert f"project schools, {owner}" in message.say("en")
+    assert (report.exit_code, set(fake_cloud.calls)) == (4, {"smalltown.west.schools"})
+    assert message.code == "resource-name-taken"
+    assert "project schools" in message.what.en
+    assert owner in message.what.en
 
 
-def test_foundation_whose_network_is_anothers_holds_up_its_departments(
+def test_foundation_with_a_foreign_network_blocks_its_departments(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What would stand on it is not built either."""
+    """Nothing that depends on that foundation is built."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    world = World(strangers={"smalltown.east.foundation": "govcloud xiamen.east.foundation"})
-    report = deploy(write_city(tmp_path, TWO), RunOptions(yes=True), FakeTerminal(), backends(world))
+    fake_cloud = FakeCloud(foreign_marks={"smalltown.east.foundation": "govcloud xiamen.east.foundation"})
+    report = deploy(write_city(tmp_path, TWO), RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
 
     assert report.exit_code == 4
-    assert {stack.split(".")[1] for stack in world.held} == {"west"}
+    assert {stack.split(".")[1] for stack in fake_cloud.deployed} == {"west"}
 
 
-def test_known_city_is_never_asked_whose_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first deployment asks once, later ones not at all."""
+def test_claims_are_not_read_for_known_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Only the first deploy queries ownership."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    world = World()
+    fake_cloud = FakeCloud()
     for departments in (TWO, {**TWO, "roads": 8}):
-        deploy(write_city(tmp_path, departments), RunOptions(yes=True), FakeTerminal(), backends(world))
-    assert world.claims_asked == 1
+        deploy(write_city(tmp_path, departments), RunOptions(yes=True), FakeTerminal(), backends(fake_cloud))
+    assert fake_cloud.claims_reads == 1
 
 
-def test_site_that_cannot_tell_gets_nothing_new(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Unknown is not free: the other site is built."""
+def test_site_with_unreadable_claims_gets_no_new_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A name of unknown ownership is not treated as free."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    world = World()
+    fake_cloud = FakeCloud()
 
     def make(*given: Any) -> DeployBackends:
-        made = backends(world)(*given)
-        silent: dict[str, GovcloudError] = {"west": SiteUnreachable(Text("silent", "无应答"), where="west")}
+        made = backends(fake_cloud)(*given)
+        errors: dict[str, GovcloudError] = {"west": SiteUnreachable(Text("silent", "无应答"), where="west")}
         return DeployBackends(
-            made.engines, made.check_sites, made.inventories, lambda *asked: {**made.claims(*asked), **silent}
+            made.engines, made.check_sites, made.inventories, lambda *asked: {**made.claims(*asked), **errors}
         )
 
     report = deploy(write_city(tmp_path, TWO), RunOptions(yes=True), FakeTerminal(), make)
-    assert (report.exit_code, {stack.split(".")[1] for stack in world.held}) == (5, {"east"})
+    assert (report.exit_code, {stack.split(".")[1] for stack in fake_cloud.deployed}) == (5, {"east"})
 
 
 class Site:
-    """Answers as Keystone and Neutron do, and keeps what it was asked."""
+    """A fake Keystone and Neutron connection that records its requests."""
 
     def __init__(self, projects: dict[str, str], *, longest: int = 1000) -> None:
         self.projects, self.longest, self.asked = projects, longest, list[str]()
@@ -166,7 +172,7 @@ class Site:
 def test_claims_are_read_with_few_calls(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, departments: dict[str, int], longest: int, asked: list[str]
 ) -> None:
-    """One project by name, several by one list, and by name again where Keystone cuts the list short."""
+    """One project is read by name, and several by a list, or by name if Keystone truncates it."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     path = write_city(tmp_path, departments)
     site = Site({"aaa": "", "bbb": "", "ccc": "", "ddd": "", "roads": "govcloud smalltown roads"}, longest=longest)
@@ -182,6 +188,6 @@ def test_claims_are_read_with_few_calls(
 
 
 def test_claims_of_an_empty_site_are_none(tmp_path: Path) -> None:
-    """The place of each stack is free."""
+    """No stack's name is in use at an empty site."""
     shards = open_workspace(write_city(tmp_path, TWO), {}, ("east",)).shards
     assert match_claims(shards, []).holders == {}

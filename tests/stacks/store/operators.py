@@ -1,4 +1,4 @@
-"""Operators with homes of their own who share a cloud, each command of theirs a real process."""
+"""Simulated operators who share a cloud, each with a separate state directory."""
 
 from __future__ import annotations
 
@@ -15,25 +15,25 @@ from unittest.mock import patch
 from govcloud.errors import GovcloudError
 from govcloud.home import get_state_directory
 from stacks.rollout.locking import lock_cloud
-from stacks.store import lease as turn
+from stacks.store import lease
 
 CLOUD = "smalltown"
 WORK = """
 import os, sys
-from govcloud.home import home_of
-from stacks.rollout.locking import alone
-from stacks.store import turn
+from govcloud.home import get_state_directory
+from stacks.rollout.locking import lock_cloud
+from stacks.store import lease
 
-def tell(line):
-    os.write(1, f"{line}\\n".encode())  # in one piece, as two threads write
+def emit(line):
+    os.write(1, f"{line}\\n".encode())  # one write, because two threads print
 
 def note(text):
-    tell(f"note: {text.en}")
+    emit(f"note: {text.en}")
 
-turn.LEASE, turn.EVERY = float(os.environ["LEASE"]), 0.1
-home = home_of(os.environ["CLOUD"], os.environ)
-with alone(home, "govcloud deploy", note) as (stop, share):
-    tell("at work")
+lease.LEASE_TTL_S, lease.PUSH_INTERVAL_S = float(os.environ["LEASE"]), 0.1
+home = get_state_directory(os.environ["CLOUD"], os.environ)
+with lock_cloud(home, "govcloud deploy", note) as (stop, share):
+    emit("at work")
     for line in sys.stdin:
         word, _, rest = line.rstrip().partition(" ")
         if word == "write":
@@ -43,15 +43,15 @@ with alone(home, "govcloud deploy", note) as (stop, share):
         elif word == "share":
             share()
         elif word == "stopped":
-            tell(f"stopped {stop.wait(20)}")
+            emit(f"stopped {stop.wait(20)}")
             continue
-        tell("done")
+        emit("done")
 """
 
 
 @dataclass
 class Operator:
-    """A person with a machine; `environ` names the store and what it needs."""
+    """An operator's machine. `environ` holds the state backend's URL and credentials."""
 
     home: Path
     environ: dict[str, str]
@@ -67,29 +67,29 @@ class Operator:
         return {"PULUMI_CONFIG_PASSPHRASE": "of all", "GOVCLOUD_HOME": str(self.home), **self.environ}
 
     @contextmanager
-    def holding(self, said: list[str] | None = None) -> Iterator[None]:
-        """Be at work while the block runs; what the command says is added to `said`."""
-        notes = [] if said is None else said
+    def holding(self, output: list[str] | None = None) -> Iterator[None]:
+        """Hold the cloud's lock and lease during the block, appending any notes to `output`."""
+        notes = [] if output is None else output
         with (
             patch.dict(os.environ, self.settings),
-            patch.object(turn, "LEASE_TTL_S", self.lease),
+            patch.object(lease, "LEASE_TTL_S", self.lease),
             lock_cloud(get_state_directory(CLOUD, os.environ), "govcloud deploy", lambda text: notes.append(text.en)),
         ):
             yield
 
     def work(self, **files: str) -> str:
-        """Write states of stacks in one command and return all that it said, its refusal too."""
-        said: list[str] = []
+        """Write stack states in one command and return its notes, followed by any error with its code."""
+        output: list[str] = []
         try:
-            with self.holding(said):
+            with self.holding(output):
                 for name, text in files.items():
                     self.path(name).write_text(text)
         except GovcloudError as error:
-            said.append(error.say("en"))
-        return "\n".join(said)
+            output.append(f"{error.code}: {error.say('en')}")
+        return "\n".join(output)
 
     def begin(self) -> subprocess.Popen[str]:
-        """Start a command of its own process, which holds the cloud until its input ends."""
+        """Start a command in a separate process, which holds the lease until its input ends."""
         process = subprocess.Popen(
             [sys.executable, "-c", WORK],
             env={**os.environ, **self.settings, "LEASE": str(self.lease), "CLOUD": CLOUD},
@@ -115,21 +115,21 @@ class Operator:
             process.communicate()
 
 
-def say(process: subprocess.Popen[str], line: str) -> None:
+def send_line(process: subprocess.Popen[str], line: str) -> None:
     assert process.stdin
     process.stdin.write(f"{line}\n")
     process.stdin.flush()
 
 
-def until(process: subprocess.Popen[str], word: str) -> str:
-    """Return what a command says up to a line that has the word."""
+def read_until(process: subprocess.Popen[str], word: str) -> str:
+    """Return a command's output up to the first line that contains `word`."""
     assert process.stdout
-    said = ""
+    output = ""
     for line in process.stdout:
-        said += line
+        output += line
         if word in line:
-            return said
-    raise AssertionError(said)
+            return output
+    raise AssertionError(output)
 
 
 def kill(process: subprocess.Popen[str]) -> None:

@@ -1,4 +1,4 @@
-"""Real places that a cloud can be shared in, each for as long as a test needs it."""
+"""Context managers that run real state backends for the duration of a test."""
 
 from __future__ import annotations
 
@@ -19,30 +19,30 @@ from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, running
 from tests.ports import free_port
 
 SERVER = ("moto[s3]==5.2.7", "flask==3.1.3", "flask-cors==6.0.5")
-"""An S3 service, fetched when a test asks for it: it is half as large as all that the tests need otherwise."""
+"""The packages of an S3 server, installed on demand because they are large."""
 SECONDS = 300.0
 
 
 @dataclass(frozen=True)
-class Place:
-    """`settings` are what an operator sets to reach it."""
+class RunningBackend:
+    """A running backend: its URL and the environment variables needed to use it."""
 
     address: str
     settings: Mapping[str, str] = field(default_factory=dict)
 
 
 @contextmanager
-def folder(beside: Path) -> Iterator[Place]:
+def folder(beside: Path) -> Iterator[RunningBackend]:
     (beside / "shared").mkdir()
-    yield Place(f"file://{beside / 'shared'}")
+    yield RunningBackend(f"file://{beside / 'shared'}")
 
 
 @contextmanager
-def bucket(beside: Path) -> Iterator[Place]:
+def bucket(beside: Path) -> Iterator[RunningBackend]:
     port = free_port()
     endpoint = f"http://127.0.0.1:{port}"
     packages = [word for package in SERVER for word in ("--with", package)]
-    words = [
+    argv = [
         Path(sys.executable).with_name("uv"),
         "run",
         "-q",
@@ -54,31 +54,31 @@ def bucket(beside: Path) -> Iterator[Place]:
     ]
     with (beside / "bucket.log").open("wb") as log:
         settings = {**os.environ, **uv_settings(os.environ)}
-        server = subprocess.Popen(words, cwd=beside, env=settings, stdout=log, stderr=log)
+        server = subprocess.Popen(argv, cwd=beside, env=settings, stdout=log, stderr=log)
     try:
-        _make(f"{endpoint}/govcloud", server, beside / "bucket.log")
+        _create_bucket(f"{endpoint}/govcloud", server, beside / "bucket.log")
         keys = {"AWS_ACCESS_KEY_ID": "operator", "AWS_SECRET_ACCESS_KEY": "of a test"}
-        yield Place("s3://govcloud/state", {"AWS_ENDPOINT_URL": endpoint, **keys})
+        yield RunningBackend("s3://govcloud/state", {"AWS_ENDPOINT_URL": endpoint, **keys})
     finally:
         server.terminate()
         server.wait(timeout=20)
 
 
-def _make(url: str, server: subprocess.Popen[bytes], log: Path) -> None:
-    """Make the bucket as soon as the service answers."""
-    until = time.monotonic() + SECONDS
+def _create_bucket(url: str, server: subprocess.Popen[bytes], log: Path) -> None:
+    """Create the bucket as soon as the server responds."""
+    deadline = time.monotonic() + SECONDS
     while True:
         try:
             urllib.request.urlopen(urllib.request.Request(url, method="PUT"), timeout=20).close()
         except (urllib.error.URLError, ConnectionError):
             assert server.poll() is None, log.read_text()
-            assert time.monotonic() < until, log.read_text()
+            assert time.monotonic() < deadline, log.read_text()
             time.sleep(0.2)
         else:
             return
 
 
 @contextmanager
-def database(_: Path) -> Iterator[Place]:
+def database(_: Path) -> Iterator[RunningBackend]:
     with running(certified("127.0.0.1")) as server:
-        yield Place(f"postgresql://{USER}@127.0.0.1:{server.port}/{DATABASE}", {"PGPASSWORD": PASSWORD})
+        yield RunningBackend(f"postgresql://{USER}@127.0.0.1:{server.port}/{DATABASE}", {"PGPASSWORD": PASSWORD})

@@ -1,4 +1,4 @@
-"""The question for versions is signed as the services that are asked expect it."""
+"""Tests of signing S3 requests that list object versions."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 from stacks.store.bucket_versions import VersionedBucket
 
 
-def test_signature_of_the_published_example_is_the_published_one() -> None:
-    """The example of a presigned URL in the reference of Amazon S3."""
+def test_signature_matches_the_published_example() -> None:
+    """The expected value is the presigned URL example from the Amazon S3 reference."""
     keys = ("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY")
     asked = VersionedBucket("https://examplebucket.s3.amazonaws.com/test.txt", "us-east-1", keys)
 

@@ -1,4 +1,4 @@
-"""A command that is killed behind any of its calls to the store loses nothing and holds nobody up on its machine."""
+"""Tests of killing a command after each of its calls to the state backend."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ import pytest
 
 from tests.stacks.store.operators import CLOUD, Operator
 
-DIES = """
+KILLED_COMMAND = """
 import os, sys
-from govcloud.home import home_of
-from stacks.rollout.locking import alone
+from govcloud.home import get_state_directory
+from stacks.rollout.locking import lock_cloud
 from stacks.store import objects
 
 left = int(sys.argv[1])
@@ -32,19 +32,19 @@ def dying(call):
 
 for name in ("put", "get", "head", "delete", "listing"):
     setattr(objects, name, dying(getattr(objects, name)))
-home = home_of(os.environ["CLOUD"], os.environ)
-with alone(home, "govcloud deploy", print) as (stop, share):
+home = get_state_directory(os.environ["CLOUD"], os.environ)
+with lock_cloud(home, "govcloud deploy", print) as (stop, share):
     (home.states / f"{os.environ['CLOUD']}.east.json").write_text(f"by {sys.argv[1]}")
     share()
 """
 
 
-def died(operator: Operator, calls: int) -> bool:
-    """Run a command that is killed behind so many calls; return whether it came that far."""
-    words = [sys.executable, "-c", DIES, str(calls)]
+def run_until_killed(operator: Operator, calls: int) -> bool:
+    """Run a command that is killed after this many backend calls, and return whether it was killed."""
+    argv = [sys.executable, "-c", KILLED_COMMAND, str(calls)]
     environ = {**os.environ, **operator.settings, "CLOUD": CLOUD}
     done = subprocess.run(
-        words, env=environ, cwd=Path(__file__).parents[3], timeout=120, check=False, capture_output=True, text=True
+        argv, env=environ, cwd=Path(__file__).parents[3], timeout=120, check=False, capture_output=True, text=True
     )
     assert done.returncode in {0, -9}, done.stderr
     return done.returncode == -9
@@ -52,18 +52,18 @@ def died(operator: Operator, calls: int) -> bool:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_kill_behind_each_call_to_the_store_loses_nothing(tmp_path: Path) -> None:
-    """The machine's next command goes on at once with all that it had, and gives it to the others."""
+def test_kill_after_each_backend_call_loses_nothing(tmp_path: Path) -> None:
+    """The machine's next command starts at once and uploads all local changes."""
     (tmp_path / "store").mkdir()
     settings = {"GOVCLOUD_STORE": f"file://{tmp_path / 'store'}"}
     with closing(Operator(tmp_path / "li", settings)) as li, closing(Operator(tmp_path / "wang", settings)) as wang:
         li.work(east="first", west="first")
         calls = 1
-        while died(li, calls):
+        while run_until_killed(li, calls):
             had = li.state("east")
-            said = [li.work(), wang.work(west=f"after {calls}"), li.work()]
+            outputs = [li.work(), wang.work(west=f"after {calls}"), li.work()]
 
-            assert said == ["", "", ""], calls
+            assert outputs == ["", "", ""], calls
             assert (li.state("east"), wang.state("east")) == (had, had), calls
             assert li.state("west") == f"after {calls}"
             calls += 1

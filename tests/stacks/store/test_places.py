@@ -1,4 +1,4 @@
-"""Each place keeps the same promises, on a real server."""
+"""Tests that every type of state backend behaves the same, against real servers."""
 
 from __future__ import annotations
 
@@ -17,34 +17,36 @@ from stacks.store.address import open_state_backend
 from stacks.store.backend import StateBackend, StoreSilent
 from tests.ports import free_port
 from tests.stacks.store.operators import Operator
-from tests.stacks.store.places import Place, bucket, database, folder
+from tests.stacks.store.places import RunningBackend, bucket, database, folder
 
 KINDS = (folder, database, pytest.param(bucket, marks=pytest.mark.slow))
 
 
 @pytest.fixture(scope="module", params=KINDS, ids=lambda kind: kind.__name__)
-def place(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Place]:
-    kind: Callable[[Path], AbstractContextManager[Place]] = request.param
-    with kind(tmp_path_factory.mktemp("place")) as found, patch.dict(os.environ, found.settings):
+def running_backend(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[RunningBackend]:
+    kind: Callable[[Path], AbstractContextManager[RunningBackend]] = request.param
+    with kind(tmp_path_factory.mktemp("running_backend")) as found, patch.dict(os.environ, found.settings):
         yield found
 
 
 @pytest.fixture
-def store(place: Place) -> StateBackend:
-    return open_state_backend(place.address, os.environ)
+def store(running_backend: RunningBackend) -> StateBackend:
+    return open_state_backend(running_backend.address, os.environ)
 
 
-def test_name_is_given_once(store: StateBackend) -> None:
-    """The first content stays, whoever comes later."""
+def test_name_is_created_only_once(store: StateBackend) -> None:
+    """A second create fails and leaves the first content."""
     assert store.create("once/1", b"first")
     assert not store.create("once/1", b"second")
 
     assert store.read("once/1") == b"first"
 
 
-def test_name_wanted_by_many_at_once_goes_to_one(place: Place, store: StateBackend) -> None:
-    """Of many who add the same version one succeeds, and its content is there."""
-    if place.address.startswith("s3:"):
+def test_concurrent_creates_have_one_winner(running_backend: RunningBackend, store: StateBackend) -> None:
+    """Exactly one writer succeeds, and its content is stored."""
+    if running_backend.address.startswith("s3:"):
         pytest.skip("this S3 service looks and writes in two steps")
     with ThreadPoolExecutor(12) as pool:
         won = list(pool.map(lambda one: store.create("race/1", b"%d" % one), range(24)))
@@ -53,8 +55,8 @@ def test_name_wanted_by_many_at_once_goes_to_one(place: Place, store: StateBacke
     assert store.read("race/1") == b"%d" % won.index(True)
 
 
-def test_names_are_listed_by_what_they_begin_with(store: StateBackend) -> None:
-    """Only what lies below is listed, and nothing once it was deleted; deleting may be repeated."""
+def test_names_are_listed_by_prefix(store: StateBackend) -> None:
+    """Deleted names are not listed, and deleting twice is allowed."""
     for name in ("list/a/1", "list/a/2", "list/b/1"):
         store.create(name, bytes(100_000))
 
@@ -65,8 +67,8 @@ def test_names_are_listed_by_what_they_begin_with(store: StateBackend) -> None:
     assert store.read("list/a/2") is None
 
 
-def test_age_is_that_of_the_store(store: StateBackend) -> None:
-    """An age grows with time; what is not there has none."""
+def test_age_is_measured_by_the_backend(store: StateBackend) -> None:
+    """An object's age grows, and a missing object has none."""
     store.create("age/1", b"")
     time.sleep(1.1)
 
@@ -74,48 +76,50 @@ def test_age_is_that_of_the_store(store: StateBackend) -> None:
     assert store.age("age/2") is None
 
 
-def test_cloud_goes_from_one_operator_to_the_next(place: Place, tmp_path: Path) -> None:
-    """Two machines share a cloud there; the second one at work is refused."""
-    settings = {"GOVCLOUD_STORE": place.address}
+def test_state_passes_between_operators(running_backend: RunningBackend, tmp_path: Path) -> None:
+    """Two machines share a cloud, and the second is refused while the first holds the lease."""
+    settings = {"GOVCLOUD_STORE": running_backend.address}
     li, wang = Operator(tmp_path / "li", settings), Operator(tmp_path / "wang", settings)
 
     with closing(li), closing(wang):
-        said = [li.work(east="one"), wang.work(west="two"), li.work()]
+        outputs = [li.work(east="one"), wang.work(west="two"), li.work()]
         with li.holding():
             refused = wang.work()
 
-    assert said == ["", "", ""]
+    assert outputs == ["", "", ""]
     assert li.state("west") == "two"
-    assert "another command is at work" in refused
+    assert "backend-lease-held" in refused
 
 
 @pytest.mark.parametrize(
     "address", ["s3://govcloud/state?endpoint=http://127.0.0.1:{}", "postgresql://permits@127.0.0.1:{}/permits"]
 )
-def test_place_where_nobody_answers_is_silent(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A dark server is one short reason, soon."""
+def test_unreachable_backend_is_unavailable(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A closed port is reported as an unavailable backend."""
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "operator")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "of a test")
 
-    with pytest.raises(StoreSilent, match="does not answer"):
+    with pytest.raises(StoreSilent) as caught:
         open_state_backend(address.format(free_port()), os.environ).read("any")
+    assert caught.value.code == "backend-unavailable"
 
 
 @pytest.mark.parametrize(
-    ("address", "says"),
+    ("address", "code"),
     [
-        ("postgresql://li:very-secret@127.0.0.1/city", "may hold no password"),
-        ("postgresql://127.0.0.1/city?user=li&password=very-secret", "may hold no password"),
-        ("s3://li:very-secret@bucket/state", "may hold no password"),
-        ("s3://bucket/state", "which server has this bucket"),
-        ("s3://bucket/state?endpoint=https://127.0.0.1:9&profile=none", "there are no keys"),
-        ("ftp://127.0.0.1/state", "not the address of a store"),
-        ("state", "not the address of a store"),
+        ("postgresql://li:very-secret@127.0.0.1/city", "backend-url-has-password"),
+        ("postgresql://127.0.0.1/city?user=li&password=very-secret", "backend-url-has-password"),
+        ("s3://li:very-secret@bucket/state", "backend-url-has-password"),
+        ("s3://bucket/state", "backend-endpoint-missing"),
+        ("s3://bucket/state?endpoint=https://127.0.0.1:9&profile=none", "backend-credentials-missing"),
+        ("ftp://127.0.0.1/state", "backend-url-invalid"),
+        ("state", "backend-url-invalid"),
     ],
 )
-def test_address_that_cannot_be_used_is_refused(address: str, says: str, tmp_path: Path) -> None:
-    """What is wrong is named before anything is asked, and a password is not repeated."""
-    with pytest.raises(InputInvalid, match=says) as refused:
+def test_unusable_backend_url_is_refused(address: str, code: str, tmp_path: Path) -> None:
+    """The URL is rejected before any request, and its password is not shown."""
+    with pytest.raises(InputInvalid) as refused:
         open_state_backend(address, {"AWS_SHARED_CREDENTIALS_FILE": str(tmp_path / "none")})
 
+    assert refused.value.code == code
     assert "very-secret" not in refused.value.say("en")

@@ -1,4 +1,4 @@
-"""A cloud shared at three places: one may be dark, and what is left of them can be read."""
+"""Tests of a state backend with three replicas, some of which are unavailable."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ SITES = ("donghai", "anxi", "changle")
 
 
 @pytest.fixture
-def places(tmp_path: Path) -> list[Path]:
+def replicas(tmp_path: Path) -> list[Path]:
     for site in SITES:
         (tmp_path / site).mkdir()
     return [tmp_path / site for site in SITES]
 
 
 @pytest.fixture
-def operators(tmp_path: Path, places: list[Path]) -> Iterator[tuple[Operator, Operator]]:
-    """Yield two operators who share at all three."""
-    settings = {"GOVCLOUD_STORE": " ".join(f"file://{place}" for place in places)}
+def operators(tmp_path: Path, replicas: list[Path]) -> Iterator[tuple[Operator, Operator]]:
+    """Yield two operators who use all three replicas."""
+    settings = {"GOVCLOUD_STORE": " ".join(f"file://{replica}" for replica in replicas)}
     with ExitStack() as stack:
         yield (
             stack.enter_context(closing(Operator(tmp_path / "li", settings))),
@@ -31,73 +31,72 @@ def operators(tmp_path: Path, places: list[Path]) -> Iterator[tuple[Operator, Op
         )
 
 
-def dark(place: Path) -> None:
-    place.rename(place.with_suffix(".dark"))
+def take_offline(replica: Path) -> None:
+    replica.rename(replica.with_suffix(".dark"))
 
 
-def back(place: Path) -> None:
-    place.with_suffix(".dark").rename(place)
+def bring_online(replica: Path) -> None:
+    replica.with_suffix(".dark").rename(replica)
 
 
-def contents(place: Path) -> set[str]:
-    return {str(path.relative_to(place)) for path in place.rglob("*") if path.is_file()} - {"clock"}
+def contents(replica: Path) -> set[str]:
+    return {str(path.relative_to(replica)) for path in replica.rglob("*") if path.is_file()} - {"clock"}
 
 
-def test_copy_that_is_dark_holds_nobody_up_and_gets_what_it_lacks(
-    operators: tuple[Operator, Operator], places: list[Path]
+def test_unavailable_replica_is_tolerated_and_repaired(
+    operators: tuple[Operator, Operator], replicas: list[Path]
 ) -> None:
-    """Two of three are enough; after its return the third one alone has everything."""
+    """Two replicas are enough, and the third catches up when it returns."""
     li, wang = operators
     li.work(east="one")
-    dark(places[2])
-    said = [li.work(east="two", west="new"), wang.work()]
-    back(places[2])
+    take_offline(replicas[2])
+    outputs = [li.work(east="two", west="new"), wang.work()]
+    bring_online(replicas[2])
     li.work()
     li.work(middle="last")
-    alone = Operator(li.home.with_name("chen"), {"GOVCLOUD_STORE": f"file://{places[2]}"})
+    alone = Operator(li.home.with_name("chen"), {"GOVCLOUD_STORE": f"file://{replicas[2]}"})
 
     alone.work()
 
-    assert said == ["", ""]
+    assert outputs == ["", ""]
     assert (wang.state("east"), wang.state("west")) == ("two", "new")
     assert (alone.state("east"), alone.state("west"), alone.state("middle")) == ("two", "new", "last")
 
 
-def test_one_copy_of_three_is_read_and_changes_are_refused(
-    operators: tuple[Operator, Operator], places: list[Path]
-) -> None:
-    """Both city sites are dark: who names the one that is left goes on, and the others get it when they are back."""
+def test_writes_without_a_majority_are_refused(operators: tuple[Operator, Operator], replicas: list[Path]) -> None:
+    """An operator can continue with the last replica by naming only that one."""
     li, wang = operators
     li.work(east="one")
-    dark(places[0])
-    dark(places[1])
+    take_offline(replicas[0])
+    take_offline(replicas[1])
 
     refused = wang.work(east="two")
-    left = Operator(wang.home, {"GOVCLOUD_STORE": f"file://{places[2]}"})
-    went = left.work(east="three")
-    back(places[0])
-    back(places[1])
+    left = Operator(wang.home, {"GOVCLOUD_STORE": f"file://{replicas[2]}"})
+    output = left.work(east="three")
+    bring_online(replicas[0])
+    bring_online(replicas[1])
     li.work()
 
-    assert "1 of 3 copies answer, 2 are needed" in refused
-    assert went == ""
+    assert "backend-lock-unavailable" in refused
+    assert "1 of 3" in refused
+    assert output == ""
     assert li.state("east") == "three"
 
 
-def test_operators_at_work_at_three_places_keep_each_other_out(
-    operators: tuple[Operator, Operator], places: list[Path]
+def test_lease_excludes_others_while_a_replica_is_unavailable(
+    operators: tuple[Operator, Operator], replicas: list[Path]
 ) -> None:
-    """The holder is named, also by those who do not see the place that the holder sees."""
+    """The lease is seen by an operator who reaches only two of the replicas."""
     li, wang = operators
     li.work(east="one")
 
     with li.holding():
-        dark(places[0])
+        take_offline(replicas[0])
         refused = wang.work(east="two")
-        back(places[0])
+        bring_online(replicas[0])
 
-    assert "another command is at work" in refused
+    assert "backend-lease-held" in refused
     assert wang.work() == ""
     assert wang.state("east") == "one"
-    assert contents(places[1]) == contents(places[2])
-    assert any(CLOUD in name for name in contents(places[0]))
+    assert contents(replicas[1]) == contents(replicas[2])
+    assert any(CLOUD in name for name in contents(replicas[0]))
