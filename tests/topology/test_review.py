@@ -82,7 +82,7 @@ def test_symlinked_image_is_checked_by_its_target(tmp_path: Path) -> None:
 
 def test_review_without_systemd_reports_schedules_as_unchecked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Without systemd-analyze, an invalid schedule yields a note instead of a finding."""
-    monkeypatch.setitem(calendars._CLEAN, "PATH", str(tmp_path))
+    monkeypatch.setitem(calendars._CLEAN_ENV, "PATH", str(tmp_path))
     monkeypatch.setenv("PATH", str(tmp_path))
     path_with_bad_schedule = flagship(tmp_path, {"drills.weekly-site-loss.schedule": "Sat 25:00"})
 
