@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from queue import Empty, SimpleQueue
 from threading import Thread
 from typing import Generic, TypeVar
@@ -81,9 +82,15 @@ class BackgroundCalls(Generic[Key, Value]):
 
 def call_parallel(calls: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dict[Key, Value | Unknown]:
     """Run the calls concurrently and return each result, or Unknown for a call that fails or exceeds the timeout."""
-    results = BackgroundCalls(calls).collect(timeout_s)
+    # Each value is wrapped in a tuple, so that an error which a call returns is not mistaken for one that it raised.
+    results = BackgroundCalls({key: partial(_call_into_tuple, call) for key, call in calls.items()}).collect(timeout_s)
     timed_out = Unknown(Text(f"no response within {timeout_s:g} s", f"{timeout_s:g} 秒内没有应答"))
-    return {key: convert_failure(results[key]) if key in results else timed_out for key in calls}
+    outcomes = {key: convert_failure(results.get(key, timed_out)) for key in calls}
+    return {key: outcome[0] if isinstance(outcome, tuple) else outcome for key, outcome in outcomes.items()}
+
+
+def _call_into_tuple(call: Callable[[], Value]) -> tuple[Value]:
+    return (call(),)
 
 
 def convert_failure(result: Value | Exception) -> Value | Unknown:

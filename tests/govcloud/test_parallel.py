@@ -72,3 +72,10 @@ def test_late_result_can_be_collected_after_a_timeout() -> None:
     assert (key, type(error), calls.collect(0.01), calls.pending) == ("failing", ZeroDivisionError, {}, {"late"})
     release.set()
     assert (calls.collect(None), calls.take_next(None)) == ({"late": True}, None)
+
+
+def test_error_that_a_call_returns_stays_a_result() -> None:
+    """Only a raised error is Unknown. Callers return an error to report a definite failure."""
+    error = OutsideFailed(Text("cannot stop", "无法停止"))
+
+    assert call_parallel({"host": lambda: error}, 5) == {"host": error}
