@@ -64,7 +64,7 @@ def test_verify_of_unmodified_run_exits_0(run: Path, capsys: pytest.CaptureFixtu
     kept = str(shutil.copy(run / HEAD, run.parent / "kept.json"))
     assert run_cli(cli.app, ["report", "verify", str(run), "--head", kept]) == 0
     assert run_cli(cli.app, ["report", "verify", str(run / JOURNAL), "--head", kept]) == 0
-    assert capsys.readouterr().out.count("unmodified") == 2
+    assert capsys.readouterr().out.count("and unmodified") == 2
 
 
 def test_verify_of_modified_run_exits_1_with_the_line(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
