@@ -219,18 +219,18 @@ run_plays(AnsibleRun([Path({str(write_playbook(tmp_path, SLEEPS))!r})], inventor
 def test_run_plays_killed_leaves_no_process_and_no_secret(killed: subprocess.Popen[str], folder: Path) -> None:
     """After kill -9 of the command the child clears up within some seconds."""
     assert killed.stdout
-    while "TaskBegan" not in killed.stdout.readline():
+    while "TaskStarted" not in killed.stdout.readline():
         assert killed.poll() is None
     time.sleep(2)
-    (place,) = folder.iterdir()
-    assert list(find_run_processes(place))
+    (run_folder,) = folder.iterdir()
+    assert list(find_run_processes(run_folder))
     os.kill(killed.pid, signal.SIGKILL)
 
     until = time.monotonic() + 30
-    while (place.exists() or list(find_run_processes(place))) and time.monotonic() < until:
+    while (run_folder.exists() or list(find_run_processes(run_folder))) and time.monotonic() < until:
         time.sleep(0.2)
-    assert not place.exists()
-    assert not list(find_run_processes(place))
+    assert not run_folder.exists()
+    assert not list(find_run_processes(run_folder))
 
 
 def leaks(folder: Path) -> list[str]:
