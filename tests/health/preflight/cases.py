@@ -43,7 +43,7 @@ BAD: list[tuple[str, str, dict[str, Any], dict[str, Any], str, str]] = [
         {},
         {"login": replace(BASELINE.login, roles=frozenset({"member"}))},
         ": member",
-        "role admin",
+        "admin role",
     ),
     ("P01", "one Keystone for two", {}, {"twins": ("west",)}, "east, west are regions", "only one"),
     (
@@ -77,7 +77,7 @@ BAD: list[tuple[str, str, dict[str, Any], dict[str, Any], str, str]] = [
         {},
         {"services": {**BASELINE.services, "compute": ApiVersion((2, 1), (2, 60))}},
         "2.60",
-        "newer",
+        "upgrade",
     ),
     (
         "P03",
@@ -211,7 +211,7 @@ BAD: list[tuple[str, str, dict[str, Any], dict[str, Any], str, str]] = [
         {},
         {"allowance": {**BASELINE.allowance, "security_group_rule": 4}},
         "4 left of its security_group_rule",
-        "larger quota",
+        "security_group_rule quota",
     ),
     ("P06", "one tenant network too few", {}, {"segments": 3}, "only 3 ", "vni_ranges"),
     ("P06", "one virtual CPU too few", {}, {"rooms": (FreeCapacity(5, 99999, 999),)}, "5 vCPU", "compute hosts"),
