@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 
-from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from tests.lab.serve.cityhall import CityHall
 from tests.lab.serve.people import enlist
 from tests.lab.yard import LAB
@@ -20,6 +19,8 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
 NORTH, SOUTH, AWAY = (f"records-{site}-1" for site in ("north", "south", "away"))
 LIMIT_S = 900.0
+STALLED_BYTES = 2**20
+"""Too little lag for the health gate to refuse, so that the step `prepare-move` has to notice it."""
 
 
 def query(hall: CityHall, host: str, statement: str, program: str = "psql") -> str:
@@ -61,7 +62,7 @@ def stalled_replay(hall: CityHall, host: str, primary: str) -> Iterator[None]:
     shell = ("lab", "shell", hall.path, host, "--", "sh", "-c")
     hall.govcloud.run(*shell, f"kill -STOP {pid}")
     try:
-        query(hall, primary, f"select pg_logical_emit_message(true, 'test', repeat('x', {2 * CAUGHT_UP_LAG_BYTES}))")
+        query(hall, primary, f"select pg_logical_emit_message(true, 'test', repeat('x', {STALLED_BYTES}))")
         yield
     finally:
         hall.govcloud.run(*shell, f"kill -CONT {pid}")
@@ -88,7 +89,7 @@ def test_moves_with_stalled_replay_leave_the_primary_writing(stage: CityHall) ->
 
 
 def take_over_at_dr_site(hall: CityHall, key: Path) -> None:
-    """Run the takeover with a second person's approval. Its last steps fail: this city has no proxy at the DR site."""
+    """Run the takeover with a second person's approval."""
     run, drill = hall.govcloud.run, (hall.path, "city-failover")
     plan = run("drill", "plan", *drill, "--json", expect=None).document["plan_sha256"]
     approval = key.with_suffix(".approval")

@@ -8,7 +8,7 @@ from functools import partial
 
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
-from dr_drills.failover.observe.progress import read_replays
+from dr_drills.failover.observe.progress import ReplayStatus, read_replays
 from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
 from inventories.fleet import Host
@@ -19,6 +19,7 @@ CHECKPOINT_COMMAND = ("runuser", "-u", "postgres", "--", "psql", "-XAtqc", "CHEC
 CHECKPOINT_TIMEOUT_S = 86400.0
 """An upper bound only: the step itself times out when the checkpoint stops making progress."""
 CATCH_UP_TIMEOUT_S, POLL_S = 3.0, 0.1
+WAL_PAGE_BYTES = 8192
 
 
 def prepare_switchover(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -46,9 +47,9 @@ def prepare_switchover(tools: ActionTools, state: ClusterState, context: PlanCon
 
 
 def _require_caught_up(tools: ActionTools, standbys: Sequence[Host]) -> None:
-    """Return once each standby is within SMALL_LAG, or has replayed what the primary had written at the call."""
+    """Return once each standby has caught up. Raises NoAnswer if one has not within CATCH_UP_TIMEOUT_S."""
     until = time.monotonic() + CATCH_UP_TIMEOUT_S
-    targets: dict[str, int] = {}
+    first_replays: dict[str, ReplayStatus] = {}
     waiting = [place.host for place in standbys]
     while True:
         replays = read_replays(tools.create_client(API_TIMEOUT_S), tools.database.places)
@@ -58,13 +59,19 @@ def _require_caught_up(tools: ActionTools, standbys: Sequence[Host]) -> None:
                 raise NoAnswer(
                     Text(f"{host} does not respond as a standby", f"{host} 未以备库身份应答"), code="standby-not-ready"
                 )
-            target = targets.setdefault(host, replay.position + replay.lag)
             if replay.paused:
                 raise NoAnswer(replay.describe(host), code="standby-not-ready")
-            if replay.lag <= CAUGHT_UP_LAG_BYTES or replay.position >= target:
+            if _has_caught_up(first_replays.setdefault(host, replay), replay):
                 waiting.remove(host)
         if not waiting:
             return
         if time.monotonic() > until:
             raise NoAnswer(replays[waiting[0]].describe(waiting[0]), code="standby-not-ready")
         time.sleep(POLL_S)
+
+
+def _has_caught_up(first: ReplayStatus, now: ReplayStatus) -> bool:
+    """A small lag counts only while replay advances: a stalled standby would hold up a move whose primary is down."""
+    if now.lag <= WAL_PAGE_BYTES or now.position >= first.position + first.lag:
+        return True
+    return now.lag <= CAUGHT_UP_LAG_BYTES and now.position > first.position

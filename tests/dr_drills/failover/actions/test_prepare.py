@@ -25,8 +25,8 @@ def attempt(made, replays, monkeypatch):
     prepare.prepare_switchover(made, WELL, TO_DR, step(CITY_SWITCHOVER[0], "changle"))
 
 
-@pytest.mark.parametrize("replay", [FAR, ReplayStatus(100, 0, paused=True), None])
-def test_preparation_fails_for_lagging_paused_or_down_standby(replay, monkeypatch):
+@pytest.mark.parametrize("replay", [FAR, ReplayStatus(100, 1 << 20), ReplayStatus(100, 0, paused=True), None])
+def test_preparation_fails_for_lagging_stalled_paused_or_down_standby(replay, monkeypatch):
     """The error names the host, and the primary is not changed."""
     made = tools()
     made.hosts = Said()
@@ -47,3 +47,14 @@ def test_primary_is_checkpointed_once_and_the_lag_checked_after_it(monkeypatch):
     attempt(made, [CLOSE], monkeypatch)
 
     assert (made.service_evidence.prepared, made.hosts.ran) == ("changle", [(city.PRIMARY, "CHECKPOINT")])
+
+
+def test_small_lag_is_accepted_once_replay_advances(monkeypatch):
+    """The same lag with a position that stays the same is refused by the first test of this file."""
+    made = tools()
+    replays = iter(ReplayStatus(position, 1 << 20) for position in (100, 100, 200))
+    monkeypatch.setattr(prepare, "read_replays", lambda *_: {city.REMOTE: next(replays)})
+
+    prepare.prepare_switchover(made, WELL, TO_DR, step(CITY_SWITCHOVER[0], "changle"))
+
+    assert (made.service_evidence.prepared, list(replays)) == ("changle", [])
