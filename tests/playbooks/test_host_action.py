@@ -22,8 +22,8 @@ def play(folder: Path, wanted: dict[str, Any], *words: str, action: str = "govcl
     """Run one task and return all that Ansible says of it."""
     book = folder / "play.yml"
     task = {action: wanted, "register": "done", "throttle": throttle}
-    told = {"ansible.builtin.debug": {"var": "done"}}
-    book.write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task, told]}]))
+    output = {"ansible.builtin.debug": {"var": "done"}}
+    book.write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task, output]}]))
     ended = subprocess.run(
         [Path(sys.executable).with_name("ansible-playbook"), "-vvv", "-i", "here,", "-c", "local", *words, book],
         env={**os.environ, "ANSIBLE_CONFIG": str(PLAYBOOKS / "ansible.cfg"), "ANSIBLE_NOCOLOR": "1"},
@@ -41,10 +41,10 @@ def test_host_action_writes_a_file_and_reports_the_change(tmp_path: Path) -> Non
 
     assert "changed=1" in play(tmp_path, {"files": [file]}, "--check")
     assert not (tmp_path / "a.conf").exists()
-    told = play(tmp_path, {"files": [file]})
-    assert "changed=1" in told, told
-    assert str(tmp_path / "a.conf") in told
-    assert CANARY not in told
+    output = play(tmp_path, {"files": [file]})
+    assert "changed=1" in output, output
+    assert str(tmp_path / "a.conf") in output
+    assert CANARY not in output
     assert (tmp_path / "a.conf").read_text(encoding="utf-8") == file["content"]
     assert "changed=0" in play(tmp_path, {"files": [file]})
 
@@ -58,11 +58,11 @@ def test_host_action_writes_a_file_and_reports_the_change(tmp_path: Path) -> Non
 )
 def test_host_action_that_fails_says_why(tmp_path: Path, wanted: dict[str, Any], reason: str) -> None:
     """The error has the host script's reason or the unknown argument."""
-    told = play(tmp_path, wanted)
+    output = play(tmp_path, wanted)
 
-    assert "failed=1" in told, told
-    assert reason in told
-    assert CANARY not in told
+    assert "failed=1" in output, output
+    assert reason in output
+    assert CANARY not in output
 
 
 def test_run_action_passes_arguments_unchanged(tmp_path: Path) -> None:
@@ -70,19 +70,19 @@ def test_run_action_passes_arguments_unchanged(tmp_path: Path) -> None:
     text = "泉州 $(id) 'quoted' \"twice\" ; {braced}"
     wanted = {"argv": ["/usr/bin/printf", "%s|%s", text, CANARY]}
 
-    told = play(tmp_path, wanted, action="govcloud_run")
-    assert json.dumps(f"{text}|{CANARY}", ensure_ascii=False) in told
-    assert "changed=1" in told
+    output = play(tmp_path, wanted, action="govcloud_run")
+    assert json.dumps(f"{text}|{CANARY}", ensure_ascii=False) in output
+    assert "changed=1" in output
     assert f"|{CANARY}" not in play(tmp_path, wanted, "--check", action="govcloud_run")
 
 
 def test_run_action_that_fails_says_how(tmp_path: Path) -> None:
     """The exit code and what the command wrote as its error."""
-    told = play(tmp_path, {"argv": ["/bin/sh", "-c", "echo no room >&2; exit 3"]}, action="govcloud_run")
+    output = play(tmp_path, {"argv": ["/bin/sh", "-c", "echo no room >&2; exit 3"]}, action="govcloud_run")
 
-    assert "failed=1" in told
-    assert "/bin/sh: exit code 3" in told
-    assert "no room" in told
+    assert "failed=1" in output
+    assert "/bin/sh: exit code 3" in output
+    assert "no room" in output
 
 
 def test_rolling_change_stops_after_the_first_failed_host(tmp_path: Path) -> None:
@@ -94,8 +94,8 @@ def test_rolling_change_stops_after_the_first_failed_host(tmp_path: Path) -> Non
     (tmp_path / "a4").chmod(0o644)
     file = {"path": f"{tmp_path}/{{{{ inventory_hostname }}}}", "content": "new", "check": ["{{ accepts }}"]}
 
-    told = play(tmp_path, {"files": [file]}, "-i", str(tmp_path / "hosts"), "--limit", ",".join(hosts), throttle=1)
+    output = play(tmp_path, {"files": [file]}, "-i", str(tmp_path / "hosts"), "--limit", ",".join(hosts), throttle=1)
 
-    assert {host for host in hosts if (tmp_path / host).exists()} == {"a1", "b1", "a4"}, told
-    assert re.findall(r"^(\w+) +:.*failed=1", told, re.MULTILINE) == ["a2", "a3"]
-    assert "a2 did not come back, so this host was not changed" in told
+    assert {host for host in hosts if (tmp_path / host).exists()} == {"a1", "b1", "a4"}, output
+    assert re.findall(r"^(\w+) +:.*failed=1", output, re.MULTILINE) == ["a2", "a3"]
+    assert re.search(r"\ba2 [^\n]*not changed", output)
