@@ -297,7 +297,7 @@ def join(console: Console, address: o.BackendUrl = "", folder: o.TopologyFolder 
     import os
 
     from commands.tables import join_tables
-    from stacks.store.joining import join_backend
+    from stacks.rollout.joining import join_backend
 
     return console.print_report(join_backend(address, folder, os.environ, console.note), join_tables)
 

@@ -24,8 +24,8 @@ from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from dr_drills.drills.drill import ActiveRun, DrillResult
     from dr_drills.drills.planning import DrillOptions
+    from dr_drills.drills.run import ActiveRun, DrillResult
 
 VERDICT_ERRORS: dict[str, GovcloudError | None] = {
     "pass": None,

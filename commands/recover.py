@@ -23,9 +23,9 @@ from govcloud.text import Text
 from topology.planning.recovery import diagnose_service
 
 if TYPE_CHECKING:
-    from dr_drills.drills.drill import ActiveRun
     from dr_drills.drills.planning import DrillOptions, PlannedDrill
     from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.drills.run import ActiveRun
     from dr_drills.failover.repair.observe import CloudInspector
     from dr_drills.failover.repair.state import ClientImpact, Repair, RepairFinding
 

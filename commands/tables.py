@@ -13,12 +13,12 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from stacks.rollout.drift import DriftReport
+    from stacks.rollout.joining import JoinReport
     from stacks.rollout.plan import PlannedLoss, PlanReport
     from stacks.rollout.recover_report import RecoverReport
     from stacks.rollout.report import RunReport
     from stacks.rollout.states import StatesReport
     from stacks.rollout.status import SiteStatus, StatusReport
-    from stacks.store.joining import JoinReport
 
 _SITE = Text("site", "数据中心")
 _STACK = Text("stack", "堆栈")

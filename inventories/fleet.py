@@ -109,10 +109,6 @@ class Fleet:
         """Return the hosts that run at least one of the components."""
         return tuple(host for host in self.hosts if host.runs(*any_of))
 
-    def hosts_with(self, variable: str) -> tuple[Host, ...]:
-        """Return the hosts that define an inventory variable, which shows that they run the related component."""
-        return tuple(host for host in self.hosts if variable in host.variables)
-
     def of_kind(self, kind: str) -> tuple[Host, ...]:
         return tuple(host for host in self.hosts if host.kind == kind)
 

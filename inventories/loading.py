@@ -21,7 +21,7 @@ from inventories.outputs import DeployedResources, ReadStackOutputs, read_deploy
 from inventories.process_dirs import own_process_dir, process_dir_of
 from inventories.runtime import create_runtime_dir, write_private
 from inventories.vault import SECRETS_FILE, Vault
-from stacks.rollout.encryption import open_secrets
+from stacks.encryption import open_secrets
 from stacks.rollout.engines import PULUMI
 from stacks.rollout.stack_index import known_stacks
 from stacks.store.sharing import try_pull_state

@@ -12,7 +12,7 @@ from inventories.certificates import CertificatePair, issue_certificate
 from inventories.credentials import CloudSecrets
 from inventories.loading import LoadedInventory
 from inventories.vault import SECRETS_FILE, Vault
-from stacks.rollout.encryption import open_secrets
+from stacks.encryption import open_secrets
 from stacks.store.sharing import try_pull_state
 
 OPERATOR = "operator"

@@ -22,7 +22,7 @@ from dr_drills.drills.remote_journals import (
     get_journal_replicas,
     load_journal_replicas,
 )
-from dr_drills.drills.run import ActiveRun, DrillResult
+from dr_drills.drills.run import ActiveRun
 from dr_drills.drills.run_approvals import authorize_break_glass, check_resume_approvals, check_start_approvals
 from dr_drills.drills.runs import (
     RecordedRun,
@@ -49,8 +49,6 @@ from inventories.loading import open_inventory_for_hosts
 from stacks.store.sharing import hold_shared_state
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
-
-__all__ = ["ActiveRun", "DrillResult", "HealResult", "heal_runs", "resume_run", "start_run"]
 
 
 @contextmanager

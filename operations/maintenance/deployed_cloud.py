@@ -11,10 +11,10 @@ from typing import Any
 
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet
 from health.probes.http_client import ProbeClient
 from health.status.readings import Readings, probe_fleet
 from health.status.report import HealthReport, check_health
+from inventories.fleet import Fleet
 from inventories.loading import LoadedInventory, open_inventory, use_inventory_routes
 from inventories.operator_credentials import issue_operator_credentials
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts

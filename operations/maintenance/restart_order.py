@@ -14,10 +14,10 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from health.kinds.etcd import EtcdView
 from health.kinds.postgresql import DatabaseView
-from health.probes.fleet import Fleet
 from health.status.report import HealthReport
 from health.verdicts import CheckResult
 from inventories.components import Component
+from inventories.fleet import Fleet
 from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.switchover import switch_over_from
 

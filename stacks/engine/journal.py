@@ -80,7 +80,7 @@ def state_write_error(path: Path, err: OSError) -> OutsideFailed:
     )
     return OutsideFailed(
         Text(f"{what.en}; no further change was started", f"{what.zh}；未再开始新的更改"),
-        code="stack-state-unwritable",
+        code="state-unwritable",
         where=str(path),
         fix=Text(
             "free up space in the state directory and run the same command again; it checks the interrupted operations",

@@ -19,7 +19,7 @@ from commands.recover import RecoverOptions
 from dr_drills.drills import recovery
 from dr_drills.drills.forecast import predict_steps
 from dr_drills.drills.planning import DrillOptions, PlannedDrill
-from dr_drills.drills.resolution import PlanRequest
+from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.failover.repair import observe
 from dr_drills.failover.repair.state import ClientImpact, CloudState

@@ -25,7 +25,7 @@ from inventories.credentials import refresh_secrets
 from inventories.hosts import build_host_registry
 from inventories.operator_credentials import SECRETS_FILE
 from inventories.vault import Vault
-from stacks.rollout.encryption import open_secrets
+from stacks.encryption import open_secrets
 from stacks.rollout.status import SiteObservation, SiteStatus, StatusReport, workspace_status
 from tests.dr_drills import city
 from tests.dr_drills.city import NAME

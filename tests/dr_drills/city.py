@@ -15,7 +15,6 @@ from health.probes.application import HealthReading, read_health
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
 from health.probes.exporter import BackupAges, HostReading, RoundTrip, read_host
 from health.probes.failover import AgentReading
-from health.probes.fleet import Fleet
 from health.probes.gslb import DnsReading, resolve_name
 from health.probes.patroni import PatroniReading, StreamingStandby, read_patroni
 from health.probes.postgresql import CommitSetting, PostgresReading, ReplicationSlot, read_postgres
@@ -24,6 +23,7 @@ from health.probes.repository import RepositoryReading, read_repository
 from health.status.readings import Readings
 from inventories.components import Component
 from inventories.derive import derive_inventory
+from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.settings.backup import ARCHIVE_COMMAND
 from topology.addressing.ledger import load_address_plan

@@ -97,9 +97,7 @@ def test_signals_while_an_act_is_undone_do_not_interrupt_that() -> None:
         ((signal.SIGHUP, signal.SIGINT), 130),
     ],
 )
-def test_deployment_second_signal_aborts_unless_it_is_a_hangup(
-    numbers: tuple[signal.Signals, ...], code: int
-) -> None:
+def test_deployment_second_signal_aborts_unless_it_is_a_hangup(numbers: tuple[signal.Signals, ...], code: int) -> None:
     """A closed terminal sends SIGHUP twice, from the kernel and the shell, so running work still finishes."""
 
     def work() -> None:

@@ -8,11 +8,11 @@ from pathlib import Path
 from govcloud.home import StateDirectory
 from inventories.hosts import HostRegistry, PlannedHost, build_host_registry
 from stacks import names
+from stacks.encryption import open_secrets
 from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from stacks.engine.urns import STACK_TYPE
 from stacks.engine.values import mark_secret
-from stacks.rollout.encryption import open_secrets
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import pytest
 
 from health.probes.patroni import read_patroni
+from inventories.components import Component
 from inventories.fences import FENCE_TABLE_PREFIX
 from tests.docs.by_hand import (
     CITY_BACK,
@@ -87,7 +88,7 @@ def begin(hall: CityHall) -> Reader:
     """Write the folder while the tool is there, and see who leads."""
     if not (hall.folder / FOLDER).exists():
         hall.govcloud.run("inventory", hall.path, "--out", hall.folder / FOLDER)
-    servers = {place.site: place for place in hall.fleet.hosts_with("patroni_scope") if place.active}
+    servers = {place.site: place for place in hall.fleet.running(Component.PATRONI) if place.active}
     leads = next(site for site, place in servers.items() if read_patroni(hall.web, place.address).role == "primary")
     return Reader(hall, leads, next(site for site in servers if site != leads))
 
@@ -127,7 +128,7 @@ def wait_for_receipts(citizen: Citizen, count: int = 5) -> None:
 
 def lost(hall: CityHall, citizen: Citizen) -> list[str]:
     """Return the receipts that nobody knows any more."""
-    return citizen.lost(hall.fleet.hosts_with("app_database")[0].address)
+    return citizen.lost(hall.fleet.running(Component.APP)[0].address)
 
 
 def test_manual_inspection_shows_the_primary_and_dns(reader: Reader) -> None:

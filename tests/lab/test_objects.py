@@ -20,9 +20,9 @@ from govcloud.parallel import NoAnswer
 from health.probes import objects
 from health.probes.application import NotReceived, fetch_scan, submit_form
 from health.probes.credentials import create_tls_context
-from health.probes.fleet import Host
 from health.probes.http_client import ProbeClient
 from health.probes.objects import get_local_object, list_object_stores, put_object
+from inventories.fleet import Host
 from tests.lab.conftest import deployed
 from tests.lab.serve.cityhall import STAGE, CityHall
 from tests.lab.test_drills import rehearsed

@@ -14,6 +14,7 @@ import yaml
 
 from govcloud.parallel import NoAnswer
 from health.probes.patroni import read_patroni
+from inventories.components import Component
 from lab.up import load_sites
 from tests.lab.command import Govcloud
 from tests.lab.conftest import deployed
@@ -157,7 +158,7 @@ def dark(*folders: Path) -> Iterator[None]:
 
 def nobody_leads(hall: CityHall, *sites: str) -> None:
     """See for as long as databases need to lead after a boot that none does at these sites."""
-    databases = [place for place in hall.fleet.hosts_with("patroni_scope") if place.site in sites]
+    databases = [place for place in hall.fleet.running(Component.PATRONI) if place.site in sites]
     until = time.monotonic() + BOOT_S
     while time.monotonic() < until:
         for place in databases:

@@ -11,8 +11,9 @@ import pytest
 
 from govcloud.parallel import NoAnswer
 from health.probes.application import look_up_receipt, submit_form
-from health.probes.fleet import Host
 from health.probes.patroni import read_patroni
+from inventories.components import Component
+from inventories.fleet import Host
 from tests.lab.serve.citizen import Citizen
 from tests.lab.serve.cityhall import DEPLOY_SECONDS, CityHall
 from tests.lab.yard import LAB
@@ -38,9 +39,7 @@ def test_deploy_again_changes_nothing_on_any_host(hall: CityHall) -> None:
 
 def test_receipt_written_at_one_site_is_read_at_the_other(hall: CityHall) -> None:
     """The requests go through the application, with TLS that trusts only the cloud's CA."""
-    north, south = (
-        next(p for p in hall.fleet.hosts_with("app_database") if p.site == site) for site in ("north", "south")
-    )
+    north, south = (next(p for p in hall.fleet.running(Component.APP) if p.site == site) for site in ("north", "south"))
 
     given = submit_form(hall.web, north.address, "written-in-the-north", "王小明")
     seen = look_up_receipt(hall.web, south.address, given.number)
@@ -73,7 +72,7 @@ def test_status_reports_an_unreachable_site_as_unknown_in_time(hall: CityHall) -
 
 def test_cutting_either_direct_link_is_hardly_noticed(hall: CityHall) -> None:
     """Traffic moves to the other link, and no receipt is lost."""
-    app = next(iter(hall.fleet.hosts_with("app_database")))
+    app = next(iter(hall.fleet.running(Component.APP)))
     with Citizen(hall.fleet, hall.keys, "lines") as citizen:
         for line in ("north-south-one", "north-south-two"):
             time.sleep(2)
@@ -90,13 +89,13 @@ def test_cutting_either_direct_link_is_hardly_noticed(hall: CityHall) -> None:
 
 def role_of(hall: CityHall, role: str) -> Host:
     """Return the database server of the active sites that has a role now."""
-    servers = (place for place in hall.fleet.hosts_with("patroni_scope") if place.active)
+    servers = (place for place in hall.fleet.running(Component.PATRONI) if place.active)
     return next(place for place in servers if read_patroni(hall.web, place.address).role == role)
 
 
 def test_write_is_not_acknowledged_before_the_other_site_has_it(hall: CityHall) -> None:
     """A write blocks while the standby is cut off, until the standby has it or is no longer synchronous."""
-    app = next(iter(hall.fleet.hosts_with("app_database")))
+    app = next(iter(hall.fleet.running(Component.APP)))
     began = time.monotonic()
     submit_form(hall.web, app.address, "before-the-copy-is-cut", "王小明")
     usual_s = time.monotonic() - began

@@ -10,8 +10,9 @@ from pathlib import Path
 
 from govcloud.home import get_state_directory
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
 from inventories.loading import open_inventory
 from inventories.operator_credentials import issue_operator_credentials
 from lab import power
@@ -42,7 +43,7 @@ class LabCity:
         self.web = ProbeClient(self._keys, 3.0)
         self._ca_file = scratch / "ca.crt"
         self._ca_file.write_text(self._keys.ca_certificate)
-        self._app = self.fleet.hosts_with("app_database")[0].variables
+        self._app = self.fleet.running(Component.APP)[0].variables
         self.database = str(self._app["app_database"])
         self.scope = next(
             host.service
@@ -53,7 +54,7 @@ class LabCity:
     @property
     def database_hosts(self) -> tuple[Host, ...]:
         """The hosts of the database at all sites, the DR site included."""
-        return tuple(host for host in self.fleet.hosts_with("patroni_scope") if host.service == self.scope)
+        return tuple(host for host in self.fleet.running(Component.PATRONI) if host.service == self.scope)
 
     @property
     def etcd_hosts(self) -> tuple[Host, ...]:

@@ -11,7 +11,7 @@ import psycopg
 
 from govcloud.errors import OutsideFailed
 from health.probes import etcd
-from health.probes.fleet import Host
+from inventories.fleet import Host
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint, NotAcknowledged, TimedConnection
 

@@ -15,6 +15,8 @@ MIN_RTO = 25
 """A lower RTO is an error: even a normal failover with the shortest lease takes about this long."""
 SAFE_RTO = 35
 """A lower RTO is a warning. If etcd's leader is lost too, its successor renews every lease (docs/benchmarks.md)."""
+REQUIRED_OBSERVERS = 2
+"""A site counts as lost only if observers at this many locations cannot reach it."""
 MIN_HEARTBEAT_MS = 100
 MIN_ELECTION_MS = 1000
 MAX_ELECTION_MS = 50_000

@@ -11,8 +11,8 @@ from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import call_etcd, encode_base64
-from health.probes.fleet import Fleet
 from health.probes.http_client import ProbeClient
+from inventories.fleet import Fleet
 
 REQUEST_TIMEOUT_S = 1.0
 PAGE_SIZE = 200

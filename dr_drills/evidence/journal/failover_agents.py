@@ -9,8 +9,8 @@ from typing import Any
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_put_op, compare_create_revision
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet
 from inventories.components import Component
+from inventories.fleet import Fleet
 
 AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
 

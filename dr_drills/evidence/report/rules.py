@@ -12,10 +12,10 @@ from dr_drills.evidence.journal.verify import JournalFinding
 from dr_drills.evidence.report.bounds import bound_longest_outage
 from dr_drills.evidence.report.client_lanes import MAX_ATTEMPT_GAP_S, find_longest_attempt_gap, group_by_client
 from dr_drills.evidence.report.record import RunRecord
-from dr_drills.failover.detection.site_loss import REQUIRED_OBSERVERS
 from dr_drills.workloads.attempts import Attempt
 from govcloud.text import Text
 from health.verdicts import Verdict, combine_verdicts
+from topology.derived.timings import REQUIRED_OBSERVERS
 
 RESOLUTION_S, RESOLUTION_SHARE = 0.5, 0.02
 """An outage measurement is too coarse if its resolution exceeds both this many seconds and this share of the RTO."""

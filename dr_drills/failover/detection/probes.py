@@ -11,11 +11,11 @@ from dr_drills.failover.detection.site_loss import INSIDE_OBSERVER, OUTSIDE_OBSE
 from dr_drills.failover.detection.watch import SiteObserver, SiteProbe
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from health.probes import etcd, patroni
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from health.probes.proxy import read_proxy
 from inventories.components import Component
 from inventories.connections import is_forwarded, resolve_endpoint
+from inventories.fleet import Fleet, Host
 
 CONNECT_TIMEOUT_S = 0.3
 SSH_TIMEOUT_S = 2.0

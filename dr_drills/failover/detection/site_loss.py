@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from govcloud.text import Text
+from topology.derived.timings import REQUIRED_OBSERVERS
 from topology.planning.cluster_state import Tristate
 
-REQUIRED_OBSERVERS = 2
 MIN_UNREACHABLE_S = 0.8
 MIN_FAILED_PROBES = 3
 MAX_PROBE_AGE_S = 2.0

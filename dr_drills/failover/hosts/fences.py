@@ -15,9 +15,9 @@ from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.probes.fleet import Fleet, Host
 from inventories.components import Component
 from inventories.fences import FENCE_TABLE_PREFIX, SiteNetworks, fence_table_name, render_fence_rules
+from inventories.fleet import Fleet, Host
 
 BlockedNetworks = dict[str, set[IPv4Network]]
 """The networks that a host blocks, by the nftables table of each fence."""

@@ -15,10 +15,10 @@ from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster
 from govcloud.parallel import Unknown
 from health.probes.etcd import EtcdReading, read_etcd
 from health.probes.exporter import HostReading, read_host
-from health.probes.fleet import Fleet
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
 from health.status.readings import Readings
+from inventories.fleet import Fleet
 from topology.planning.cluster_state import (
     NO_SITE,
     UNKNOWN_SITE,

@@ -11,9 +11,9 @@ from math import ceil
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from govcloud.parallel import Unknown, call_parallel
-from health.probes.fleet import Host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
+from inventories.fleet import Host
 
 QUERY_TIMEOUT_S = 3.0
 COUNT_ROWS_SCRIPT = r"""

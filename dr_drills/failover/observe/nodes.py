@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster
 from govcloud.parallel import Unknown
-from health.probes.fleet import Host
 from health.probes.patroni import PatroniReading
+from inventories.fleet import Host
 from topology.planning.cluster_state import NodeRole, ObservedNode, Tristate, to_tristate, tristate_all
 
 PatroniStatuses = Mapping[str, PatroniReading | Unknown]

@@ -18,12 +18,12 @@ from govcloud.parallel import Unknown, call_parallel
 from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import read_etcd
 from health.probes.exporter import read_host
-from health.probes.fleet import Fleet
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
 from health.status.readings import Readings, probe_fleet
 from inventories.components import Component
+from inventories.fleet import Fleet
 from topology.planning.cluster_state import ClusterState
 
 POLLED_COMPONENTS = (Component.PATRONI, Component.ETCD, Component.PROXY)

@@ -18,9 +18,9 @@ from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import NOTHING, Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PORT, parse_patroni_status
+from inventories.fleet import Host
 
 SAMPLE_INTERVAL_S = 2.0
 RESPONSE_TIMEOUT_S = 4.0

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from health.probes.fleet import Fleet, Host
 from inventories.components import Component
+from inventories.fleet import Fleet, Host
 from topology.planning.cluster_state import NO_SITE
 
 

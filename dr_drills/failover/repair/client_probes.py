@@ -15,11 +15,11 @@ from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.application import look_up_receipt, read_health
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet, Host
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
 from health.status.report import HealthReport
 from inventories.components import Component
+from inventories.fleet import Fleet, Host
 from stacks.budget import SITE_CONNECT_TIMEOUT_S
 from topology.planning.cluster_state import Tristate
 

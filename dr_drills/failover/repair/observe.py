@@ -22,8 +22,8 @@ from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.postgresql import DatabaseView
-from health.probes.fleet import Host
 from health.status.report import check_health
+from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from inventories.loading import open_inventory_for_hosts
 from stacks.budget import cloud_budget, site_timeouts

@@ -8,9 +8,9 @@ from enum import StrEnum
 from typing import Any
 
 from govcloud.text import Text
-from health.probes.fleet import Host
 from health.verdicts import CheckResult
 from inventories.components import Component
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState, Tristate
 
 PATRONI_UNIT, ETCD_UNIT, CATCHUP_UNIT = "patroni.service", "etcd.service", "govcloud-catchup.service"

@@ -18,7 +18,7 @@ from dr_drills.failover.observe.evidence import OffProofKind
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.home import get_state_directory
 from tests.dr_drills import city
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 
 
 @pytest.fixture

@@ -21,8 +21,8 @@ from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.console import Console
 from govcloud.errors import OutsideFailed
 from govcloud.interrupts import SIGNALS, allow_interrupts, install_signal_handlers
-from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.drills.stand import CITY_LOST, RUN, Stand, stand
+from tests.dr_drills.error_codes import raises_code
 
 PHASES = (
     *("gate", "baseline", "inject", "detect", "decide", "fence", "promote", "route"),
@@ -157,7 +157,7 @@ def test_full_disk_leaves_no_active_fault(tmp_path: Path, monkeypatch: pytest.Mo
 
     cloud.full, cloud.after_act = False, fill
     monkeypatch.setattr("dr_drills.evidence.journal.local.os.write", write)
-    with cloud.begin(CITY_LOST) as journal, raises_code(OutsideFailed, "stack-state-unwritable", "disk is full"):
+    with cloud.begin(CITY_LOST) as journal, raises_code(OutsideFailed, "state-unwritable", "disk is full"):
         cloud.rehearse(CITY_LOST, journal)
 
     assert not cloud.in_force()

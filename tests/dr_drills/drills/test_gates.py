@@ -34,8 +34,8 @@ from govcloud.home import StateDirectory, get_state_directory
 from lab.layout import resolve_layout
 from lab.up import plan_sites
 from tests.dr_drills import city
-from tests.dr_drills.drills.raising import raises_code
 from tests.dr_drills.drills.stand import CITY_LOST, FAST, script
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.approvals.conftest import keys, public
 from topology.load import load_cloud, read
 from topology.model import Cloud

@@ -16,7 +16,7 @@ from inventories.components import Component
 from inventories.fences import site_networks
 from lab.commands import run_command
 from tests.dr_drills import city
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.hostlike import Said
 
 HOSTS = [

@@ -12,7 +12,7 @@ from dr_drills.drills.resolution import ResolutionContext, TargetSelection, reso
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.scenarios.scenario import Scenario
 from govcloud.errors import WrongUsage
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 from topology.load import load_cloud
 
 

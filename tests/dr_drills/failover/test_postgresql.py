@@ -11,7 +11,7 @@ from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.postgresql import ACTION_SPECS, PatroniDriver, check_action_requirements
 from govcloud.errors import GateRefused
 from tests.dr_drills import city
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.hostlike import Rules
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
 from tests.dr_drills.pretence import KEYS

@@ -10,7 +10,7 @@ from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.databases import DatabaseClient
 from dr_drills.workloads.markers import get_marker_table_name
-from health.probes.fleet import Fleet
+from inventories.fleet import Fleet
 from tests.dr_drills.city import everyone
 from tests.dr_drills.pretence import KEYS
 

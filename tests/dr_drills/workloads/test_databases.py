@@ -22,7 +22,7 @@ from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.parallel import NoAnswer
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, query_row
-from health.probes.fleet import Fleet
+from inventories.fleet import Fleet
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, Server, running
 from tests.ports import free_port

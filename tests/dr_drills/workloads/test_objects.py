@@ -13,9 +13,9 @@ from dr_drills.workloads import objects
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.fleet import Fleet, Host
 from health.probes.http_client import ProbeClient
 from inventories.derive import derive_inventory
+from inventories.fleet import Fleet, Host
 from tests.dr_drills.evidence.report.folders import good_run
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
 from tests.inventories import clouds

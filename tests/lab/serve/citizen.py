@@ -11,9 +11,9 @@ from typing import Self
 from govcloud.parallel import NoAnswer
 from health.probes.application import look_up_receipt, submit_form
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
+from inventories.fleet import Fleet
 
 EVERY_S = 0.1
 CALL_S = 2.0

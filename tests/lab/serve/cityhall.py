@@ -14,8 +14,8 @@ import topology
 from dr_drills.drills import scenarios
 from govcloud.home import get_state_directory
 from health.probes.credentials import ProbeCredentials
-from health.probes.fleet import Fleet
 from health.probes.http_client import ProbeClient
+from inventories.fleet import Fleet
 from inventories.loading import open_inventory
 from inventories.operator_credentials import issue_operator_credentials
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout

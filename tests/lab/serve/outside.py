@@ -6,10 +6,9 @@ import time
 from dataclasses import dataclass
 from typing import Self
 
-from dr_drills.drills.operations import Counted
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
-from dr_drills.workloads.measure import compute_measurements
+from dr_drills.workloads.measure import Counted, compute_measurements
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from tests.lab.serve.cityhall import CityHall
 

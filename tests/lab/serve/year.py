@@ -25,7 +25,7 @@ from lab.hosts import base
 from lab.openstack.install import install_packages
 from playbooks.controller.bundle.builder import build_bundle
 from playbooks.controller.bundle.recipe import read_bundle_recipe
-from stacks.rollout.encryption import open_secrets
+from stacks.encryption import open_secrets
 from tests.lab.command import Ended
 from tests.lab.serve.citizen import Citizen
 from tests.lab.serve.cityhall import STAGE, CityHall

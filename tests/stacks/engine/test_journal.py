@@ -86,7 +86,7 @@ def test_append_on_full_disk_leaves_no_partial_line(path: Path, monkeypatch: pyt
     book.append({"n": "later"})
     book.close()
 
-    assert caught.value.code == "stack-state-unwritable"
+    assert caught.value.code == "state-unwritable"
     assert "full" in caught.value.say("en")
     assert [record["n"] for record in read_journal(path)[0]] == [0, "later"]
 

@@ -24,8 +24,8 @@ from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from health.probes import etcd as etcd_probe
 from health.probes.etcd import call_etcd, get, put
-from health.probes.fleet import Host
-from tests.dr_drills.drills.raising import raises_code
+from inventories.fleet import Host
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.hostlike import Said
 from tests.dr_drills.failover.actions.scripted import LOST, SITES, step, tools
 from tests.dr_drills.failover.actions.units import Units, install

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dr_drills.failover.actions.fence import fence_site, unfence_site
 from govcloud.errors import OutsideFailed
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.hostlike import Rules
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
 from topology.planning.shared_rules import FENCE, UNFENCE

@@ -16,7 +16,7 @@ from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_fr
 from health.probes.etcd import put
 from health.probes.http_client import ProbeClient
 from tests.dr_drills import city
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.conftest import HOME
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
 from topology.planning.city_rules import RELEASE_LEASE

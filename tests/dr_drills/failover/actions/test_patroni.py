@@ -16,7 +16,7 @@ from dr_drills.failover.observe.keys import EtcdValue, PatroniKeys
 from govcloud.parallel import NoAnswer
 from health.probes import patroni as probe
 from tests.dr_drills import city
-from tests.dr_drills.drills.raising import raises_code
+from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.scripted import CASE, LOST, WELL, step, tools
 from tests.dr_drills.pretence import certified, serving
 from topology.planning.city_rules import SWITCH

@@ -11,8 +11,8 @@ import pytest
 from dr_drills.failover.detection.probes import build_site_observers, judge_reachability, list_probe_targets
 from dr_drills.failover.detection.site_loss import is_site_lost
 from dr_drills.failover.detection.watch import SiteMonitor, SiteProbe
-from health.probes.fleet import Fleet
 from health.probes.http_client import ProbeClient
+from inventories.fleet import Fleet
 from tests.dr_drills import city
 from topology.planning.cluster_state import Tristate
 

@@ -22,8 +22,8 @@ from dr_drills.failover.repair.state import (
 )
 from dr_drills.failover.repair.units import list_units
 from govcloud.text import Text
-from health.probes.fleet import Host
 from health.verdicts import CheckResult, Verdict
+from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from tests.topology.planning.sites import DR, OPERATOR, SITES
 from tests.topology.planning.truth import Truth
