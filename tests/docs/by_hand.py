@@ -1,27 +1,33 @@
-"""The page for the day without the tool: its sections, the commands in them, and which of them leads out of what."""
+"""Parses the manual recovery runbook, and maps each diagnosis of the planner to the sections that resolve it."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from tests.house.sources import ROOT
 
+if TYPE_CHECKING:
+    from pathlib import Path
+
 PAGE = ROOT / "docs" / "manual-recovery.md"
+CHINESE_PAGE = ROOT / "docs" / "zh" / "manual-recovery.md"
 HEADING = re.compile(r"^## (.+)$", re.MULTILINE)
 BLOCK = re.compile(r"^```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-BEGIN = "Begin here"
-NAME = re.compile(r"\b(a|b|dr)=([a-z0-9-]+)")
-SITE_LOST = "One site of the city is lost"
-SURVIVOR = "Only one site of the city is left"
-TAKE_BACK = "The other two sites are back"
-CITY_LOST = "The whole city is lost"
-CITY_BACK = "The city is back"
-TO_CITY = "From the DR site to the city"
-TO_DR = "From the city to the DR site"
-STOPPED = "Databases are stopped, and nobody took over"
-WAYS: Mapping[str, tuple[str, ...]] = {
-    "nobody-answers": ("Look",),
+SITE_VARIABLE = re.compile(r"\b(a|b|dr)=([a-z0-9-]+)")
+SETUP = "Set up the shell"
+INSPECT = "Inspect the cluster"
+SITE_LOST = "One active site is lost"
+SURVIVOR = "Only one active site is left"
+TAKE_BACK = "Rejoin the other two sites"
+CITY_LOST = "Both active sites are lost"
+CITY_BACK = "Rebuild the active sites from the DR site"
+TO_CITY = "Fail back from the DR site"
+TO_DR = "Planned switchover to the DR site"
+STOPPED = "Start databases when no site took over"
+SECTIONS_BY_DIAGNOSIS: Mapping[str, tuple[str, ...]] = {
+    "nobody-answers": (INSPECT,),
     "dr-leads": (CITY_BACK, TO_CITY),
     "dr-without-entrance": (CITY_LOST,),
     "dr-leads-alone": (CITY_BACK,),
@@ -29,42 +35,32 @@ WAYS: Mapping[str, tuple[str, ...]] = {
     "survivor-leads": (TAKE_BACK,),
     "survivor-alone": (TAKE_BACK,),
     "take-over-left": (STOPPED,),
-    "without-copy": (SITE_LOST, "A copy does not start"),
+    "without-copy": (SITE_LOST, "A standby does not start"),
     "site-lost": (SITE_LOST,),
     "dr-lost": (STOPPED,),
     "well": ("Planned switchover", TO_DR),
-    "nobody-leads": (STOPPED, "The store has no space"),
+    "nobody-leads": (STOPPED, "etcd is out of space"),
     "city-lost": (CITY_LOST,),
     "city-waits": (STOPPED,),
     "primary-lost": (SITE_LOST,),
     "majority-lost": (SURVIVOR,),
 }
-"""By what is the matter, as the planner tells it, the sections that lead out."""
 
 
-def english(heading: str) -> str:
-    """Return a heading up to its Chinese words."""
-    return re.split(r" (?=[^\x00-\x7f])", heading)[0]
+def blocks(page: Path = PAGE) -> dict[str, tuple[str, ...]]:
+    """Return the shell blocks of each section, by heading."""
+    _, *parts = HEADING.split(page.read_text(encoding="utf-8"))
+    return {heading: tuple(BLOCK.findall(text)) for heading, text in zip(parts[::2], parts[1::2], strict=True)}
 
 
-def headings() -> dict[str, str]:
-    """Return the headings of the page by their English words."""
-    return {english(found): found for found in HEADING.findall(PAGE.read_text(encoding="utf-8"))}
+def begun(sites: Mapping[str, str]) -> str:
+    """Return the runbook's shell setup, with the given site names in place of the example's."""
+    variables, *functions = blocks()[SETUP]
+    return "".join((SITE_VARIABLE.sub(lambda match: f"{match[1]}={sites[match[1]]}", variables), *functions))
 
 
-def blocks() -> dict[str, tuple[str, ...]]:
-    """Return the shell blocks of each section."""
-    _, *parts = HEADING.split(PAGE.read_text(encoding="utf-8"))
-    return {english(head): tuple(BLOCK.findall(text)) for head, text in zip(parts[::2], parts[1::2], strict=True)}
-
-
-def begun(names: Mapping[str, str]) -> str:
-    """Return what the page has the reader type first, with other names in place of its own."""
-    first, *functions = blocks()[BEGIN]
-    return "".join((NAME.sub(lambda found: f"{found[1]}={names[found[1]]}", first), *functions))
-
-
-def link(section: str) -> str:
-    """Return a link to a section of the page."""
-    slug = re.sub(r"[^\w\- ]", "", headings()[section].lower()).replace(" ", "-")
-    return f"[{section}](#{slug})"
+def link_section(section: str, page: Path) -> str:
+    """Return a link within `page` to the section with this English heading. Translations keep the sections' order."""
+    heading = dict(zip(blocks(), blocks(page), strict=True))[section]
+    anchor = re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+    return f"[{heading}](#{anchor})"

@@ -1,28 +1,34 @@
-"""The parts of the pages on drills and recovery that are made from tables; `python -m tests.docs.drills` renews them."""
+"""Generates the tables in the drill and recovery pages; `python -m tests.docs.drills` updates the pages."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
 
 from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
 from dr_drills.drills.scenarios.faults import FAULTS
 from dr_drills.drills.scenarios.scenario import Scenario
 from dr_drills.evidence.phases import PHASES
-from tests.docs.by_hand import PAGE as BY_HAND
-from tests.docs.by_hand import WAYS, link
-from tests.docs.plans import diagram, edges
+from govcloud.text import Text
+from tests.docs import by_hand
+from tests.docs.plans import list_transitions, render_diagram
 from tests.house.sources import ROOT
 from topology.language.values import duration
 from topology.planning.plan import RULES_BY_PLAN_KIND
-from topology.planning.recovery import DIAGNOSIS_RULES
+from topology.planning.recovery import DIAGNOSIS_RULES, DiagnosisRule
 from topology.planning.steps import RequiredApproval
 
-PAGE = ROOT / "docs" / "drills.md"
-PAGES = (PAGE, ROOT / "docs" / "recover.md", BY_HAND)
-PART = re.compile(r"<!-- made: (\w+) -->\n.*?<!-- /made -->", re.DOTALL)
-NOTICED = {"none": "no 无感", "tier": "within the RTO 在 RTO 内", "healed": "until healed 至故障撤除"}
-LOST = {"none": "none 无", "tier": "counted 逐条清点"}
+if TYPE_CHECKING:
+    from pathlib import Path
+
+DOCS = ROOT / "docs"
+REFERENCE_PAGE = DOCS / "drill-reference.md"
+PAGES = (REFERENCE_PAGE, DOCS / "recover.md", DOCS / "zh" / "recover.md", by_hand.PAGE, by_hand.CHINESE_PAGE)
+GENERATED_PART = re.compile(r"<!-- made: (\w+) -->\n.*?<!-- /made -->", re.DOTALL)
+ALLOWED_OUTAGE = {"none": "none", "tier": "within the RTO", "healed": "until the faults are healed"}
+ALLOWED_DATA_LOSS = {"none": "none", "tier": "within the RPO"}
+SITUATION = Text("Situation", "情况")
 
 
 def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
@@ -32,126 +38,138 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
-def scenarios() -> str:
-    heads = (
-        "scenario 场景",
-        "what 内容",
-        "name 须指定",
-        "faults 故障",
-        "recovery 恢复",
-        "noticed 感知",
-        "rows lost 丢失",
+def render_scenarios() -> str:
+    return table(
+        ("Scenario", "Description", "Required option", "Faults", "Recovery", "Allowed outage", "Allowed data loss"),
+        (_build_scenario_row(load_named_scenario(name)) for name in list_scenario_names()),
     )
-    return table(heads, (_scenario(load_named_scenario(name)) for name in list_scenario_names()))
 
 
-def _scenario(one: Scenario) -> tuple[str, ...]:
-    faults = [f"{f.fault} {f.target}" + (f" after {duration(f.after)}" if f.after else "") for f in one.faults]
-    plans = [str(course.plan) for course in (*one.recovery.courses, *one.recovery.afterwards)]
+def _build_scenario_row(scenario: Scenario) -> tuple[str, ...]:
+    faults = [
+        f"`{fault.fault}` {fault.target}" + (f" after {duration(fault.after)}" if fault.after else "")
+        for fault in scenario.faults
+    ]
+    plans = [f"`{entry.plan}`" for entry in (*scenario.recovery.courses, *scenario.recovery.afterwards)]
     return (
-        f"`{one.scenario}`",
-        f"{one.title.en} {one.title.zh}",
-        " ".join(f"`--{need}`" for need in one.needs),
-        ", ".join(faults) or "none 无",
-        ", then ".join(plans) or "by itself 自行恢复",
-        NOTICED[one.expect.outage],
-        LOST[one.expect.rows],
+        f"`{scenario.scenario}`",
+        scenario.title.en,
+        " ".join(f"`--{option}`" for option in scenario.needs),
+        ", ".join(faults) or "none",
+        ", then ".join(plans) or "automatic",
+        ALLOWED_OUTAGE[scenario.expect.outage],
+        ALLOWED_DATA_LOSS[scenario.expect.rows],
     )
 
 
-def phases() -> str:
-    told = {True: "goes on in it 继续该阶段", False: "heals 直接撤除故障"}
+def render_phases() -> str:
     return table(
-        ("phase 阶段", "what 内容", "a run that died in it 在此中断的演练"),
-        ((f"`{row.id}`", f"{row.title.en} {row.title.zh}", told[row.resumes]) for row in PHASES),
+        ("Phase", "What `drill resume` does if the run was interrupted here"),
+        ((f"`{phase.id}`", "Continues this phase" if phase.resumes else "Heals the faults") for phase in PHASES),
     )
 
 
-def faults() -> str:
+def render_faults() -> str:
     return table(
-        ("fault 故障", "hits 对象", "what happens 含义", "healed 撤除"),
+        ("Fault", "Applies to", "Effect", "Healing"),
+        (
+            (f"`{fault.id}`", ", ".join(fault.kinds), _capitalize(fault.meaning.en), _capitalize(fault.healing.en))
+            for fault in FAULTS
+        ),
+    )
+
+
+def render_plans() -> str:
+    rows = (
+        (f"`{edge.label}`", edge.before, edge.after, " → ".join(f"`{step}`" for step in edge.steps))
+        for edge in list_transitions()
+        if edge.steps
+    )
+    return f"```mermaid\n{render_diagram()}\n```\n\n{table(('Plan', 'State before', 'State after', 'Steps'), rows)}"
+
+
+def render_steps() -> str:
+    rules = {rule.id: rule for plan_rules in RULES_BY_PLAN_KIND.values() for rule in plan_rules}
+    return table(
+        ("Step", "Predicted duration", "Timeout without progress", "Needs a second person", "Reason"),
         (
             (
-                f"`{row.id}`",
-                ", ".join(row.kinds),
-                f"{row.meaning.en} {row.meaning.zh}",
-                f"{row.healing.en} {row.healing.zh}",
+                f"`{rule.id}`",
+                f"{rule.usual_s:g} to {rule.predicted_s:g} s" if rule.usual_s else f"{rule.predicted_s:g} s",
+                f"{rule.timeout_s:g} s",
+                "yes" if rule.consent is RequiredApproval.SECOND_PERSON else "",
+                _capitalize(rule.reason.en),
             )
-            for row in FAULTS
+            for rule in rules.values()
         ),
     )
 
 
-def plans() -> str:
-    shown = table(
-        ("plan 方案", "from 起", "to 止", "steps 步骤"),
-        ((e.what, e.before, e.after, " → ".join(f"`{step}`" for step in e.steps)) for e in edges() if e.steps),
+def render_situations(page: Path) -> str:
+    heads = (
+        SITUATION,
+        Text("Impact on clients", "业务影响"),
+        Text("Plans, in order of preference", "可用方案（按优先顺序）"),
     )
-    return f"```mermaid\n{diagram()}\n```\n\n{shown}"
-
-
-def steps() -> str:
-    rules = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
-    second = {RequiredApproval.SECOND_PERSON: "yes 是", RequiredApproval.START: ""}
+    separator, no_plan = _translate(Text(", ", "、"), page), _translate(Text("none", "无"), page)
     return table(
-        ("step 步骤", "predicted 预计", "limit without progress 无进展时限", "second person 第二人", "why 原因"),
+        (_translate(head, page) for head in heads),
         (
             (
-                f"`{r.id}`",
-                f"{r.usual_s:g} to {r.predicted_s:g} s" if r.usual_s else f"{r.predicted_s:g} s",
-                f"{r.timeout_s:g} s",
-                second[r.consent],
-                f"{r.reason.en} {r.reason.zh}",
+                _describe_problem(rule, page),
+                _capitalize(_translate(rule.impact.text, page)),
+                separator.join(f"`{kind}`" for kind, _ in rule.candidate_plans) or no_plan,
             )
-            for r in rules.values()
+            for rule in DIAGNOSIS_RULES
         ),
     )
 
 
-def situations() -> str:
+def render_sections(page: Path) -> str:
+    separator = _translate(Text(", or ", "，或"), page)
     return table(
-        ("what is the matter 问题", "citizens 市民", "plans that may lead out 可用方案"),
+        (_translate(SITUATION, page), _translate(Text("Go to", "参见"), page)),
         (
             (
-                f"{_named(row.problem.en)} {_named(row.problem.zh)}",
-                f"{row.impact.text.en} {row.impact.text.zh}",
-                ", else ".join(f"`{kind}`" for kind, _ in row.candidate_plans),
+                _describe_problem(rule, page),
+                separator.join(by_hand.link_section(name, page) for name in by_hand.SECTIONS_BY_DIAGNOSIS[rule.id]),
             )
-            for row in DIAGNOSIS_RULES
+            for rule in DIAGNOSIS_RULES
         ),
     )
 
 
-def sections() -> str:
-    return table(
-        ("what is the matter 问题", "what to do 处置"),
-        (
-            (f"{_named(row.problem.en)} {_named(row.problem.zh)}", ", or ".join(map(link, WAYS[row.id])))
-            for row in DIAGNOSIS_RULES
-        ),
-    )
+def _describe_problem(rule: DiagnosisRule, page: Path) -> str:
+    return _capitalize(_translate(rule.problem, page).format(leader="A", forced="A", dr="DR", dark="B"))
 
 
-def _named(matter: str) -> str:
-    return matter.format(leader="A", forced="A", dr="DR", dark="B")
+def _translate(text: Text, page: Path) -> str:
+    return text.zh if page.parent.name == "zh" else text.en
 
 
-PARTS: dict[str, Callable[[], str]] = {
-    "scenarios": scenarios,
-    "phases": phases,
-    "faults": faults,
-    "plans": plans,
-    "steps": steps,
-    "situations": situations,
-    "sections": sections,
+def _capitalize(text: str) -> str:
+    return text if text.startswith(("etcd", "pg_")) else text[:1].upper() + text[1:]
+
+
+RENDERERS: dict[str, Callable[[Path], str]] = {
+    "scenarios": lambda _: render_scenarios(),
+    "phases": lambda _: render_phases(),
+    "faults": lambda _: render_faults(),
+    "plans": lambda _: render_plans(),
+    "steps": lambda _: render_steps(),
+    "situations": render_situations,
+    "sections": render_sections,
 }
+"""The renderer of each generated part. It is given the page, because parts that also appear in docs/zh are translated."""
 
 
-def refreshed(text: str) -> str:
-    """Return the page with its made parts as the tables are now."""
-    return PART.sub(lambda match: f"<!-- made: {match[1]} -->\n{PARTS[match[1]]()}\n<!-- /made -->", text)
+def regenerate(text: str, page: Path) -> str:
+    """Return the text of `page` with its generated parts brought up to date."""
+    return GENERATED_PART.sub(
+        lambda match: f"<!-- made: {match[1]} -->\n{RENDERERS[match[1]](page)}\n<!-- /made -->", text
+    )
 
 
 if __name__ == "__main__":
-    for page in PAGES:
-        page.write_text(refreshed(page.read_text(encoding="utf-8")), encoding="utf-8")
+    for path in PAGES:
+        path.write_text(regenerate(path.read_text(encoding="utf-8"), path), encoding="utf-8")

@@ -1,4 +1,4 @@
-"""The plans as a diagram of states: the planner is asked, world after world, what it does next and what is so then."""
+"""Derives the state diagram of the recovery plans by running the planner on simulated failures."""
 
 from __future__ import annotations
 
@@ -16,38 +16,38 @@ CITY = (A, B)
 
 
 @dataclass(frozen=True)
-class Edge:
-    """What leads from one state to another: `what` a plan, a loss or the return of what was lost, `steps` its rows."""
+class StateTransition:
+    """An edge of the diagram. `label` names a plan, a failure or the return of lost sites; only plans have `steps`."""
 
     before: str
     after: str
-    what: str
+    label: str
     steps: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
-class Story:
-    """Sites are lost, a plan answers, they come back, another plan makes all well; `then` None: all is well already."""
+class RecoverySequence:
+    """A path through the diagram: sites are lost, `plan` runs, the sites return, and `rejoin_plan` runs, if any."""
 
-    losses: tuple[str, ...]
-    kind: PlanKind
-    case: PlanContext
-    then: PlanKind | None = None
-    back_to: str = ""
+    lost_sites: tuple[str, ...]
+    plan: PlanKind
+    context: PlanContext
+    rejoin_plan: PlanKind | None = None
+    final_primary: str = ""
 
 
-STORIES = (
-    Story((), PlanKind.SWITCHOVER, PlanContext((), B)),
-    Story((A,), PlanKind.FAILOVER_BY_LEASE, PlanContext((A,), B), PlanKind.REPROTECT, B),
-    Story((A,), PlanKind.FAILOVER, PlanContext((A,), B), PlanKind.REPROTECT, B),
-    Story((A, DR), PlanKind.TAKEOVER, PlanContext((A, DR), B), PlanKind.TAKE_BACK, B),
-    Story(CITY, PlanKind.CITY_FAILOVER, PlanContext(CITY, DR), PlanKind.FAILBACK, A),
-    Story((), PlanKind.CITY_SWITCHOVER, PlanContext((), DR), PlanKind.FAILBACK, A),
+SEQUENCES = (
+    RecoverySequence((), PlanKind.SWITCHOVER, PlanContext((), B)),
+    RecoverySequence((A,), PlanKind.FAILOVER_BY_LEASE, PlanContext((A,), B), PlanKind.REPROTECT, B),
+    RecoverySequence((A,), PlanKind.FAILOVER, PlanContext((A,), B), PlanKind.REPROTECT, B),
+    RecoverySequence((A, DR), PlanKind.TAKEOVER, PlanContext((A, DR), B), PlanKind.TAKE_BACK, B),
+    RecoverySequence(CITY, PlanKind.CITY_FAILOVER, PlanContext(CITY, DR), PlanKind.FAILBACK, A),
+    RecoverySequence((), PlanKind.CITY_SWITCHOVER, PlanContext((), DR), PlanKind.FAILBACK, A),
 )
 
 
-def healthy() -> ClusterState:
-    """Return the world in which A leads, B has every write, and the DR site follows."""
+def build_healthy_state() -> ClusterState:
+    """Return the state in which A is the primary, B the synchronous standby, and the DR site is replicating."""
     roles = {A: NodeRole.PRIMARY, B: NodeRole.STANDBY, DR: NodeRole.STANDBY_LEADER}
     return ClusterState(
         sites={site: ObservedSite() for site in roles},
@@ -59,74 +59,75 @@ def healthy() -> ClusterState:
     )
 
 
-def lost(world: ClusterState, *sites: str) -> ClusterState:
-    """Return the world in which sites are cut off; what a person proved of them stays so."""
-    return simulate_faults(world, [PlannedFault("cut", "site", site, 0.0, None) for site in sites])
+def simulate_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> tuple[ClusterState, tuple[str, ...]]:
+    """Return the expected state after a plan, and the ids of its steps. The plan must not be refused."""
+    plan = build_plan(kind, state, context)
+    assert isinstance(plan, Plan), (kind, plan)
+    for step in plan.steps:
+        state = step.rule.expect(state, context, step.target)
+    return state, tuple(dict.fromkeys(step.rule.id for step in plan.steps))
 
 
-def done(kind: PlanKind, world: ClusterState, case: PlanContext) -> tuple[ClusterState, tuple[str, ...]]:
-    """Return the world that a plan is expected to leave, and the rows that it took; an assertion fails on a refusal."""
-    made = build_plan(kind, world, case)
-    assert isinstance(made, Plan), (kind, made)
-    for step in made.steps:
-        world = step.rule.expect(world, case, step.target)
-    return world, tuple(dict.fromkeys(step.rule.id for step in made.steps))
-
-
-def state(world: ClusterState) -> str:
-    """Return what a world is like: who leads or led, who has every write, who follows, who is lost or stopped."""
-    leader = DR if world.nodes[DR].role is NodeRole.PRIMARY else world.holder
-    dark = [site for site, view in world.sites.items() if view.reached is not Tristate.YES]
-    off = [site for site, view in world.sites.items() if view.off is Tristate.YES and site not in dark]
-    out = {*dark, *off}
-    copies = sorted(set(world.copies or ()) - out) if leader in CITY else []
-    parts = [f"{leader} led" if leader in out else f"{leader} leads"]
-    parts += [f"{' and '.join(copies)} synchronous"] if copies else []
-    parts += ["the city follows"] if world.following(ClusterSide.CITY) is Tristate.YES else []
-    parts += (
-        ["DR follows"] if leader in CITY and world.following(ClusterSide.DR) is Tristate.YES and DR not in out else []
-    )
-    parts += [f"{' and '.join(dark)} lost"] if dark else []
-    parts += [f"{' and '.join(off)} stopped"] if off else []
+def describe_state(state: ClusterState) -> str:
+    """Return a state's label: the primary, the standbys, and the sites that are lost or stopped."""
+    primary = DR if state.nodes[DR].role is NodeRole.PRIMARY else state.holder
+    lost = [name for name, site in state.sites.items() if site.reached is not Tristate.YES]
+    stopped = [name for name, site in state.sites.items() if site.off is Tristate.YES and name not in lost]
+    down = {*lost, *stopped}
+    synchronous = sorted(set(state.copies or ()) - down) if primary in CITY else []
+    dr_replicates = primary in CITY and state.following(ClusterSide.DR) is Tristate.YES and DR not in down
+    parts = [f"{primary} was primary" if primary in down else f"{primary} primary"]
+    parts += [f"{' and '.join(synchronous)} synchronous"] if synchronous else []
+    parts += ["A and B replicating"] if state.following(ClusterSide.CITY) is Tristate.YES else []
+    parts += ["DR replicating"] if dr_replicates else []
+    parts += [f"{' and '.join(lost)} lost"] if lost else []
+    parts += [f"{' and '.join(stopped)} stopped"] if stopped else []
     return ", ".join(parts)
 
 
-def edges() -> tuple[Edge, ...]:
-    """Return every edge once, story after story."""
-    told = (edge for story in STORIES for edge in _told(story))
-    return tuple(dict.fromkeys((*told, *_stopped_for_nothing())))
+def list_transitions() -> tuple[StateTransition, ...]:
+    """Return every transition once, in the order of SEQUENCES."""
+    transitions = (edge for sequence in SEQUENCES for edge in _simulate_sequence(sequence))
+    return tuple(dict.fromkeys((*transitions, *_simulate_abandoned_takeover())))
 
 
-def _stopped_for_nothing() -> Iterator[Edge]:
-    """Yield how the city is stopped for a take-over that never comes, and started again."""
-    well, case = healthy(), PlanContext(CITY, A)
-    stopped = well.with_site(A, off=Tristate.YES).with_site(B, off=Tristate.YES)
-    yield Edge(state(well), state(stopped), "A and B stopped")
-    after, steps = done(PlanKind.RESTART, stopped, case)
-    yield Edge(state(stopped), state(after), str(PlanKind.RESTART), steps)
+def _simulate_abandoned_takeover() -> Iterator[StateTransition]:
+    """Yield the transitions in which the active sites are stopped for a takeover and then restarted instead."""
+    healthy = build_healthy_state()
+    stopped = healthy.with_site(A, off=Tristate.YES).with_site(B, off=Tristate.YES)
+    yield _build_transition(healthy, stopped, "A and B stopped")
+    restarted, steps = simulate_plan(PlanKind.RESTART, stopped, PlanContext(CITY, A))
+    yield _build_transition(stopped, restarted, str(PlanKind.RESTART), steps)
 
 
-def _told(story: Story) -> Iterator[Edge]:
-    well = healthy()
-    world = lost(well, *story.losses)
-    if story.losses:
-        yield Edge(state(well), state(world), f"{' and '.join(story.losses)} lost")
-    after, steps = done(story.kind, world, story.case)
-    yield Edge(state(world), state(after), str(story.kind), steps)
-    if story.then:
-        back = simulate_healing(after)
-        if story.losses:
-            yield Edge(state(after), state(back), "the lost are back")
-        end, steps = done(story.then, back, replace(story.case, to=story.back_to))
-        yield Edge(state(back), state(end), str(story.then), steps)
+def _simulate_sequence(sequence: RecoverySequence) -> Iterator[StateTransition]:
+    healthy = build_healthy_state()
+    failed = simulate_faults(healthy, [PlannedFault("cut", "site", site, 0.0, None) for site in sequence.lost_sites])
+    if sequence.lost_sites:
+        yield _build_transition(healthy, failed, f"{' and '.join(sequence.lost_sites)} lost")
+    recovered, steps = simulate_plan(sequence.plan, failed, sequence.context)
+    yield _build_transition(failed, recovered, str(sequence.plan), steps)
+    if sequence.rejoin_plan:
+        healed = simulate_healing(recovered)
+        if sequence.lost_sites:
+            yield _build_transition(recovered, healed, "lost sites return")
+        final, steps = simulate_plan(sequence.rejoin_plan, healed, replace(sequence.context, to=sequence.final_primary))
+        yield _build_transition(healed, final, str(sequence.rejoin_plan), steps)
 
 
-def diagram() -> str:
-    """Return the edges as a state diagram of Mermaid."""
-    found = edges()
-    names = {text: f"s{n}" for n, text in enumerate(dict.fromkeys(s for e in found for s in (e.before, e.after)), 1)}
-    lines = ["stateDiagram-v2", f"    [*] --> {names[state(healthy())]}"]
-    lines += [f'    state "{text}" as {name}' for text, name in names.items()]
-    # one plan can go two ways between the same states; the table below the diagram has both
-    lines += dict.fromkeys(f"    {names[edge.before]} --> {names[edge.after]}: {edge.what}" for edge in found)
+def _build_transition(
+    before: ClusterState, after: ClusterState, label: str, steps: tuple[str, ...] = ()
+) -> StateTransition:
+    return StateTransition(describe_state(before), describe_state(after), label, steps)
+
+
+def render_diagram() -> str:
+    """Return the transitions as a Mermaid state diagram."""
+    edges = list_transitions()
+    states = dict.fromkeys(state for edge in edges for state in (edge.before, edge.after))
+    ids = {state: f"s{number}" for number, state in enumerate(states, 1)}
+    lines = ["stateDiagram-v2", f"    [*] --> {ids[describe_state(build_healthy_state())]}"]
+    lines += [f'    state "{state}" as {state_id}' for state, state_id in ids.items()]
+    # A plan can connect the same two states with different steps. The diagram shows one edge; the table shows both.
+    lines += dict.fromkeys(f"    {ids[edge.before]} --> {ids[edge.after]}: {edge.label}" for edge in edges)
     return "\n".join(lines)

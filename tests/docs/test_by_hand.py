@@ -1,4 +1,4 @@
-"""What can be known of the page for the day without the tool while no city stands."""
+"""Checks of the manual recovery runbook that need no lab; tests/lab/test_by_hand.py runs its commands."""
 
 from __future__ import annotations
 
@@ -6,41 +6,45 @@ import subprocess
 
 import pytest
 
-from tests.docs.by_hand import BEGIN, NAME, WAYS, begun, blocks, headings
+from tests.docs.by_hand import CHINESE_PAGE, INSPECT, SECTIONS_BY_DIAGNOSIS, SETUP, SITE_VARIABLE, begun, blocks
 from topology.planning.recovery import DIAGNOSIS_RULES
 
-NAMES = {"a": "north", "b": "south", "dr": "away"}
+SITES = {"a": "north", "b": "south", "dr": "away"}
 
 
-def parsed(script: str) -> str:
-    """Return what bash has to say against a script; empty when it can be read."""
-    told = subprocess.run(["bash", "-n"], input=script, capture_output=True, text=True, timeout=10, check=False)
-    return told.stderr
+def check_syntax(script: str) -> str:
+    """Return bash's syntax errors for a script; empty if there are none."""
+    result = subprocess.run(["bash", "-n"], input=script, capture_output=True, text=True, timeout=10, check=False)
+    return result.stderr
 
 
-def test_page_knows_the_situations_by_the_names_of_the_planner() -> None:
-    """Each of them has a section that leads out."""
-    assert set(WAYS) == {row.id for row in DIAGNOSIS_RULES}
-    assert {section for ways in WAYS.values() for section in ways} <= set(headings())
+def test_every_diagnosis_has_a_runbook_section() -> None:
+    """A new diagnosis rule or a renamed heading must be added to the mapping."""
+    assert set(SECTIONS_BY_DIAGNOSIS) == {rule.id for rule in DIAGNOSIS_RULES}
+    assert {section for sections in SECTIONS_BY_DIAGNOSIS.values() for section in sections} <= set(blocks())
 
 
 @pytest.mark.parametrize("section", blocks())
-def test_blocks_of_a_section_can_be_read_by_a_shell(section: str) -> None:
-    """Nobody finds an open quote at night."""
-    assert [parsed(block) for block in blocks()[section]] == [""] * len(blocks()[section])
+def test_shell_blocks_have_valid_syntax(section: str) -> None:
+    """An operator must not discover an unclosed quote during an outage."""
+    assert [check_syntax(block) for block in blocks()[section]] == [""] * len(blocks()[section])
 
 
-def test_block_with_an_open_quote_is_noticed() -> None:
-    """The comparison above can fail."""
-    assert "unexpected EOF" in parsed(blocks()["Look"][0].replace("'", "", 1))
+def test_syntax_check_detects_an_unclosed_quote() -> None:
+    """The check above can fail."""
+    assert "unexpected EOF" in check_syntax(blocks()[INSPECT][0].replace("'", "", 1))
 
 
-def test_names_of_the_page_are_all_replaced_by_those_of_a_city() -> None:
-    """Three names stand in one place, and in no other block."""
-    first = blocks()[BEGIN][0]
-    own = {found[2] for found in NAME.finditer(first)}
+def test_chinese_runbook_has_the_same_commands() -> None:
+    """The lab test runs only the English page, so the translation must match it section by section."""
+    assert list(blocks(CHINESE_PAGE).values()) == list(blocks().values())
 
-    assert {found[1] for found in NAME.finditer(first)} == set(NAMES)
-    assert not [name for name in own if name in begun(NAMES)]
-    rest = "".join(block for section, found in blocks().items() if section != BEGIN for block in found)
-    assert not [name for name in own if name in rest]
+
+def test_example_site_names_appear_only_in_the_setup_block() -> None:
+    """The reader has to replace the three names in one place only."""
+    variables = dict(SITE_VARIABLE.findall(blocks()[SETUP][0]))
+    other_blocks = "".join(block for section, found in blocks().items() if section != SETUP for block in found)
+
+    assert set(variables) == set(SITES)
+    assert not [name for name in variables.values() if name in begun(SITES)]
+    assert not [name for name in variables.values() if name in other_blocks]

@@ -133,7 +133,7 @@ def lost(hall: CityHall, citizen: Citizen) -> list[str]:
 
 def test_manual_inspection_shows_the_primary_and_dns(reader: Reader) -> None:
     """All sites respond, and etcd has a leader."""
-    said = reader.type("Look")
+    said = reader.type("Inspect the cluster")
 
     assert "Sync Standby" in said
     assert "true" in said
@@ -218,7 +218,7 @@ def test_manual_cleanup_makes_a_full_etcd_writable(reader: Reader) -> None:
     reader.run(f"./on $b etcd '{limit.format(20_000_000)}; sudo systemctl restart etcd'")
     try:
         full = reader.run(f"./on $b etcd '{fill}'", 180.0)
-        said = reader.type("The store has no space")
+        said = reader.type("etcd is out of space")
         free = reader.run("./on $b etcd 'sudo etcdctl put /filler x; sudo etcdctl alarm list'")
     finally:
         reader.run(f"./on $b etcd '{limit.format(usual)}; sudo systemctl restart etcd; sudo etcdctl del /filler'")
