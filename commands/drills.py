@@ -75,12 +75,12 @@ def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptio
             "exit_code": GateRefused.exit_code if refused else 0,
             "plan_sha256": planned.digest,
             "approvers_sha256": planned.approvers_sha256 or None,
-            "script": planned.script.document(),
+            "script": planned.resolved.document(),
             "steps": steps,
             "predicted_s": round(planned.predicted_s, 1),
         }
     )
-    console.print_table(timeline_table(planned.steps, planned.script))
+    console.print_table(timeline_table(planned.steps, planned.resolved))
     console.print_table(planned_steps_table(planned.steps))
     console.say(Text(f"plan {planned.digest}", f"计划 {planned.digest}"))
     return GateRefused.exit_code if refused else 0
@@ -175,7 +175,7 @@ def show_history(console: Console, path: Path) -> int:
 
 
 def _execute_run(console: Console, open_run: ActiveRun) -> int:
-    with DrillProgressPrinter(console, lambda: open_run.opened.watch) as timeline:
+    with DrillProgressPrinter(console, lambda: open_run.connection.workload_runner) as timeline:
         ended = open_run.execute(timeline.print_event, console.note)
     open_run.publish_results(console.note)
     return _finish_run(console, ended)

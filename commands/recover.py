@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from dr_drills.drills.planning import DrillOptions, PlannedDrill
     from dr_drills.drills.recovery import RecoveryAssessment
     from dr_drills.drills.run import ActiveRun
-    from dr_drills.failover.repair.observe import CloudInspector
-    from dr_drills.failover.repair.state import ClientImpact, Repair, RepairFinding
+    from dr_drills.repair.observe import CloudInspector
+    from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
 
 WATCH_S, POLL_S = 5.0, 2.0
 MAX_PLANS = 5
@@ -79,7 +79,7 @@ def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     """Repair a cloud and run the recovery plans it needs. Return 0 only if it ends up healthy."""
     from dr_drills.drills.cloud import connect_to_cloud
     from dr_drills.drills.resolution import require_known_site
-    from dr_drills.failover.repair.observe import CloudInspector
+    from dr_drills.repair.observe import CloudInspector
 
     if options.watch and console.as_json:
         raise WrongUsage(
@@ -98,7 +98,7 @@ class RecoverCommand:
     """One invocation of `govcloud recover`. Repairs run first: they lose no data and may make a plan unnecessary."""
 
     def __init__(self, console: Console, path: Path, options: RecoverOptions, inspector: CloudInspector) -> None:
-        from dr_drills.failover.repair.progress import RecoveryProgress
+        from dr_drills.repair.progress import RecoveryProgress
 
         self._console, self._path, self._options, self._inspector = console, path, options, inspector
         self._progress = RecoveryProgress(time.monotonic())
@@ -112,11 +112,7 @@ class RecoverCommand:
         """Resume a recovery plan whose controller died, and close the journals of interrupted repairs."""
         from dr_drills.drills.drill import resume_run
         from dr_drills.drills.recovery import find_interrupted_recovery
-        from dr_drills.failover.repair.execute import (
-            close_interrupted_repair,
-            list_interrupted_repairs,
-            lock_for_repairs,
-        )
+        from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs
 
         console, connection = self._console, self._inspector.opened
         if run_name := find_interrupted_recovery(connection):
@@ -126,9 +122,9 @@ class RecoverCommand:
                 resume_run(self._path, run_name, self._options.drill_options, find_lab, console.note),
                 self.result,
             )
-        if list_interrupted_repairs(connection.home):
-            with lock_for_repairs(connection.home, console.note):
-                for folder in list_interrupted_repairs(connection.home):
+        if list_interrupted_repairs(connection.state_directory):
+            with lock_for_repairs(connection.state_directory, console.note):
+                for folder in list_interrupted_repairs(connection.state_directory):
                     name = folder.name
                     console.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
                     close_interrupted_repair(folder)
@@ -175,7 +171,7 @@ class RecoverCommand:
             self._repair(due)
             return True
         if planned and not progress.is_settling(diagnosis.findings, now):
-            is_repeat = bool(self._plan_code) and planned.script.courses == self._plans[-1].script.courses
+            is_repeat = bool(self._plan_code) and planned.resolved.courses == self._plans[-1].resolved.courses
             if is_repeat or len(self._plans) >= MAX_PLANS:
                 return False
             self._run_plan(diagnosis, planned)
@@ -188,7 +184,7 @@ class RecoverCommand:
         return True
 
     def _repair(self, due: Sequence[RepairFinding]) -> None:
-        from dr_drills.failover.repair.execute import lock_for_repairs, run_repairs
+        from dr_drills.repair.execute import lock_for_repairs, run_repairs
 
         console, inspector = self._console, self._inspector
         repairs = {finding.repair for finding in due if finding.repair}
@@ -197,10 +193,10 @@ class RecoverCommand:
             _require_confirmation(console, Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)"))
         self._confirmed |= repairs
         results = []
-        with lock_for_repairs(inspector.opened.home, console.note):
+        with lock_for_repairs(inspector.opened.state_directory, console.note):
             # An automatic failover may have happened before the lock was taken or during the confirmation prompt.
             if still_due := [finding for finding in self._diagnose().findings if finding.repair in repairs]:
-                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.home)
+                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.state_directory)
         self._progress.record_attempts(repairs, time.monotonic())
         self.result.repairs += [outcome.document() for outcome in results]
         for text, error in (
@@ -224,8 +220,8 @@ class RecoverCommand:
 
     def _diagnose(self) -> CloudDiagnosis:
         from dr_drills.drills.recovery import plan_recovery
-        from dr_drills.failover.repair.diagnosis import diagnose_cloud
-        from dr_drills.failover.repair.guards import is_plan_needed
+        from dr_drills.repair.diagnosis import diagnose_cloud
+        from dr_drills.repair.guards import is_plan_needed
 
         state, path = self._inspector.observe(), shlex.quote(str(self._path))
         findings = tuple(
@@ -268,7 +264,7 @@ def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
     from dr_drills.drills.cloud import connect_to_cloud
     from dr_drills.drills.drill import start_run
     from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
-    from dr_drills.failover.repair.client_probes import probe_clients
+    from dr_drills.repair.client_probes import probe_clients
 
     connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
     planned = plan_switchover(connection, options.to)
@@ -281,10 +277,10 @@ def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
     assessment = RecoveryAssessment(
         {name: diagnose_service(state) for name, state in observe_stable_states(connection).items()}
     )
-    clients = probe_clients(connection.fleet, connection.keys, connection.hosts)
-    result.services, to = output.describe_services(assessment, clients), planned.script.courses[0].case.to
+    clients = probe_clients(connection.fleet, connection.credentials, connection.hosts)
+    result.services, to = output.describe_services(assessment, clients), planned.resolved.courses[0].case.to
     result.clients = {client.service: client.document() for client in clients}
-    moved = all(assessment.diagnoses[name].leader == to for name in planned.script.services)
+    moved = all(assessment.diagnoses[name].leader == to for name in planned.resolved.services)
     return result.emit(console, 0 if moved else code or AnswerNo.exit_code)
 
 
@@ -301,7 +297,7 @@ def _require_confirmation(console: Console, question: Text) -> None:
 
 def _execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
     """Execute a run, which writes its own journal and report, and return the exit code for its verdict."""
-    with run as open_run, DrillProgressPrinter(console, lambda: open_run.opened.watch) as timeline:
+    with run as open_run, DrillProgressPrinter(console, lambda: open_run.connection.workload_runner) as timeline:
         ended = open_run.execute(timeline.print_event, console.note)
     result.runs.append(report_run(console, ended))
     failure = VERDICT_ERRORS[ended.verdict]

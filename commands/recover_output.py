@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from dr_drills.drills.planning import PlannedDrill
     from dr_drills.drills.recovery import RecoveryAssessment
     from dr_drills.failover.observe.loss import DataLossEstimate
-    from dr_drills.failover.repair.state import ClientImpact, Repair, RepairFinding
+    from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
     from topology.planning.recovery import ServiceDiagnosis
 
 PROVE_OFF = "prove-off"
@@ -117,8 +117,8 @@ def _explain_no_plan(diagnosis: ServiceDiagnosis, *, has_cause: bool) -> Iterato
 
 def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> Iterator[Text]:
     """Yield the summary of a recovery plan: its predicted duration, possible data loss and required approvals."""
-    title, seconds = planned.script.scenario.title, planned.predicted_s
-    names = ", ".join(planned.script.services)
+    title, seconds = planned.resolved.scenario.title, planned.predicted_s
+    names = ", ".join(planned.resolved.services)
     yield Text(
         f"recovery plan: {title.en} ({names}), about {seconds:.0f} s",
         f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒",
@@ -139,7 +139,7 @@ def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> It
 
 
 def _describe_data_loss(planned: PlannedDrill, loss: DataLossEstimate | None) -> Iterator[Text]:
-    if planned.script.scenario.expect.rows == "none":
+    if planned.resolved.scenario.expect.rows == "none":
         yield Text("  no acknowledged write will be lost", "  不丢失已确认的数据")
         return
     if loss is None:
@@ -190,11 +190,11 @@ def describe_recovery_plan(assessment: RecoveryAssessment) -> dict[str, Any] | N
 
 def describe_plan(planned: PlannedDrill) -> dict[str, Any]:
     return {
-        "plan": planned.script.scenario.scenario,
+        "plan": planned.resolved.scenario.scenario,
         "plan_sha256": planned.digest,
-        "services": list(planned.script.services),
-        "to": planned.script.courses[0].case.to,
-        "lost": list(planned.script.courses[0].case.lost),
+        "services": list(planned.resolved.services),
+        "to": planned.resolved.courses[0].case.to,
+        "lost": list(planned.resolved.courses[0].case.lost),
         "second_person": planned.needs_second_person,
         "predicted_s": round(planned.predicted_s, 1),
         "steps": [one.document() for one in planned.steps],

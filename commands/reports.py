@@ -93,15 +93,15 @@ class VerifyEvidenceResult:
 def show_report(console: Console, run: str, html: Path | None) -> int:
     """Regenerate a run's report from its journal and print it. With `html`, also write the HTML report there."""
     from dr_drills.evidence.journal.heads import write_text_atomically
-    from dr_drills.evidence.report.files import PAGE, document_of
+    from dr_drills.evidence.report.files import REPORT_HTML, derive_report
     from dr_drills.evidence.report.page import render_report_html
 
     folder = find_run_folder(run)
-    shown = ShowReportResult(document_of(folder))
+    shown = ShowReportResult(derive_report(folder))
     if html:
         write_text_atomically(html, render_report_html(shown.report))
     code = console.print_report(shown, report_tables)
-    page = html or folder / PAGE
+    page = html or folder / REPORT_HTML
     if page.is_file():
         console.note(Text(f"HTML report: {page}", f"报告页面：{page}"))
     return code
@@ -112,11 +112,11 @@ def verify_evidence(
 ) -> int:
     """Verify a run directory or journal, optionally against hash-chain heads from a file, etcd or an address."""
     from dr_drills.drills.remote_journals import fetch_journal_heads
-    from dr_drills.evidence.report.files import audit
+    from dr_drills.evidence.report.files import verify_run
 
     kept = fetch_journal_heads(path, head_from, console.note) if head_from else ()
     checked = VerifyEvidenceResult(
-        path, audit(path, head, kept, _read_key_fingerprint(supervisor) if supervisor else "")
+        path, verify_run(path, head, kept, _read_key_fingerprint(supervisor) if supervisor else "")
     )
     if not checked.findings:
         console.say(Text(f"{path}: complete and unmodified", f"{path}：完整且未被改动"))

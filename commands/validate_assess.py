@@ -141,7 +141,7 @@ def _compare_with_revision(
 
     try:
         with checkout_revision(path, revision) as old:
-            before = _assess_base_revision(old, report.assessment.learned)
+            before = _assess_base_revision(old, report.assessment.measured)
     except NotThere as new:
         reason = new.what
     except TopologyInvalid:

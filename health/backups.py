@@ -106,7 +106,7 @@ class BackupView:
 def list_backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
     """Yield one view for each database cluster in each backup repository."""
     for host in fleet.running(Component.BACKUP_REPOSITORY):
-        reading = readings.of(read_host)[host.host]
+        reading = readings.of(read_host)[host.name]
         for stanza in host.backup.stanzas:
             name = stanza.name
             ages = reading.backups.get(name) if isinstance(reading, HostReading) else reading
@@ -114,24 +114,24 @@ def list_backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
             budget = reading.backup_budget if isinstance(reading, HostReading) else None
             follows, lost = (
                 _is_standby_cluster(fleet, readings, name),
-                tuple(_find_lost_wal(fleet, readings, name, host.host)),
+                tuple(_find_lost_wal(fleet, readings, name, host.name)),
             )
-            yield BackupView(name, host.host, host.site, ages, follows, schedule, budget=budget, lost_wal=lost)
+            yield BackupView(name, host.name, host.site, ages, follows, schedule, budget=budget, lost_wal=lost)
 
 
 def _find_lost_wal(fleet: Fleet, readings: Readings, scope: str, repository: str) -> Iterator[LostWal]:
     for host in fleet.patroni_clusters().get(scope, ()):
-        if isinstance(reading := readings.of(read_host)[host.host], HostReading):
+        if isinstance(reading := readings.of(read_host)[host.name], HostReading):
             for (target, reason), seconds in reading.lost_wal.items():
                 if target == repository:
-                    yield LostWal(host.host, reason, seconds)
+                    yield LostWal(host.name, reason, seconds)
 
 
 def _is_standby_cluster(fleet: Fleet, readings: Readings, scope: str) -> bool | None:
     servers = fleet.patroni_clusters().get(scope, ())
     if not any(host.patroni.is_dr_standby for host in servers):
         return False
-    statuses = [readings.of(read_patroni)[host.host] for host in servers]
+    statuses = [readings.of(read_patroni)[host.name] for host in servers]
     roles = [status.role for status in statuses if isinstance(status, PatroniReading)]
     return "primary" not in roles if roles else None
 
@@ -233,7 +233,7 @@ def _list_backup_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
             if any(server.patroni.is_dr_standby for server in clusters.get(stanza.name, ())):
                 continue  # a standby cluster is covered by the backups of its primary cluster
             run = partial(_verify_backup, tools, host, stanza.name)
-            yield SmokeTest("V08", host.service, f"{host.host} {stanza.name}", run)
+            yield SmokeTest("V08", host.service, f"{host.name} {stanza.name}", run)
 
 
 def _verify_backup(tools: SmokeTestContext, host: Host, stanza: str) -> Text:

@@ -60,7 +60,7 @@ def probe_hosts_running(
     reader: Callable[[ProbeClient, str], Any], component: Component
 ) -> Callable[[Fleet, ProbeClient], Iterator[ProbeCall]]:
     """Return a function that yields a call of `reader(client, address)` for each host that runs `component`."""
-    return lambda fleet, web: (ProbeCall(reader, host.host, (web, host.address)) for host in fleet.running(component))
+    return lambda fleet, web: (ProbeCall(reader, host.name, (web, host.address)) for host in fleet.running(component))
 
 
 @cache

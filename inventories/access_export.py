@@ -38,7 +38,7 @@ def export_access_directory(inventory: LoadedInventory, folder: Path) -> tuple[s
 
     Raises InputInvalid if the path already exists, and GateRefused if no host has been deployed yet.
     """
-    hosts = [host for host in inventory.register.hosts if inventory.ssh_targets[host.name].key.exists()]
+    hosts = [host for host in inventory.registry.hosts if inventory.ssh_targets[host.name].key.exists()]
     known = inventory.home.folder / KNOWN_HOSTS
     if not hosts or not known.exists():
         raise GateRefused(
@@ -103,7 +103,7 @@ def _ssh_config_lines(hosts: list[PlannedHost], targets: Mapping[str, SshTarget]
 
 def _host_table_lines(inventory: LoadedInventory, hosts: list[PlannedHost]) -> Iterator[str]:
     rows = [("# site", "kind", "service", "host", "address")]
-    rows += [(h.site, inventory.register.service(h).kind, h.service, h.name, h.address) for h in hosts]
+    rows += [(h.site, inventory.registry.service(h).kind, h.service, h.name, h.address) for h in hosts]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     yield from ("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
     yield ""

@@ -21,61 +21,61 @@ class Host:
     `patroni`, only on a host that `runs` that component.
     """
 
-    host: str
+    name: str
     site: str
     service: str
     kind: str
     address: str
     active: bool
-    variables: Mapping[str, Any] = field(compare=False, repr=False)
+    _variables: Mapping[str, Any] = field(compare=False, repr=False)
 
     def runs(self, *any_of: Component) -> bool:
         """Return whether the host runs at least one of the components."""
-        return any(self.variables.get(component.value) for component in any_of)
+        return any(self._variables.get(component.value) for component in any_of)
 
     @property
     def app(self) -> components.AppInstanceView:
-        return components.AppInstanceView(self.variables)
+        return components.AppInstanceView(self._variables)
 
     @property
     def backup(self) -> components.BackupSettingsView:
-        return components.BackupSettingsView(self.variables)
+        return components.BackupSettingsView(self._variables)
 
     @property
     def disk(self) -> components.DataVolumeView:
-        return components.DataVolumeView(self.variables)
+        return components.DataVolumeView(self._variables)
 
     @property
     def dns(self) -> components.DnsServerView:
-        return components.DnsServerView(self.variables)
+        return components.DnsServerView(self._variables)
 
     @property
     def etcd(self) -> components.EtcdMemberView:
-        return components.EtcdMemberView(self.variables)
+        return components.EtcdMemberView(self._variables)
 
     @property
     def failover_agent(self) -> components.FailoverAgentView:
-        return components.FailoverAgentView(self.variables)
+        return components.FailoverAgentView(self._variables)
 
     @property
     def monitoring(self) -> components.MonitoringServerView:
-        return components.MonitoringServerView(self.variables)
+        return components.MonitoringServerView(self._variables)
 
     @property
     def object_store(self) -> components.ObjectServerView:
-        return components.ObjectServerView(self.variables)
+        return components.ObjectServerView(self._variables)
 
     @property
     def package_repository(self) -> components.PackageRepositoryView:
-        return components.PackageRepositoryView(self.variables)
+        return components.PackageRepositoryView(self._variables)
 
     @property
     def patroni(self) -> components.PatroniView:
-        return components.PatroniView(self.variables)
+        return components.PatroniView(self._variables)
 
     @property
     def proxy(self) -> components.DatabaseProxyView:
-        return components.DatabaseProxyView(self.variables)
+        return components.DatabaseProxyView(self._variables)
 
 
 @dataclass(frozen=True)
@@ -103,7 +103,7 @@ class Fleet:
 
     def get_host(self, name: str) -> Host:
         """Return the host of this name. Raises KeyError if there is none."""
-        return {host.host: host for host in self.hosts}[name]
+        return {host.name: host for host in self.hosts}[name]
 
     def running(self, *any_of: Component) -> tuple[Host, ...]:
         """Return the hosts that run at least one of the components."""

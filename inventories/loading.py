@@ -44,7 +44,7 @@ def no_bundle(_: Cloud, __: Path) -> Path | None:
 class LoadedInventory:
     """A cloud's inventory with its deployed resources and SSH targets; `folder` is the runtime directory."""
 
-    register: HostRegistry
+    registry: HostRegistry
     inventory: Inventory
     deployed: DeployedResources
     ssh_targets: Mapping[str, SshTarget]
@@ -53,7 +53,7 @@ class LoadedInventory:
 
     @property
     def cloud(self) -> Cloud:
-        return self.register.cloud
+        return self.registry.cloud
 
 
 def open_inventory(
@@ -118,7 +118,7 @@ def use_inventory_routes(inventory: LoadedInventory) -> None:
     """Route this process's connections to host services the same way as SSH connections to those hosts."""
     routes = {
         host.address: target.route
-        for host in inventory.register.hosts
+        for host in inventory.registry.hosts
         if (target := inventory.ssh_targets[host.name]).route
     }
     set_routes(routes, own_process_dir(inventory.folder))

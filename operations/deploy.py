@@ -149,9 +149,9 @@ def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None
     from playbooks.controller.configured import configured_services
 
     cloud = DeployedCloud(path, terminal.note)
-    if cloud.keys is None or not (services := configured_services(cloud.opened)):
+    if cloud.credentials is None or not (services := configured_services(cloud.inventory)):
         return None
-    return verify_services(cloud.opened.inventory.variables, cloud.keys, only=services)
+    return verify_services(cloud.inventory.inventory.variables, cloud.credentials, only=services)
 
 
 @dataclass
@@ -187,21 +187,21 @@ class Maintenance:
         from operations.maintenance.reimage import find_release_mismatches
 
         cloud = self._open_cloud()
-        return frozenset(find_release_mismatches(cloud.opened.register, cloud.read(read_host)))
+        return frozenset(find_release_mismatches(cloud.inventory.registry, cloud.read(read_host)))
 
     def reimage(self, options: ConfigureOptions) -> HostRollout:
         from operations.maintenance.reimage import reimage_hosts
         from playbooks.controller.selection import hosts_within_limit
 
         cloud = self._open_cloud()
-        return reimage_hosts(cloud, hosts_within_limit(cloud.opened, options), self.terminal, self.confirm)
+        return reimage_hosts(cloud, hosts_within_limit(cloud.inventory, options), self.terminal, self.confirm)
 
     def patch(self, options: ConfigureOptions) -> HostRollout | None:
         from operations.maintenance.patches import patch_hosts
         from playbooks.controller.selection import hosts_within_limit
 
         cloud = self._open_cloud()
-        return patch_hosts(cloud, hosts_within_limit(cloud.opened, options), self.confirm)
+        return patch_hosts(cloud, hosts_within_limit(cloud.inventory, options), self.confirm)
 
     def prune(self, options: RunOptions, *, dry_run: bool = False) -> list[dict[str, str]]:
         """With --refresh, remove undeclared resources (with `dry_run`, only list them) and return them."""

@@ -56,9 +56,9 @@ def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None 
     """
     topologies, accepted, unseen, remarks = [], list[Acceptance](), dict[Text, None](), list[Text]()
     for path in dict.fromkeys(paths):
-        reviewed, taken = _validate_one(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
+        reviewed, acceptances = _validate_one(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
         topologies.append((printable_path(path), (*_find_symlinked_folders(path), *reviewed.findings)))
-        accepted += taken
+        accepted += acceptances
         unseen |= dict.fromkeys(one.what for one in reviewed.unseen)
         remarks += reviewed.remarks
     return Checked(tuple(topologies), tuple(accepted), tuple(unseen), tuple(remarks), strict)

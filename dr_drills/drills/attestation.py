@@ -74,14 +74,14 @@ def sign_attestation(path: Path, site: str, who: str, key: Path, to: Path | None
     return file
 
 
-def verify_attestations(opened: CloudConnection, files: Sequence[Path]) -> dict[str, OffProof]:
+def verify_attestations(connection: CloudConnection, files: Sequence[Path]) -> dict[str, OffProof]:
     """Verify attestation files and return the proofs by site. Raises GateRefused, InputInvalid."""
-    return dict(_verify_attestation(opened, read_approval(file), str(file)) for file in files)
+    return dict(_verify_attestation(connection, read_approval(file), str(file)) for file in files)
 
 
-def _verify_attestation(opened: CloudConnection, signed: Approval, where: str) -> tuple[str, OffProof]:
+def _verify_attestation(connection: CloudConnection, signed: Approval, where: str) -> tuple[str, OffProof]:
     require_named_operator()
-    cloud = opened.cloud
+    cloud = connection.cloud
     try:
         attestation = PowerOffAttestation.parse(signed.statement)
     except ValueError as error:
@@ -92,7 +92,9 @@ def _verify_attestation(opened: CloudConnection, signed: Approval, where: str) -
             fix=Text("create one with `govcloud drill vouch`", "请用 `govcloud drill vouch` 生成"),
         ) from error
     _, names, keys = verify_signer(
-        signed, attestation.who, load_approvers(opened.path, cloud, opened.home.folder, attestation.who)
+        signed,
+        attestation.who,
+        load_approvers(connection.path, cloud, connection.state_directory.folder, attestation.who),
     )
     require_known_site(cloud, attestation.site, cloud.name)
     age = datetime.now(UTC) - datetime.fromisoformat(attestation.signed_at)

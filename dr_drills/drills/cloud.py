@@ -46,36 +46,36 @@ class CloudConnection:
     path: Path
     cloud: Cloud
     digest: str
-    home: StateDirectory
+    state_directory: StateDirectory
     fleet: Fleet
     variables: Mapping[str, Mapping[str, Any]]
     networks: SiteNetworks
     hosts: SshCommandRunner | None
-    borders: HostFirewallFencer | None
+    fencer: HostFirewallFencer | None
     power: FallbackPowerControl
-    keys: ProbeCredentials
+    credentials: ProbeCredentials
     observer: ClusterObserver
     lab: LabAccess | None
-    watch: WorkloadRunner | None = field(default=None)
+    workload_runner: WorkloadRunner | None = field(default=None)
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
     """Verified power-off attestations, by site."""
 
     def map_database_hosts(self) -> dict[tuple[str, str], str]:
         """Return the first database server of each service and site."""
-        rows = [
-            ((name, place.site), place.host)
+        entries = [
+            ((name, host.site), host.name)
             for name, database in self.observer.databases.items()
-            for place in database.places
+            for host in database.servers
         ]
-        return dict(reversed(rows))
+        return dict(reversed(entries))
 
 
 def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> CloudConnection:
     """Connect to the cloud of a topology file. Raises InputInvalid if it has no credentials yet."""
     reading = read(path)
     cloud = cloud_of(reading)
-    home = get_state_directory(cloud.name, os.environ)
-    keys = issue_operator_credentials(home, os.environ, note)
+    state_directory = get_state_directory(cloud.name, os.environ)
+    keys = issue_operator_credentials(state_directory, os.environ, note)
     if keys is None:
         raise InputInvalid(
             Text("this cloud has not been configured yet", "该云尚未配置"),
@@ -87,27 +87,27 @@ def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]
         build_host_registry(cloud, load_address_plan(cloud, path)), path, os.environ, note
     )
     use_inventory_routes(inventory)
-    variables, networks = inventory.inventory.variables, site_networks(inventory.register)
+    variables, networks = inventory.inventory.variables, site_networks(inventory.registry)
     fleet, hosts = Fleet.from_variables(variables), build_ssh_hosts(inventory)
     fences = HostFirewallFencer(fleet, hosts, networks)
     reachable = hosts.open(fences.hosts)
     if fences.hosts and not reachable:
         host, why = next(iter(hosts.list_login_failures().items()))
         note(Text(f"SSH login failed on every host; {host}: {why.en}", f"所有主机均无法登录；{host}：{why.zh}"))
-    borders = fences if reachable else None
+    fencer = fences if reachable else None
     return CloudConnection(
         path=path,
         cloud=cloud,
         digest=reading.digest,
-        home=home,
+        state_directory=state_directory,
         fleet=fleet,
         variables=variables,
         networks=networks,
         hosts=hosts if reachable else None,
-        borders=borders,
+        fencer=fencer,
         power=build_power_control(inventory),
-        keys=ProbeCredentials.from_operator_keys(keys),
-        observer=ClusterObserver(fleet, ProbeCredentials.from_operator_keys(keys), borders),
+        credentials=ProbeCredentials.from_operator_keys(keys),
+        observer=ClusterObserver(fleet, ProbeCredentials.from_operator_keys(keys), fencer),
         lab=find_lab(cloud),
     )
 
@@ -116,9 +116,9 @@ def build_database_driver(connection: CloudConnection, note: Callable[[Text], No
     """Return the driver for a cloud's databases. `note` receives the progress of long steps."""
     return PatroniDriver(
         connection.fleet,
-        connection.keys,
+        connection.credentials,
         connection.observer,
-        fencer=connection.borders,
+        fencer=connection.fencer,
         hosts=connection.hosts,
         power=LabPowerControl(connection.lab.injector, connection.power) if connection.lab else connection.power,
         attestations=connection.attestations,
@@ -129,13 +129,13 @@ def build_database_driver(connection: CloudConnection, note: Callable[[Text], No
 def build_ssh_hosts(inventory: LoadedInventory) -> SshCommandRunner:
     """Return an SSH command runner for the hosts of an inventory."""
     return SshCommandRunner(
-        {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.register.hosts}
+        {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.registry.hosts}
     )
 
 
 def build_power_control(inventory: LoadedInventory) -> FallbackPowerControl:
     """Return power control for an inventory's hosts: through Nova first, then each site's `power_off` command."""
-    sites = {host.name: inventory.cloud.sites[host.site] for host in inventory.register.hosts}
+    sites = {host.name: inventory.cloud.sites[host.site] for host in inventory.registry.hosts}
     nova = NovaPower(
         {host: NovaServerRef(sites[host].openstack, id_) for host, id_ in inventory.deployed.servers.items()}
     )

@@ -155,7 +155,7 @@ class FailoverDecider:
     def _wait_for_observers(self, sites: Sequence[str], observers: SiteObservers) -> None:
         began = self._clock.monotonic()
         with self._log.phase("detect"):
-            while not (is_lost := are_all_sites_lost(reports := {site: observers.heard(site) for site in sites})):
+            while not (is_lost := are_all_sites_lost(reports := {site: observers.get_reports(site) for site in sites})):
                 if self._clock.monotonic() - began > DETECT_TIMEOUT_S:
                     break
                 self._clock.sleep(POLL_INTERVAL_S)

@@ -72,9 +72,9 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
     require_executable_plan(planned, options.plan)
     approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
     require_open_window(options.window)
-    connection, name = planned.opened, planned.script.scenario.scenario
+    connection, name = planned.connection, planned.resolved.scenario.scenario
     connection.attestations = verify_attestations(connection, options.attestation_files)
-    with _hold_drill_lock(connection.home, f"govcloud drill run {name}", note) as folder:
+    with _hold_drill_lock(connection.state_directory, f"govcloud drill run {name}", note) as folder:
         require_no_open_run(folder)
         # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
         run, facts = generate_run_name(name), planned.build_facts()
@@ -82,7 +82,7 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
             allow_interrupts(0),
             Journal.begin(folder / run, run, facts, targets=get_journal_replicas(connection)) as journal,
         ):
-            yield ActiveRun(connection, planned.script, journal, approvals)
+            yield ActiveRun(connection, planned.resolved, journal, approvals)
 
 
 @contextmanager
@@ -91,7 +91,7 @@ def resume_run(
 ) -> Iterator[ActiveRun]:
     """Reopen a run whose controller died and yield it. Actions with an unknown outcome are not blindly repeated."""
     connection = connect_to_cloud(path, find_lab, note)
-    with _hold_drill_lock(connection.home, "govcloud drill resume", note) as folder:
+    with _hold_drill_lock(connection.state_directory, "govcloud drill resume", note) as folder:
         replicas, etcd_unavailable = get_journal_replicas(connection), None
         if options.break_glass:
             authorize_break_glass(connection, folder, name, options.signature_files)
@@ -128,7 +128,7 @@ def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback,
         chosen = (
             [_require_run(folder, name, etcd_unavailable)]
             if name
-            else [one for one in list_runs(folder) if one.is_open]
+            else [run for run in list_runs(folder) if run.is_open]
         )
         out_of_band = OutOfBandAccess(
             build_fleet(hosts),
@@ -140,9 +140,11 @@ def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback,
                 else build_ssh_hosts(open_inventory_for_hosts(hosts, path, os.environ, note))
             ),
         )
-        left = {fault for run in chosen for fault in _heal_one_run(run, out_of_band, lab, replicas, on_event, note)}
-        left |= LabFaultInjector(lab).in_force()
-    return HealResult(tuple(one.name for one in chosen), tuple(sorted(left)), None if chosen else etcd_unavailable)
+        remaining = {
+            fault for run in chosen for fault in _heal_one_run(run, out_of_band, lab, replicas, on_event, note)
+        }
+        remaining |= LabFaultInjector(lab).in_force()
+    return HealResult(tuple(run.name for run in chosen), tuple(sorted(remaining)), None if chosen else etcd_unavailable)
 
 
 def _heal_one_run(
@@ -155,10 +157,10 @@ def _heal_one_run(
 ) -> tuple[ActiveFault, ...]:
     with allow_interrupts(0), Journal.resume(run.folder, describe_operator(), targets=replicas) as journal:
         resolved = read_run_scenario(run)
-        left = heal_run(journal, LabFaultInjector(lab), out_of_band, resolved, on_event)
+        remaining = heal_run(journal, LabFaultInjector(lab), out_of_band, resolved, on_event)
         if (advice := suggest_next_step(journal.events)) != STATUS_HINT:
             note(advice)
-    return left
+    return remaining
 
 
 def _require_run(folder: Path, name: str, etcd_unavailable: EtcdUnavailable | None) -> RecordedRun:

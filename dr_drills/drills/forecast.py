@@ -48,13 +48,16 @@ class PredictedStep:
 
 
 def predict_steps(
-    script: ResolvedScenario, states: Mapping[str, ClusterState], learned: Mapping[str, float] | None = None
+    resolved: ResolvedScenario, states: Mapping[str, ClusterState], learned: Mapping[str, float] | None = None
 ) -> tuple[PredictedStep, ...]:
     """Return the predicted steps in order. `learned` holds measured seconds by rule, which override the defaults."""
-    hit = {service: simulate_faults(states[service], script.faults) for service in script.services}
-    during, left = _simulate_plans(script.courses, hit, "", learned or {})
+    hit = {service: simulate_faults(states[service], resolved.faults) for service in resolved.services}
+    during, remaining = _simulate_plans(resolved.courses, hit, "", learned or {})
     after, _ = _simulate_plans(
-        script.afterwards, {name: simulate_healing(state) for name, state in left.items()}, "rejoin", learned or {}
+        resolved.afterwards,
+        {name: simulate_healing(state) for name, state in remaining.items()},
+        "rejoin",
+        learned or {},
     )
     return (*during, *after)
 
@@ -109,24 +112,24 @@ def _predict_step(
 
 
 def predict_timeline(
-    predicted: Iterable[PredictedStep], script: ResolvedScenario
+    predicted: Iterable[PredictedStep], resolved: ResolvedScenario
 ) -> Iterator[tuple[str, float, float, str]]:
     """Yield (phase, start, duration, label) for the predicted run, in seconds from the first fault."""
-    at = max((fault.after_s for fault in script.faults), default=0.0)
-    for fault in sorted(script.faults, key=lambda fault: fault.after_s):
+    at = max((fault.after_s for fault in resolved.faults), default=0.0)
+    for fault in sorted(resolved.faults, key=lambda fault: fault.after_s):
         yield "inject", fault.after_s, 0.0, fault.id
-    if script.faults and script.courses:
+    if resolved.faults and resolved.courses:
         yield "detect", at, DETECT_PREDICTED_S, ""
         at += DETECT_PREDICTED_S
     held = False
     for one in predicted:
         if one.phase == "rejoin" and not held:
             held = True
-            yield "hold", at, script.hold_s, ""
-            at += script.hold_s
+            yield "hold", at, resolved.hold_s, ""
+            at += resolved.hold_s
             yield "heal", at, 0.0, ""
         yield one.phase, at, one.predicted_s, f"{one.service}/{one.step.id}"
         at += one.predicted_s
     if not held:
-        yield "hold", at, script.hold_s, ""
-        yield "heal", at + script.hold_s, 0.0, ""
+        yield "hold", at, resolved.hold_s, ""
+        yield "heal", at + resolved.hold_s, 0.0, ""

@@ -28,17 +28,17 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
             where=planned.digest,
             fix=Text("review the current plan: govcloud drill plan", "请查看当前计划：govcloud drill plan"),
         )
-    if planned.script.scenario.mends and not planned.steps:
+    if planned.resolved.scenario.mends and not planned.steps:
         raise GateRefused(
             Text("there is nothing to recover", "没有需要恢复的内容"),
             code="nothing-to-recover",
-            where=planned.opened.cloud.name,
+            where=planned.connection.cloud.name,
         )
     _require_failover_agents(planned)
     _check_step_requirements(planned)
     for predicted in planned.steps:
         if predicted.refused:
-            step, why, status = predicted.step.id, predicted.refused.unmet, f"govcloud status {planned.opened.path}"
+            step, why, status = predicted.step.id, predicted.refused.unmet, f"govcloud status {planned.connection.path}"
             raise GateRefused(
                 Text(f"step {step} would be refused: {why.en}", f"步骤 {step} 将被拒绝：{why.zh}"),
                 code="step-guard-unmet",
@@ -53,11 +53,11 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
 def _check_step_requirements(planned: PlannedDrill) -> None:
     for service in dict.fromkeys(predicted.service for predicted in planned.steps):
         steps = [predicted.step for predicted in planned.steps if predicted.service == service]
-        build_database_driver(planned.opened).check_requirements(service, steps)
+        build_database_driver(planned.connection).check_requirements(service, steps)
 
 
 def _require_failover_agents(planned: PlannedDrill) -> None:
-    cloud, resolved = planned.opened.cloud, planned.script
+    cloud, resolved = planned.connection.cloud, planned.resolved
     if resolved.scenario.recovery.by == "agent" and not any(
         has_fast_failover(cloud, name) for name in resolved.services
     ):
@@ -74,11 +74,11 @@ def _require_failover_agents(planned: PlannedDrill) -> None:
 
 def require_lab_for_faults(planned: PlannedDrill) -> None:
     """Raise GateRefused if the drill injects faults and clouds.yaml does not point to the lab on this machine."""
-    if not planned.script.faults:
+    if not planned.resolved.faults:
         return
-    if planned.opened.lab is None:
-        raise build_no_lab_error(planned.script.faults[0].id)
-    for site in planned.opened.lab.sites():
+    if planned.connection.lab is None:
+        raise build_no_lab_error(planned.resolved.faults[0].id)
+    for site in planned.connection.lab.sites():
         auth_url = _read_auth_url(site.entry)
         if auth_url and auth_url.rstrip("/") != site.auth_url.rstrip("/"):
             raise GateRefused(

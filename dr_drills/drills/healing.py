@@ -47,10 +47,10 @@ class OutOfBand(Protocol):
     def stop_databases(self, site: str) -> None:
         """Stop the site's databases so that they do not start automatically when the site returns."""
 
-    def is_shut_out(self, site: str) -> bool:
+    def is_fenced(self, site: str) -> bool:
         """Return whether the firewall of any reachable host blocks the site."""
 
-    def let_in(self, site: str) -> None:
+    def unfence(self, site: str) -> None:
         """Lift the site's fence on every reachable host."""
 
 
@@ -59,7 +59,7 @@ def adopt_unrecorded_faults(log: RunLog, injector: FaultInjector, planned: Itera
     if not may_lack_last_events(log.events):
         return
     known, active = list_unhealed_faults(log.events), injector.in_force()
-    for fault in dict.fromkeys(one.key for one in planned):
+    for fault in dict.fromkeys(planned_fault.key for planned_fault in planned):
         if fault in active and fault not in known:
             meaning = FAULTS_BY_ID[fault.fault].meaning._asdict()
             log.write(EventKind.FAULT_INTENT, fault.fault, **serialize_fault(fault), meaning=meaning, adopted=True)
@@ -104,11 +104,11 @@ def lift_fences(log: RunLog, out_of_band: OutOfBand) -> tuple[ActiveFault, ...]:
 def _lift_fence(log: RunLog, out_of_band: OutOfBand, fence: ActiveFault) -> None:
     log.write(EventKind.HEAL_INTENT, FENCE_RULE, **serialize_fault(fence), meaning=UNFENCE_TEXT._asdict())
     try:
-        if out_of_band.is_shut_out(fence.name):
+        if out_of_band.is_fenced(fence.name):
             if may_have_promoted(log.events):
                 _record_heal_failure(log, fence, FENCE_KEPT_REASON)
                 return
-            out_of_band.let_in(fence.name)
+            out_of_band.unfence(fence.name)
     except GovcloudError as error:
         _record_heal_failure(log, fence, error.say("en"))
     else:
@@ -122,7 +122,7 @@ def _heal_fault(log: RunLog, injector: FaultInjector, fault: ActiveFault, sleep:
         **serialize_fault(fault),
         meaning=FAULTS_BY_ID[fault.fault].healing._asdict(),
     )
-    trouble = ""
+    reason = ""
     for attempt in range(HEAL_ATTEMPTS):
         sleep(RETRY_DELAY_S if attempt else 0.0)
         try:
@@ -130,16 +130,16 @@ def _heal_fault(log: RunLog, injector: FaultInjector, fault: ActiveFault, sleep:
             if fault not in injector.in_force():
                 log.write(EventKind.HEALED, fault.fault, **serialize_fault(fault), ok=True)
                 return
-            trouble = "the fault is still active"
+            reason = "the fault is still active"
         except GovcloudError as error:
-            trouble = error.say("en")
+            reason = error.say("en")
         except Exception as error:  # noqa: BLE001 - a failure to heal one fault must not leave the others active
-            trouble = f"{type(error).__name__}: {error}"
-    _record_heal_failure(log, fault, trouble)
+            reason = f"{type(error).__name__}: {error}"
+    _record_heal_failure(log, fault, reason)
 
 
-def _record_heal_failure(log: RunLog, fault: ActiveFault, trouble: str) -> None:
-    log.write(EventKind.HEALED, fault.fault, **serialize_fault(fault), ok=False, trouble=trouble)
+def _record_heal_failure(log: RunLog, fault: ActiveFault, reason: str) -> None:
+    log.write(EventKind.HEALED, fault.fault, **serialize_fault(fault), ok=False, trouble=reason)
 
 
 def heal_run(
@@ -159,7 +159,7 @@ def heal_run(
     with allow_interrupts(0), log.phase("heal"):
         adopt_unrecorded_faults(log, injector, resolved.faults)
         stopped = resolved.lost_sites if may_have_taken_over(log.events) else ()
-        left = heal_all_faults(log, injector, out_of_band, stopped, sleep) + lift_fences(log, out_of_band)
+        remaining = heal_all_faults(log, injector, out_of_band, stopped, sleep) + lift_fences(log, out_of_band)
     if not has_run_ended(log.events):
         log.write(EventKind.RUN_ENDED, "", verdict="unknown", reasons=[ABANDONED_REASON])
-    return left
+    return remaining

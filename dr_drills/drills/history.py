@@ -121,7 +121,7 @@ def may_lack_last_events(events: Sequence[Event]) -> bool:
 
 def _plans_takeover(events: Sequence[Event]) -> bool:
     began = next((e.data for e in events if e.kind == EventKind.RUN_BEGAN), {})
-    return any(move["kind"] in TAKEOVER_PLANS for move in began.get("script", {}).get("courses", ()))
+    return any(request["kind"] in TAKEOVER_PLANS for request in began.get("script", {}).get("courses", ()))
 
 
 def may_have_taken_over(events: Sequence[Event], may_be_primary: Callable[[], bool] = lambda: True) -> bool:

@@ -27,7 +27,7 @@ class LabInjector(Protocol):
     def in_force(self) -> Collection[tuple[str, str, str]]: ...
     def hold_down(self, host: str) -> None: ...
     def is_off(self, host: str) -> bool: ...
-    def enter(self, host: str, words: Sequence[str], seconds: float) -> str: ...
+    def enter(self, host: str, argv: Sequence[str], seconds: float) -> str: ...
 
 
 class LabSiteInfo(Protocol):
@@ -99,11 +99,11 @@ class OutOfBandAccess:
     def stop_databases(self, site: str) -> None:
         if self._lab is None:
             raise build_no_lab_error(site)
-        for place in self._fleet.running(Component.PATRONI):
-            if place.site == site:
-                self._lab.injector.hold_down(place.host)
+        for host in self._fleet.running(Component.PATRONI):
+            if host.site == site:
+                self._lab.injector.hold_down(host.name)
 
-    def is_shut_out(self, site: str) -> bool:
+    def is_fenced(self, site: str) -> bool:
         states = set(self._fences().read_fences().get(site, {}).values())
         if True not in states and states != {False}:
             raise OutsideFailed(
@@ -116,7 +116,7 @@ class OutOfBandAccess:
             )
         return True in states
 
-    def let_in(self, site: str) -> None:
+    def unfence(self, site: str) -> None:
         self._fences().unfence(site)
 
 
@@ -142,12 +142,12 @@ class LabCommandRunner:
     def __init__(self, injector: LabInjector) -> None:
         self._injector = injector
 
-    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
+    def run(self, host: str, argv: Sequence[str], seconds: float) -> str:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         if self._injector.is_off(host):
             raise NoAnswer(Text(f"{host} is powered off", f"{host} 已关机"), code="host-powered-off")
         try:
-            return self._injector.enter(host, words, seconds)
+            return self._injector.enter(host, argv, seconds)
         except OutsideFailed as error:
             if error.__cause__ is None:
                 raise

@@ -20,7 +20,7 @@ HEALTH_CHECK_TIMEOUT_S = 5.0
 class SiteObservers(Protocol):
     """Observers in several locations that probe sites continuously. The implementation is `SiteMonitor`."""
 
-    def heard(self, site: str) -> Sequence[ObserverReport]:
+    def get_reports(self, site: str) -> Sequence[ObserverReport]:
         """Return each observer's current report on a site."""
 
 
@@ -43,7 +43,7 @@ class ProbingMonitor:
     def list_findings(self) -> tuple[str, ...]:
         connection = self._connection
         budget = uniform_budget(connection.cloud.sites, HEALTH_CHECK_TIMEOUT_S)
-        report = check_health(connection.cloud, connection.variables, connection.keys, budget)
+        report = check_health(connection.cloud, connection.variables, connection.credentials, budget)
         return tuple(
             f"{finding.rule} {finding.subject} {finding.where}: {finding.message.en}" for finding in report.findings
         )
@@ -54,7 +54,7 @@ class ProbingMonitor:
         connection = self._connection
         observers = (
             build_site_observers(
-                connection.fleet, sites, ProbeClient(connection.keys, CONNECT_TIMEOUT_S), connection.hosts
+                connection.fleet, sites, ProbeClient(connection.credentials, CONNECT_TIMEOUT_S), connection.hosts
             )
             if sites
             else ()
@@ -69,5 +69,5 @@ class ProbingMonitor:
     def _skip_sites(self, is_unreachable: Callable[[str], bool]) -> None:
         """Tell the cluster observer and the fencer which sites not to wait for."""
         self._connection.observer.is_site_unreachable = is_unreachable
-        if self._connection.borders:
-            self._connection.borders.is_site_unreachable = is_unreachable
+        if self._connection.fencer:
+            self._connection.fencer.is_site_unreachable = is_unreachable

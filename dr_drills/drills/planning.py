@@ -49,25 +49,25 @@ class PlannedDrill:
     `approvers_sha256` is the hash of the approvers list signed by a supervising party, or "" if there is none.
     """
 
-    opened: CloudConnection
-    script: ResolvedScenario
+    connection: CloudConnection
+    resolved: ResolvedScenario
     steps: tuple[PredictedStep, ...]
     digest: str
     approvers_sha256: str = ""
 
     @property
     def predicted_s(self) -> float:
-        return sum(one.predicted_s for one in self.steps)
+        return sum(predicted.predicted_s for predicted in self.steps)
 
     @property
     def needs_second_person(self) -> bool:
-        return any(one.needs_second_person for one in self.steps)
+        return any(predicted.needs_second_person for predicted in self.steps)
 
     def build_facts(self) -> dict[str, Any]:
         """Return the data of the `run-began` event."""
         return {
-            **build_run_facts(self.opened.cloud, self.script, self.steps),
-            "topology_sha256": self.opened.digest,
+            **build_run_facts(self.connection.cloud, self.resolved, self.steps),
+            "topology_sha256": self.connection.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
             **describe_operator(),
@@ -83,8 +83,8 @@ def resolve_drill_name(
         find_scenario_file(name, drills)
         return name, level or "full", dict(given)
     drill = drills[name]
-    own = {"site": drill.site, "carrier": drill.carrier, "service": drill.service}
-    return drill.scenario, level or drill.level, {key: value or own.get(key) or "" for key, value in given.items()}
+    declared = {"site": drill.site, "carrier": drill.carrier, "service": drill.service}
+    return drill.scenario, level or drill.level, {key: value or declared.get(key) or "" for key, value in given.items()}
 
 
 def plan_drill(
@@ -93,26 +93,27 @@ def plan_drill(
     """Plan a drill without changing anything. Raises WrongUsage, InputInvalid, GateRefused."""
     scenario = load_named_scenario(name)
     _require_supported_level(scenario, options.level)
-    opened = connect_to_cloud(path, find_lab, note)
-    states = opened.observer.observe_all()
-    machines = tuple(place.host for place in opened.fleet.hosts)
+    connection = connect_to_cloud(path, find_lab, note)
+    states = connection.observer.observe_all()
+    machines = tuple(host.name for host in connection.fleet.hosts)
     context = ResolutionContext(
-        opened.cloud, states, opened.map_database_hosts(), TargetSelection(**options.targets), machines
+        connection.cloud, states, connection.map_database_hosts(), TargetSelection(**options.targets), machines
     )
-    return plan_resolved_scenario(opened, states, resolve_scenario(scenario, context, options.level))
+    return plan_resolved_scenario(connection, states, resolve_scenario(scenario, context, options.level))
 
 
 def plan_resolved_scenario(
-    opened: CloudConnection, states: Mapping[str, ClusterState], script: ResolvedScenario
+    connection: CloudConnection, states: Mapping[str, ClusterState], resolved: ResolvedScenario
 ) -> PlannedDrill:
     """Plan a resolved scenario against the observed cluster states."""
     measured_s = {
-        rule: found.seconds for rule, found in collect_step_durations(read_drill_reports(opened.home)).items()
+        rule: duration.seconds
+        for rule, duration in collect_step_durations(read_drill_reports(connection.state_directory)).items()
     }
-    steps = predict_steps(script, states, measured_s)
-    approvers = get_signed_approvers_digest(opened.path, opened.cloud, opened.home.folder)
-    digest = compute_plan_digest(script, [one.document() for one in steps], opened.digest, approvers)
-    return PlannedDrill(opened, script, steps, digest, approvers)
+    steps = predict_steps(resolved, states, measured_s)
+    approvers = get_signed_approvers_digest(connection.path, connection.cloud, connection.state_directory.folder)
+    digest = compute_plan_digest(resolved, [predicted.document() for predicted in steps], connection.digest, approvers)
+    return PlannedDrill(connection, resolved, steps, digest, approvers)
 
 
 def describe_operator() -> dict[str, str]:
@@ -130,26 +131,26 @@ def _require_supported_level(scenario: Scenario, level: str) -> None:
         )
 
 
-def build_run_facts(cloud: Cloud, script: ResolvedScenario, steps: Sequence[PredictedStep]) -> dict[str, Any]:
+def build_run_facts(cloud: Cloud, resolved: ResolvedScenario, steps: Sequence[PredictedStep]) -> dict[str, Any]:
     """Return the fields of the `run-began` event that come from the topology, the scenario and the plan."""
-    scenario = script.scenario
+    scenario = resolved.scenario
     return {
         "cloud": cloud.name,
         "scenario": scenario.scenario,
         "title": scenario.title.model_dump(),
         "meaning": scenario.meaning.model_dump(),
-        "level": script.level,
-        "target": script.choice.document(),
+        "level": resolved.level,
+        "target": resolved.choice.document(),
         "versions": _read_versions(),
         "expect": {
             "outage": scenario.expect.outage,
-            "rto_s": script.outage_limit_s,
-            "rpo_s": script.rpo_s,
+            "rto_s": resolved.outage_limit_s,
+            "rpo_s": resolved.rpo_s,
             "rpo_rows": 0 if scenario.expect.rows == "none" else None,
         },
-        "steps": [one.document() for one in steps],
+        "steps": [predicted.document() for predicted in steps],
         **describe_sites_and_links(cloud),
-        "script": script.document(),
+        "script": resolved.document(),
     }
 
 

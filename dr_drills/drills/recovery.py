@@ -46,49 +46,55 @@ class RecoveryAssessment:
         return all(one.is_healthy for one in self.diagnoses.values())
 
 
-def find_interrupted_recovery(opened: CloudConnection) -> str:
+def find_interrupted_recovery(connection: CloudConnection) -> str:
     """Return the name of an interrupted recovery run, or "". Raises GateRefused if it has faults or is corrupt."""
-    folder = get_drills_directory(opened.home)
-    left = [run for run in list_runs(folder) if run.is_open]
-    if left and (left[-1].read_error or read_run_scenario(left[-1]).faults):
+    folder = get_drills_directory(connection.state_directory)
+    open_runs = [run for run in list_runs(folder) if run.is_open]
+    if open_runs and (open_runs[-1].read_error or read_run_scenario(open_runs[-1]).faults):
         require_no_open_run(folder)
-    return left[-1].name if left else ""
+    return open_runs[-1].name if open_runs else ""
 
 
 def plan_recovery(
-    opened: CloudConnection, states: Mapping[str, ClusterState], to: str, is_needed: Callable[[str, PlanKind], bool]
+    connection: CloudConnection, states: Mapping[str, ClusterState], to: str, is_needed: Callable[[str, PlanKind], bool]
 ) -> RecoveryAssessment:
     """Return each database's situation and the next plan; `to` becomes primary where a plan leaves the choice.
 
     `is_needed` says whether a plan has work to do for a service, which the planner cannot always tell by itself.
     """
     diagnoses = {name: diagnose_service(state, to) for name, state in states.items()}
-    for name, one in diagnoses.items():
-        if one.plan and not is_needed(name, one.plan.kind):
-            diagnoses[name] = replace(one, plan=None)
-    plans = {name: one.plan for name, one in diagnoses.items() if one.plan}
+    for name, diagnosis in diagnoses.items():
+        if diagnosis.plan and not is_needed(name, diagnosis.plan.kind):
+            diagnoses[name] = replace(diagnosis, plan=None)
+    plans = {name: diagnosis.plan for name, diagnosis in diagnoses.items() if diagnosis.plan}
     if not plans:
         return RecoveryAssessment(diagnoses)
     first = plans[min(plans, key=lambda name: diagnoses[name].impact.served is Tristate.YES)]
-    same = tuple(name for name, one in plans.items() if (one.kind, one.case) == (first.kind, first.case))
-    planned = _plan_request(opened, states, same, PlanRequest(first.kind, first.case))
-    loss = _estimate_data_loss(opened, same) if first.kind is PlanKind.CITY_FAILOVER else None
-    return RecoveryAssessment(diagnoses, planned, loss, _list_approvers(opened) if planned.needs_second_person else ())
+    same = tuple(
+        name for name, diagnosis in plans.items() if (diagnosis.kind, diagnosis.case) == (first.kind, first.case)
+    )
+    planned = _plan_request(connection, states, same, PlanRequest(first.kind, first.case))
+    loss = _estimate_data_loss(connection, same) if first.kind is PlanKind.CITY_FAILOVER else None
+    return RecoveryAssessment(
+        diagnoses, planned, loss, _list_approvers(connection) if planned.needs_second_person else ()
+    )
 
 
-def plan_switchover(opened: CloudConnection, to: str = "", sleep: Callable[[float], None] = time.sleep) -> PlannedDrill:
+def plan_switchover(
+    connection: CloudConnection, to: str = "", sleep: Callable[[float], None] = time.sleep
+) -> PlannedDrill:
     """Plan a switchover of the databases to site `to`, by default the other active site.
 
     Raises GateRefused if a database has no primary, and WrongUsage if all primaries are already there.
     """
     if to:
-        require_known_site(opened.cloud, to, f"--to {to}")
-    states = observe_stable_states(opened, sleep)
+        require_known_site(connection.cloud, to, f"--to {to}")
+    states = observe_stable_states(connection, sleep)
     if not states:
         raise InputInvalid(
             Text("this cloud has no database service", "该云没有数据库服务"),
             code="database-service-missing",
-            where=opened.cloud.name,
+            where=connection.cloud.name,
         )
     leaders = {name: find_primary_site(state) for name, state in states.items()}
     lost = next((name for name, site in leaders.items() if site == NO_SITE), "")
@@ -112,16 +118,16 @@ def plan_switchover(opened: CloudConnection, to: str = "", sleep: Callable[[floa
     chosen = plans[moved[0]]
     assert chosen is not None
     same = tuple(name for name in moved if plans[name] == chosen)
-    return _plan_request(opened, states, same, PlanRequest(*chosen))
+    return _plan_request(connection, states, same, PlanRequest(*chosen))
 
 
 def observe_stable_states(
-    opened: CloudConnection, sleep: Callable[[float], None] = time.sleep
+    connection: CloudConnection, sleep: Callable[[float], None] = time.sleep
 ) -> Mapping[str, ClusterState]:
     """Poll until two consecutive observations give the same diagnosis, because an election may be in progress."""
     before: object = None
     for _ in range(MAX_POLLS):
-        states = _ignore_unreachable_hosts(opened, opened.observer.observe_all())
+        states = _ignore_unreachable_hosts(connection, connection.observer.observe_all())
         situations = {name: diagnose_service(state).situation for name, state in states.items()}
         if situations == before and not any(map(_is_lease_holder_slow, states.values())):
             break
@@ -130,22 +136,24 @@ def observe_stable_states(
     return states
 
 
-def list_fenced_sites(opened: CloudConnection) -> frozenset[str]:
+def list_fenced_sites(connection: CloudConnection) -> frozenset[str]:
     """Return the sites that at least one host's firewall blocks."""
-    fences = opened.borders.read_fences() if opened.borders else {}
+    fences = connection.fencer.read_fences() if connection.fencer else {}
     return frozenset(site for site, hosts in fences.items() if any(hosts.values()))
 
 
-def _ignore_unreachable_hosts(opened: CloudConnection, states: Mapping[str, ClusterState]) -> dict[str, ClusterState]:
+def _ignore_unreachable_hosts(
+    connection: CloudConnection, states: Mapping[str, ClusterState]
+) -> dict[str, ClusterState]:
     """Treat a site as not fenced if every responding host says so: an unreachable host does not indicate a fence."""
-    fences = opened.borders.read_fences() if opened.borders else {}
-    found = dict(states)
+    fences = connection.fencer.read_fences() if connection.fencer else {}
+    adjusted = dict(states)
     for site in (site for site, hosts in fences.items() if set(hosts.values()) == {False, None}):
-        found = {
+        adjusted = {
             name: state.with_site(site, fenced=Tristate.NO) if site in state.sites else state
-            for name, state in found.items()
+            for name, state in adjusted.items()
         }
-    return found
+    return adjusted
 
 
 def _is_lease_holder_slow(state: ClusterState) -> bool:
@@ -155,25 +163,25 @@ def _is_lease_holder_slow(state: ClusterState) -> bool:
 
 
 def _plan_request(
-    opened: CloudConnection, states: Mapping[str, ClusterState], services: tuple[str, ...], request: PlanRequest
+    connection: CloudConnection, states: Mapping[str, ClusterState], services: tuple[str, ...], request: PlanRequest
 ) -> PlannedDrill:
     return plan_resolved_scenario(
-        opened,
+        connection,
         states,
-        build_single_plan_scenario(load_named_scenario(str(request.kind)), opened.cloud, services, request),
+        build_single_plan_scenario(load_named_scenario(str(request.kind)), connection.cloud, services, request),
     )
 
 
-def _estimate_data_loss(opened: CloudConnection, services: tuple[str, ...]) -> DataLossEstimate | None:
-    databases = (opened.observer.databases[name] for name in services)
-    places = [place for one in databases if one.dr for place in one.dr.places]
-    return estimate_data_loss(places, ProbeClient(opened.keys, QUERY_TIMEOUT_S), opened.hosts)
+def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...]) -> DataLossEstimate | None:
+    databases = (connection.observer.databases[name] for name in services)
+    hosts = [host for database in databases if database.dr for host in database.dr.servers]
+    return estimate_data_loss(hosts, ProbeClient(connection.credentials, QUERY_TIMEOUT_S), connection.hosts)
 
 
-def _list_approvers(opened: CloudConnection) -> tuple[str, ...]:
+def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:
     """Return the listed approvers other than the operator; the run itself explains a list that cannot be used."""
     try:
-        listed = load_approvers(opened.path, opened.cloud, opened.home.folder, "")
+        listed = load_approvers(connection.path, connection.cloud, connection.state_directory.folder, "")
     except GateRefused:
         return ()
     return tuple(

@@ -32,19 +32,20 @@ from topology.model import Cloud
 NoteCallback = Callable[[Text], None]
 
 
-def get_journal_replicas(opened: CloudConnection) -> ReplicationTargets:
+def get_journal_replicas(connection: CloudConnection) -> ReplicationTargets:
     """Return the remote locations to which a cloud's run journals are replicated."""
     return ReplicationTargets.from_clusters(
-        build_etcd_clients(opened.fleet, opened.keys), list_head_archives(opened.cloud, opened.home)
+        build_etcd_clients(connection.fleet, connection.credentials),
+        list_head_archives(connection.cloud, connection.state_directory),
     )
 
 
 def load_journal_replicas(path: Path, hosts: HostRegistry, note: NoteCallback) -> ReplicationTargets:
     """Return the remote journal locations, leaving out etcd if the cloud's credentials are unavailable."""
-    home = get_state_directory(hosts.cloud.name, os.environ)
-    places = list_head_archives(hosts.cloud, home)
+    state_directory = get_state_directory(hosts.cloud.name, os.environ)
+    places = list_head_archives(hosts.cloud, state_directory)
     try:
-        found = issue_operator_credentials(home, os.environ, note)
+        found = issue_operator_credentials(state_directory, os.environ, note)
         if found is None:
             return ReplicationTargets.from_clusters((), places)
         use_topology_routes(hosts, path, os.environ, note)
@@ -100,21 +101,21 @@ class EtcdUnavailable:
 
 
 def fetch_open_runs(
-    elsewhere: ReplicationTargets, folder: Path, name: str, note: NoteCallback
+    replicas: ReplicationTargets, folder: Path, name: str, note: NoteCallback
 ) -> EtcdUnavailable | None:
     """Download from etcd the runs that another controller left unfinished.
 
     Returns an EtcdUnavailable if etcd could not be read, otherwise None.
     """
-    if elsewhere.quorum is None:
+    if replicas.quorum is None:
         return None
     try:
-        found = fetch_runs(elsewhere.quorum, folder, name)
+        fetched = fetch_runs(replicas.quorum, folder, name)
     except GovcloudError as error:
         note(Text(f"cannot fetch runs from etcd: {error.say('en')}", f"无法从 etcd 取回演练：{error.say('zh')}"))
-        return EtcdUnavailable(elsewhere.name, list_unfinished_runs_without_quorum(elsewhere.quorum))
-    for run in found:
-        note(Text(f"fetched from {elsewhere.name}: {run}", f"已从 {elsewhere.name} 取回：{run}"))
+        return EtcdUnavailable(replicas.name, list_unfinished_runs_without_quorum(replicas.quorum))
+    for run in fetched:
+        note(Text(f"fetched from {replicas.name}: {run}", f"已从 {replicas.name} 取回：{run}"))
     return None
 
 

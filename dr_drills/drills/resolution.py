@@ -88,12 +88,12 @@ class ResolvedScenario:
     @property
     def ends_degraded(self) -> bool:
         """Whether the plans leave a site out of the cluster, so that the run must not wait for full health."""
-        return not self.afterwards and any(move.kind in DEGRADING_PLANS for move in self.courses)
+        return not self.afterwards and any(request.kind in DEGRADING_PLANS for request in self.courses)
 
     @property
     def lost_sites(self) -> tuple[str, ...]:
         """The sites that the recovery plans treat as lost."""
-        return tuple(dict.fromkeys(site for move in self.courses for site in move.case.lost))
+        return tuple(dict.fromkeys(site for request in self.courses for site in request.case.lost))
 
     def document(self) -> dict[str, Any]:
         """Return the JSON representation, which `parse` reads."""
@@ -103,8 +103,8 @@ class ResolvedScenario:
             "choice": self.choice.document(),
             "services": list(self.services),
             "faults": [asdict(fault) for fault in self.faults],
-            "courses": [asdict(move) for move in self.courses],
-            "afterwards": [asdict(move) for move in self.afterwards],
+            "courses": [asdict(request) for request in self.courses],
+            "afterwards": [asdict(request) for request in self.afterwards],
             "rto_s": self.rto_s,
             "rpo_s": self.rpo_s,
         }
@@ -174,11 +174,11 @@ def resolve_scenario(scenario: Scenario, context: ResolutionContext, level: Dril
 
 
 def build_single_plan_scenario(
-    scenario: Scenario, cloud: Cloud, services: tuple[str, ...], move: PlanRequest
+    scenario: Scenario, cloud: Cloud, services: tuple[str, ...], request: PlanRequest
 ) -> ResolvedScenario:
     """Return a resolved scenario that executes a single plan and injects no faults."""
     return ResolvedScenario(
-        scenario, "full", TargetSelection(), services, (), (move,), (), *_get_strictest_objectives(cloud, services)
+        scenario, "full", TargetSelection(), services, (), (request,), (), *_get_strictest_objectives(cloud, services)
     )
 
 

@@ -26,6 +26,7 @@ from dr_drills.drills.history import (
 )
 from dr_drills.drills.injection import inject_faults
 from dr_drills.drills.monitor import SiteObservers
+from dr_drills.drills.publish import publish_metrics
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.faults import ActiveFault
@@ -33,13 +34,12 @@ from dr_drills.evidence.journal.etcd_client import build_etcd_clients
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.failover_agents import permit_agents
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.evidence.report.files import PAGE, write_report
-from dr_drills.evidence.report.publish import publish_metrics
+from dr_drills.evidence.report.files import REPORT_HTML, write_report
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
-from dr_drills.workloads.measure import Counted
+from dr_drills.workloads.measure import MeasurementInput
 from dr_drills.workloads.waiting import ClientWaiter
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.interrupts import act_or_undo, allow_interrupts
@@ -69,19 +69,19 @@ class DrillResult:
 class ActiveRun:
     """A run that is ready to execute: it holds the cloud's drill lock, and signals are deferred until it ends."""
 
-    opened: CloudConnection
-    script: ResolvedScenario
+    connection: CloudConnection
+    resolved: ResolvedScenario
     journal: Journal
     approvals: RunApprovals
 
     def execute(self, on_event: EventCallback, note: NoteCallback) -> DrillResult:
         """Execute the rest of the drill. The report is written even if the run fails or is interrupted."""
-        journal, page = self.journal, self.journal.folder / PAGE
+        journal, page = self.journal, self.journal.folder / REPORT_HTML
         try:
-            if self.script.scenario.recovery.by == "agent":
-                permit_agents(build_etcd_clients(self.opened.fleet, self.opened.keys)[0])
-            environment = build_run_environment(self.opened, journal.folder.name, RunListener(on_event, note))
-            verdict = RunController(self.script, environment, journal, self.approvals).run()
+            if self.resolved.scenario.recovery.by == "agent":
+                permit_agents(build_etcd_clients(self.connection.fleet, self.connection.credentials)[0])
+            environment = build_run_environment(self.connection, journal.folder.name, RunListener(on_event, note))
+            verdict = RunController(self.resolved, environment, journal, self.approvals).run()
         except BaseException:
             with suppress(GovcloudError, OSError):  # If the disk is full, `report show` can regenerate the report.
                 write_report(journal.folder, journal.flush())
@@ -92,9 +92,12 @@ class ActiveRun:
 
     def publish_results(self, note: NoteCallback) -> None:
         """Publish the results of the cloud's drills to its monitoring hosts."""
-        if hosts := self.opened.hosts:
+        if hosts := self.connection.hosts:
             publish_metrics(
-                self.opened.home, hosts, (host.host for host in self.opened.fleet.of_kind("monitoring")), note
+                self.connection.state_directory,
+                hosts,
+                (host.name for host in self.connection.fleet.of_kind("monitoring")),
+                note,
             )
 
 
@@ -141,7 +144,7 @@ class RunController:
             self._check_health_gate()
         self._record_approval()
         self._prepare_markers()
-        uploads = self._objects.watch() if self._objects else nullcontext()
+        uploads = self._objects.run_uploads() if self._objects else nullcontext()
         with uploads, self._workload.run_clients(self._folder / ATTEMPTS_FILE) as clients:
             self._run_observed_phases(
                 ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.mends)
@@ -185,7 +188,7 @@ class RunController:
 
     def _record_approval(self) -> None:
         """Record the second person's approval in the journal, once."""
-        approval = self._approvals.agreement
+        approval = self._approvals.approval
         recorded = {e.data.get("statement") for e in self._log.events if e.kind == EventKind.APPROVAL}
         if approval and self._approvals.allows_data_loss_steps and approval.approval.statement not in recorded:
             self._log.write(EventKind.APPROVAL, "second-person", **approval.document(), allow_data_loss=True)
@@ -246,9 +249,9 @@ class RunController:
 
     def _heal(self) -> None:
         with self._log.phase("heal"):
-            left = self._heal_all()
-            if left:
-                raise _build_unhealed_error(left)
+            remaining = self._heal_all()
+            if remaining:
+                raise _build_unhealed_error(remaining)
 
     def _heal_all(self) -> tuple[ActiveFault, ...]:
         environment, lost = self._environment, self._resolved.lost_sites
@@ -308,19 +311,19 @@ class RunController:
                     f"the test markers could not be deleted: {error.say('en')}", f"测试标记未能清除：{error.say('zh')}"
                 )
             )
-        if self._objects and (left := self._objects.forget()):
-            self._note(Text(f"{left} test objects could not be deleted", f"{left} 个测试对象未能删除"))
+        if self._objects and (remaining := self._objects.delete_objects()):
+            self._note(Text(f"{remaining} test objects could not be deleted", f"{remaining} 个测试对象未能删除"))
 
     def _measure_outcome(self, after: frozenset[str] | None) -> Mapping[str, Any]:
         events = self._log.events
-        inputs = Counted(
-            record=self._folder / ATTEMPTS_FILE,
+        inputs = MeasurementInput(
+            attempt_log=self._folder / ATTEMPTS_FILE,
             begun_s=find_first_action_s(events),
             fault_s=find_outage_start_s(events),
             hold_s=self._resolved.hold_s,
-            before=self._markers_before,
+            markers_before=self._markers_before,
             before_s=self._markers_read_s,
-            after=after,
+            markers_after=after,
             rejoin_s=self._rejoin_s,
         )
         return self._workload.measure(inputs)
@@ -372,8 +375,8 @@ def _build_verdict_reason(error: BaseException) -> Mapping[str, str]:
     return {"rule": "D03", "en": f"internal error: {detail}", "zh": f"程序缺陷：{detail}"}
 
 
-def _build_unhealed_error(left: tuple[ActiveFault, ...]) -> OutsideFailed:
-    names = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in left)
+def _build_unhealed_error(remaining: tuple[ActiveFault, ...]) -> OutsideFailed:
+    names = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in remaining)
     return OutsideFailed(
         Text(f"these faults could not be healed: {names}", f"以下故障未能撤除：{names}"),
         code="faults-not-healed",

@@ -44,12 +44,12 @@ class RunApprovals:
     """The operator of a run and, if there is one, a second person's verified approval of data loss."""
 
     operator: str
-    agreement: VerifiedApproval | None = None
+    approval: VerifiedApproval | None = None
     allow_data_loss: bool = False
 
     @property
     def allows_data_loss_steps(self) -> bool:
-        approval = self.agreement
+        approval = self.approval
         return approval is not None and self.operator not in {approval.who, *approval.names} and self.allow_data_loss
 
 
@@ -87,14 +87,14 @@ def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow
 
     A supplied approval is verified even if none is required. In a directory, only the approval for this plan is read.
     """
-    opened, can_lose_data = planned.opened, planned.needs_second_person
+    connection, can_lose_data = planned.connection, planned.needs_second_person
     if can_lose_data:
         require_named_operator()
-    used = _collect_used_statements(list_runs(get_drills_directory(opened.home)))
-    found = _load_approval(opened, approval, _build_expected_approval(opened, planned.digest, used))
-    consents = RunApprovals(get_operator_name(), found, allow_data_loss)
-    if can_lose_data and not consents.allows_data_loss_steps:
-        sign = f"govcloud drill approve {opened.path} --plan {planned.digest}"
+    used = _collect_used_statements(list_runs(get_drills_directory(connection.state_directory)))
+    found = _load_approval(connection, approval, _build_expected_approval(connection, planned.digest, used))
+    approvals = RunApprovals(get_operator_name(), found, allow_data_loss)
+    if can_lose_data and not approvals.allows_data_loss_steps:
+        sign = f"govcloud drill approve {connection.path} --plan {planned.digest}"
         missing = f"--approval FILE --allow-data-loss --plan {planned.digest}"
         raise GateRefused(
             Text("this plan can lose data, so a second person must sign it", "该计划可能丢失数据：需第二人签名"),
@@ -105,26 +105,26 @@ def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow
                 f"{sign} --as 姓名 --key 密钥，再加上 {missing}",
             ),
         )
-    return consents
+    return approvals
 
 
-def check_resume_approvals(opened: CloudConnection, run: RecordedRun, approval: Path | None) -> RunApprovals:
+def check_resume_approvals(connection: CloudConnection, run: RecordedRun, approval: Path | None) -> RunApprovals:
     """Return the approvals for a resumed run: a new approval, or else the one in its journal, verified again."""
     me = get_operator_name()
-    due = _build_expected_approval(opened, str(run.events[0].data.get("plan_sha256", "")), ())
-    given = _load_approval(opened, approval, due)
+    due = _build_expected_approval(connection, str(run.events[0].data.get("plan_sha256", "")), ())
+    given = _load_approval(connection, approval, due)
     if given:
         return RunApprovals(me, given, allow_data_loss=True)
     records = [event.data for event in run.events if event.kind == EventKind.APPROVAL]
     if not records:
         return RunApprovals(me)
     kept = Approval(str(records[-1].get("statement", "")), str(records[-1].get("signature", "")))
-    return RunApprovals(me, _verify_approval(opened, kept, due, None), allow_data_loss=True)
+    return RunApprovals(me, _verify_approval(connection, kept, due, None), allow_data_loss=True)
 
 
-def authorize_break_glass(opened: CloudConnection, folder: Path, name: str, files: Sequence[Path]) -> None:
+def authorize_break_glass(connection: CloudConnection, folder: Path, name: str, files: Sequence[Path]) -> None:
     """Allow a run to resume without etcd quorum. Raises GateRefused unless two people have signed for it."""
-    quorum = get_journal_replicas(opened).quorum
+    quorum = get_journal_replicas(connection).quorum
     if quorum is None or not name or Path(name).name != name:
         raise InputInvalid(
             Text(
@@ -133,12 +133,14 @@ def authorize_break_glass(opened: CloudConnection, folder: Path, name: str, file
             ),
             code="break-glass-unusable",
         )
-    due = _build_expected_approval(opened, "", _collect_used_statements(list_runs(get_drills_directory(opened.home))))
+    due = _build_expected_approval(
+        connection, "", _collect_used_statements(list_runs(get_drills_directory(connection.state_directory)))
+    )
     found: list[VerifiedApproval] = []
     for approval in map(read_approval, files):
         # The signed digest is checked later by the journal, which knows the run's last event.
         one = _verify_approval(
-            opened, approval, replace(due, plan_sha256=approval.parsed_statement.plan_sha256), datetime.now(UTC)
+            connection, approval, replace(due, plan_sha256=approval.parsed_statement.plan_sha256), datetime.now(UTC)
         )
         if not any({*one.names} & {*other.names} for other in found):
             found.append(one)
@@ -147,26 +149,31 @@ def authorize_break_glass(opened: CloudConnection, folder: Path, name: str, file
     resume_without_quorum(folder / name, quorum, signed, facts).close()
 
 
-def _load_approval(opened: CloudConnection, approval: Path | None, due: ApprovalRequirement) -> VerifiedApproval | None:
+def _load_approval(
+    connection: CloudConnection, approval: Path | None, due: ApprovalRequirement
+) -> VerifiedApproval | None:
     """Return the verified approval for the expected plan from a file or directory, or None if there is none."""
     found = find_approval(approval, due.plan_sha256) if approval else None
-    return _verify_approval(opened, found, due, datetime.now(UTC)) if found else None
+    return _verify_approval(connection, found, due, datetime.now(UTC)) if found else None
 
 
 def _verify_approval(
-    opened: CloudConnection, approval: Approval, due: ApprovalRequirement, now: datetime | None
+    connection: CloudConnection, approval: Approval, due: ApprovalRequirement, now: datetime | None
 ) -> VerifiedApproval:
     require_named_operator()
     found = verify_approval(
-        approval, load_approvers(opened.path, opened.cloud, opened.home.folder, approval.parsed_statement.who)
+        approval,
+        load_approvers(
+            connection.path, connection.cloud, connection.state_directory.folder, approval.parsed_statement.who
+        ),
     )
     require_valid_approval(found, due, now)
     return found
 
 
-def _build_expected_approval(opened: CloudConnection, plan: str, used: Collection[str]) -> ApprovalRequirement:
+def _build_expected_approval(connection: CloudConnection, plan: str, used: Collection[str]) -> ApprovalRequirement:
     return ApprovalRequirement(
-        opened.cloud.name, plan, opened.digest, get_operator_names(), read_operator_fingerprints(), used
+        connection.cloud.name, plan, connection.digest, get_operator_names(), read_operator_fingerprints(), used
     )
 
 

@@ -41,8 +41,8 @@ class RecordedRun:
         return self.read_error is not None or not has_run_ended(self.events) or bool(list_unhealed_faults(self.events))
 
 
-def get_drills_directory(home: StateDirectory) -> Path:
-    return home.folder / DRILLS_FOLDER
+def get_drills_directory(state_directory: StateDirectory) -> Path:
+    return state_directory.folder / DRILLS_FOLDER
 
 
 def generate_run_name(scenario: str, now: datetime | None = None) -> str:
@@ -147,7 +147,7 @@ def read_run_scenario(run: RecordedRun) -> ResolvedScenario:
 
 
 def compute_plan_digest(
-    script: ResolvedScenario, steps: Sequence[Mapping[str, Any]], topology_sha256: str, approvers_sha256: str = ""
+    resolved: ResolvedScenario, steps: Sequence[Mapping[str, Any]], topology_sha256: str, approvers_sha256: str = ""
 ) -> str:
     """Return the hex SHA-256 of a plan. It changes with the topology, the cluster state and the planning rules.
 
@@ -155,7 +155,7 @@ def compute_plan_digest(
     supervising party signed it.
     """
     rows = [{name: value for name, value in step.items() if name != "predicted_s"} for step in steps]
-    document = {"script": script.document(), "steps": rows, "topology_sha256": topology_sha256}
+    document = {"script": resolved.document(), "steps": rows, "topology_sha256": topology_sha256}
     document |= {"approvers_sha256": approvers_sha256} if approvers_sha256 else {}
     return sha256(encode_canonical_json(document)).hexdigest()
 
@@ -172,7 +172,7 @@ def require_current_plan(run: RecordedRun, topology_sha256: str, plan: str = "")
             facts.get("plan_sha256") != compute_plan_digest(read_run_scenario(run), steps, topology_sha256, approvers),
             _PLAN_CHANGED,
         ),
-        (any(rules.get(one["rule"]) != (one["timeout_s"], one["consent"]) for one in steps), _RULES_CHANGED),
+        (any(rules.get(step["rule"]) != (step["timeout_s"], step["consent"]) for step in steps), _RULES_CHANGED),
     )
     for stale, why in rows:
         if stale:

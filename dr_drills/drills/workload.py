@@ -11,10 +11,10 @@ from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.report.assemble import compute_final_verdict
-from dr_drills.evidence.report.files import attempts_of
+from dr_drills.evidence.report.files import read_run_attempts
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
-from dr_drills.workloads.measure import Counted, compute_measurements
+from dr_drills.workloads.measure import MeasurementInput, compute_measurements
 from dr_drills.workloads.objects import ObjectWorkload
 from dr_drills.workloads.waiting import RunningClients
 from dr_drills.workloads.workload_runner import WorkloadRunner
@@ -41,7 +41,7 @@ class Workload(Protocol):
     def delete_markers(self) -> None:
         """Delete all markers of this run."""
 
-    def measure(self, inputs: Counted) -> Mapping[str, Any]:
+    def measure(self, inputs: MeasurementInput) -> Mapping[str, Any]:
         """Return the data of the journal's `measured` event."""
 
     def compute_verdict(self, events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
@@ -53,10 +53,10 @@ class CloudWorkload:
 
     def __init__(self, connection: CloudConnection, run: str) -> None:
         self._connection = connection
-        self._clients = build_test_clients(connection.fleet, connection.keys, run)
-        self._markers = MarkerTables(connection.fleet, connection.keys, run)
-        self._folder = get_drills_directory(connection.home) / run
-        objects = ObjectWorkload(connection.fleet, connection.keys, self._folder)
+        self._clients = build_test_clients(connection.fleet, connection.credentials, run)
+        self._markers = MarkerTables(connection.fleet, connection.credentials, run)
+        self._folder = get_drills_directory(connection.state_directory) / run
+        objects = ObjectWorkload(connection.fleet, connection.credentials, self._folder)
         self.objects = objects if objects.clients else None
 
     def prepare(self) -> None:
@@ -65,20 +65,20 @@ class CloudWorkload:
     @contextmanager
     def run_clients(self, attempt_log: Path) -> Iterator[WorkloadRunner]:
         with WorkloadRunner(self._clients, ATTEMPTS_PER_SECOND, attempt_log) as runner:
-            self._connection.watch = runner
+            self._connection.workload_runner = runner
             try:
                 yield runner
             finally:
-                self._connection.watch = None
+                self._connection.workload_runner = None
 
     def read_markers(self) -> frozenset[str]:
-        return self._markers.present()
+        return self._markers.read_markers()
 
     def delete_markers(self) -> None:
-        self._markers.forget()
+        self._markers.delete_markers()
 
-    def measure(self, inputs: Counted) -> Mapping[str, Any]:
+    def measure(self, inputs: MeasurementInput) -> Mapping[str, Any]:
         return compute_measurements(self._clients, inputs)
 
     def compute_verdict(self, events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
-        return compute_final_verdict(events, attempts_of(self._folder))
+        return compute_final_verdict(events, read_run_attempts(self._folder))

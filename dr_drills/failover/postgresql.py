@@ -106,12 +106,14 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
 NO_SSH_TEXT = Text("no SSH access to the hosts", "无法登录主机")
 REQUIREMENT_CHECKS: dict[ActionRequirement, tuple[Callable[[ActionTools], bool], Text]] = {
     ActionRequirement.BORDERS: (
-        lambda tools: tools.borders is not None,
+        lambda tools: tools.fencer is not None,
         Text("no access to the host firewalls that fence a site", "无法访问用于隔离数据中心的主机防火墙"),
     ),
     ActionRequirement.HOSTS: (lambda tools: tools.hosts is not None, NO_SSH_TEXT),
     ActionRequirement.REST: (
-        lambda tools: bool(tools.keys.certificate and tools.keys.passwords.get(patroni.REST_PASSWORD_KEY)),
+        lambda tools: bool(
+            tools.credentials.certificate and tools.credentials.passwords.get(patroni.REST_PASSWORD_KEY)
+        ),
         Text("the operator's client certificate or the Patroni password is missing", "缺少操作员证书或 Patroni 口令"),
     ),
     ActionRequirement.CLIENT: (
@@ -160,19 +162,19 @@ class PatroniDriver:
 
     def watch_services(self) -> Sequence[ProgressWatch]:
         return [
-            watch_servers(self.credentials, self.hosts, database.places, database.places, self.show_progress)
+            watch_servers(self.credentials, self.hosts, database.servers, database.servers, self.show_progress)
             for database in self.observer.databases.values()
         ]
 
     def _build_tools(self, service: str) -> ActionTools:
         return replace(
             ActionTools.for_service(self.fleet, service, self.credentials),
-            borders=self.fencer,
+            fencer=self.fencer,
             hosts=self.hosts,
             power=self.power,
             attestations=self.attestations,
             evidence=self.observer.evidence,
-            show=self.show_progress,
+            show_progress=self.show_progress,
         )
 
 
@@ -196,12 +198,12 @@ def watch_progress(tools: ActionTools, step: PlanStep) -> ProgressWatch:
     watched = {
         WatchedServers.NONE: (),
         WatchedServers.TARGET: database.list_hosts_at(step.target),
-        WatchedServers.CITY: database.city.places,
-        WatchedServers.ALL: database.places,
+        WatchedServers.CITY: database.city.servers,
+        WatchedServers.ALL: database.servers,
     }[ACTION_SPECS[step.rule.action].watched]
     if not watched:
         return ProgressWatch()
-    return watch_servers(tools.keys, tools.hosts, database.places, watched, tools.show)
+    return watch_servers(tools.credentials, tools.hosts, database.servers, watched, tools.show_progress)
 
 
 def check_action_requirements(steps: Iterable[PlanStep], tools: ActionTools) -> None:

@@ -77,12 +77,12 @@ class ApplicationClient:
     kind = ClientKind.CITIZEN
 
     def __init__(
-        self, name: str, service: str, servers: Sequence[str], fqdn: str, web: ProbeClient, applicant: str, port: int
+        self, name: str, service: str, servers: Sequence[str], fqdn: str, client: ProbeClient, applicant: str, port: int
     ) -> None:
         """`servers` are DNS server addresses (the last to respond is tried first); `port` is the application's port."""
         self.name, self.service = name, service
         self._servers, self._fqdn = servers, fqdn
-        self._web, self._applicant, self._port = web, applicant, port
+        self._web, self._applicant, self._port = client, applicant, port
         self._turns, self._server = count(), 0
 
     def attempt(self, marker: str) -> Attempt:

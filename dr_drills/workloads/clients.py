@@ -21,17 +21,17 @@ from inventories.components import Component
 from inventories.fleet import Fleet, Host
 
 
-def build_test_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> tuple[WorkloadClient, ...]:
+def build_test_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> tuple[WorkloadClient, ...]:
     """Build the test clients of a run. Call `MarkerTables.prepare` first to create the tables they write to.
 
     Each application gets a database writer and a reader per active site, each able to use all proxies, plus one
     application client and one DNS client.
     """
-    return (*_build_database_clients(fleet, keys, run), *_build_application_clients(fleet, keys, run))
+    return (*_build_database_clients(fleet, credentials, run), *_build_application_clients(fleet, credentials, run))
 
 
-def _build_database_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
-    sites = {place.address: place.site for place in fleet.hosts}
+def _build_database_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
+    sites = {host.address: host.site for host in fleet.hosts}
     for instance in list_active_applications(fleet):
         variants = (
             (ClientKind.WRITER, build_marker_insert(run), _list_write_logins(instance)),
@@ -39,13 +39,13 @@ def _build_database_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> I
         )
         for kind, statement, logins in variants:
             if logins:
-                pool = ConnectionPool(logins, keys, writes=kind.writes)
+                pool = ConnectionPool(logins, credentials, writes=kind.writes)
                 yield DatabaseClient(
                     f"{instance.service}-{kind}-{instance.site}", kind, instance.service, pool, statement, sites
                 )
 
 
-def _build_application_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
+def _build_application_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
     for instance in {instance.service: instance for instance in list_active_applications(fleet)}.values():
         servers = [
             host
@@ -57,12 +57,12 @@ def _build_application_clients(fleet: Fleet, keys: ProbeCredentials, run: str) -
         fqdn = f"{instance.service}.{servers[0].dns.domain}"
         sites = {server.address: server.site for server in servers}
         yield DnsClient(f"{instance.service}-{ClientKind.RESOLVER}", servers[0].service, sites, fqdn)
-        name, web, port = (
+        name, client, port = (
             f"{instance.service}-{ClientKind.CITIZEN}",
-            ProbeClient(keys, ATTEMPT_TIMEOUT_S),
+            ProbeClient(credentials, ATTEMPT_TIMEOUT_S),
             instance.app.port,
         )
-        yield ApplicationClient(name, instance.service, tuple(sites), fqdn, web, get_marker_table_name(run), port)
+        yield ApplicationClient(name, instance.service, tuple(sites), fqdn, client, get_marker_table_name(run), port)
 
 
 def _list_write_logins(instance: Host) -> tuple[DatabaseLogin, ...]:
@@ -72,9 +72,9 @@ def _list_write_logins(instance: Host) -> tuple[DatabaseLogin, ...]:
 def _list_read_logins(fleet: Fleet, instance: Host) -> tuple[DatabaseLogin, ...]:
     """Return the logins for the read port of each database proxy, which routes to the replicas."""
     ports = {
-        (place.address, cluster.write_port): cluster.read_port
-        for place in fleet.running(Component.PROXY)
-        for cluster in place.proxy.clusters
+        (host.address, cluster.write_port): cluster.read_port
+        for host in fleet.running(Component.PROXY)
+        for cluster in host.proxy.clusters
     }
     pairs = ((proxy.address, ports.get((proxy.address, proxy.port))) for proxy in instance.app.proxies)
     return tuple(build_proxy_login(instance, address, port) for address, port in pairs if port)

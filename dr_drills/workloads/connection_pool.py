@@ -28,12 +28,12 @@ class ConnectionPool:
     def __init__(
         self,
         logins: Sequence[DatabaseLogin],
-        keys: ProbeCredentials,
+        credentials: ProbeCredentials,
         *,
         writes: bool,
         connect: Callable[..., DatabaseSession] = DatabaseSession,
     ) -> None:
-        self._logins, self._keys, self._writes, self._connect = tuple(logins), keys, writes, connect
+        self._logins, self._keys, self._writes, self._connect = tuple(logins), credentials, writes, connect
         self._lock = Lock()
         self._idle: list[DatabaseSession] = []
         self._connecting: list[DatabaseLogin] = []

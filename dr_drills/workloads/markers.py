@@ -42,8 +42,8 @@ def build_marker_insert(run: str) -> bytes:
 
 def list_active_applications(fleet: Fleet) -> tuple[Host, ...]:
     """Return one application instance for each service and active site."""
-    found = {(p.service, p.site): p for p in reversed(fleet.running(Component.APP)) if p.active}
-    return tuple(reversed(found.values()))
+    instances = {(p.service, p.site): p for p in reversed(fleet.running(Component.APP)) if p.active}
+    return tuple(reversed(instances.values()))
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,7 @@ class MarkerTables:
     """The markers of one run, in the databases of all applications."""
 
     fleet: Fleet
-    keys: ProbeCredentials
+    credentials: ProbeCredentials
     run: str
 
     def prepare(self) -> None:
@@ -59,13 +59,13 @@ class MarkerTables:
         for instance in self._databases():
             self._run_on_primary(instance, lambda connection: connection.execute(CREATE_TABLE.format(self._table)))
 
-    def present(self) -> frozenset[str]:
+    def read_markers(self) -> frozenset[str]:
         """Return the markers now on the primaries. Raises NoAnswer if any database cannot be read."""
         return frozenset(
             marker for instance in self._databases() for marker in self._run_on_primary(instance, self._read)
         )
 
-    def forget(self) -> None:
+    def delete_markers(self) -> None:
         """Delete the run's table and rows. Idempotent. Raises NoAnswer."""
         for instance in self._databases():
             self._run_on_primary(instance, self._remove)
@@ -96,7 +96,7 @@ class MarkerTables:
             login = build_proxy_login(instance, proxy.address, proxy.port)
             try:
                 with open_connection(
-                    login, self.keys, DATABASE_TIMEOUT_S, writes=True, target_session_attrs="read-write"
+                    login, self.credentials, DATABASE_TIMEOUT_S, writes=True, target_session_attrs="read-write"
                 ) as connection:
                     return work(connection)
             except (psycopg.Error, NotReached) as error:

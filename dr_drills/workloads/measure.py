@@ -27,7 +27,7 @@ SPLIT_BRAIN_WINDOW_S = 0.5
 
 
 @dataclass(frozen=True)
-class Counted:
+class MeasurementInput:
     """What a run knows when it measures its outcome. Times are on the controller's monotonic clock.
 
     `record` is the attempt log. `begun_s` is the run's first action, and `fault_s` the first one that may interrupt
@@ -35,43 +35,45 @@ class Counted:
     at the end; each is None if it could not be read. `rejoin_s` is the duration of the rejoin phase.
     """
 
-    record: Path
+    attempt_log: Path
     begun_s: float | None
     fault_s: float | None
     hold_s: float
-    before: frozenset[str] | None
+    markers_before: frozenset[str] | None
     before_s: float
-    after: frozenset[str] | None
+    markers_after: frozenset[str] | None
     rejoin_s: float | None
 
 
-def compute_measurements(clients: Iterable[WorkloadClient], inputs: Counted) -> dict[str, Any]:
+def compute_measurements(clients: Iterable[WorkloadClient], inputs: MeasurementInput) -> dict[str, Any]:
     """Compute the data of the journal's `measured` event. Values that cannot be determined are None."""
-    attempts = read_attempt_log(inputs.record)
+    attempts = read_attempt_log(inputs.attempt_log)
     client_by_name = {client.name: client for client in clients}
     document: dict[str, Any] = {"outages": [], "whole": None, "early": [], "ledger": None, "rejoin_s": inputs.rejoin_s}
     if inputs.fault_s is not None:
         by_name = {name: [a for a in attempts if a.client == name] for name in client_by_name}
-        found = {
+        outages = {
             name: compute_client_outage(client_attempts, inputs.fault_s, inputs.hold_s)
             for name, client_attempts in by_name.items()
         }
         document["early"] = [
             span._asdict() for span in _find_early_interruptions(by_name.values(), inputs.begun_s, inputs.fault_s)
         ]
-        if found:
-            overall = combine_outages(list(found.values()))
+        if outages:
+            overall = combine_outages(list(outages.values()))
             document["whole"] = overall.document()
             document["outages"] = [
                 _build_outage_entry(client_by_name[name], restrict_to_overall_outage(one, overall))
-                for name, one in found.items()
+                for name, one in outages.items()
             ]
-    if inputs.after is not None:
-        before = inputs.after if inputs.before is None else inputs.before
-        document["ledger"] = build_write_ledger(attempts, before, inputs.after, before_s=inputs.before_s).document()
+    if inputs.markers_after is not None:
+        before = inputs.markers_after if inputs.markers_before is None else inputs.markers_before
+        document["ledger"] = build_write_ledger(
+            attempts, before, inputs.markers_after, before_s=inputs.before_s
+        ).document()
     # Only writers can detect split-brain: an application's response does not say which database served it.
     writers = {name: client.service for name, client in client_by_name.items() if client.kind is ClientKind.WRITER}
-    document["attempts_sha256"] = sha256(inputs.record.read_bytes()).hexdigest()
+    document["attempts_sha256"] = sha256(inputs.attempt_log.read_bytes()).hexdigest()
     document["watcher"] = count_split_brain_samples(
         *([a for a in attempts if writers.get(a.client) == one] for one in set(writers.values()))
     )
@@ -92,8 +94,8 @@ def _find_early_interruptions(
     )
 
 
-def _build_outage_entry(client: WorkloadClient, one: Outage) -> dict[str, Any]:
-    return {"client": client.name, "service": client.service, "kind": str(client.kind), **one.document()}
+def _build_outage_entry(client: WorkloadClient, outage: Outage) -> dict[str, Any]:
+    return {"client": client.name, "service": client.service, "kind": str(client.kind), **outage.document()}
 
 
 def count_split_brain_samples(*services: Iterable[Attempt]) -> Mapping[str, int]:

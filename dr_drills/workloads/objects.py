@@ -39,10 +39,10 @@ class ObjectUploader:
 
     kind = ClientKind.UPLOADER
 
-    def __init__(self, servers: Sequence[Host], web: ProbeClient, run: str) -> None:
+    def __init__(self, servers: Sequence[Host], client: ProbeClient, run: str) -> None:
         self.service = servers[0].service
         self.name = f"{self.service}-{self.kind}"
-        self._servers, self._web, self._prefix, self._turns = servers, web, f"drills/{run}/", count()
+        self._servers, self._web, self._prefix, self._turns = servers, client, f"drills/{run}/", count()
 
     def attempt(self, marker: str) -> Attempt:
         began_s, first = time.monotonic(), next(self._turns) % len(self._servers)
@@ -87,10 +87,10 @@ class ObjectUploader:
 
     def delete_objects(self, attempts: Iterable[Attempt]) -> int:
         """Delete every object that may have been written; return how many could not be deleted."""
-        left = {one.marker for one in attempts if one.outcome is not AttemptOutcome.REFUSED}
+        remaining = {one.marker for one in attempts if one.outcome is not AttemptOutcome.REFUSED}
         for server in self._servers:
-            left -= _call_for_each_marker(self._delete, server, left).keys()
-        return len(left)
+            remaining -= _call_for_each_marker(self._delete, server, remaining).keys()
+        return len(remaining)
 
     def _has_object(self, server: Host, marker: str) -> bool:
         return get_local_object(self._web, server, self._prefix + marker) == generate_content(marker)
@@ -105,15 +105,15 @@ class ObjectWorkload:
     Its clients have their own runner and attempt log, because a drill does not wait for them or count them in its RTO.
     """
 
-    def __init__(self, fleet: Fleet, keys: ProbeCredentials, folder: Path) -> None:
-        stores = list_object_stores(fleet, keys).values()
+    def __init__(self, fleet: Fleet, credentials: ProbeCredentials, folder: Path) -> None:
+        stores = list_object_stores(fleet, credentials).values()
         self.clients = [
-            ObjectUploader(servers, ProbeClient(keys, RESPONSE_TIMEOUT_S, CONNECT_TIMEOUT_S), folder.name)
+            ObjectUploader(servers, ProbeClient(credentials, RESPONSE_TIMEOUT_S, CONNECT_TIMEOUT_S), folder.name)
             for servers in stores
         ]
         self._record = folder / OBJECT_ATTEMPTS_FILE
 
-    def watch(self) -> WorkloadRunner:
+    def run_uploads(self) -> WorkloadRunner:
         return WorkloadRunner(self.clients, UPLOADS_PER_SECOND, self._record)
 
     def measure(self) -> dict[str, Any]:
@@ -123,7 +123,7 @@ class ObjectWorkload:
             "objects_sha256": sha256(self._record.read_bytes()).hexdigest(),
         }
 
-    def forget(self) -> int:
+    def delete_objects(self) -> int:
         """Delete the run's objects; return how many could not be deleted."""
         return sum(client.delete_objects(self._attempts(client)) for client in self.clients)
 

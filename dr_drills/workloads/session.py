@@ -48,17 +48,19 @@ class StatementResult:
 class DatabaseSession:
     """One PostgreSQL connection. Uses libpq directly, because psycopg's timeouts cannot be less than two seconds."""
 
-    def __init__(self, login: DatabaseLogin, keys: ProbeCredentials, seconds: float, *, writes: bool) -> None:
+    def __init__(self, login: DatabaseLogin, credentials: ProbeCredentials, seconds: float, *, writes: bool) -> None:
         """Connect within `seconds`. Raises NoAnswer, in which case no statement has been sent."""
         self.login = login
         self._warnings: list[str] = []
         with ExitStack() as stack:
-            authority = stack.enter_context(memory_file(keys.ca_certificate))
+            authority = stack.enter_context(memory_file(credentials.ca_certificate))
             parameters, deadline_s = (
                 build_connection_params(login, authority, seconds, writes=writes),
                 time.monotonic() + seconds,
             )
-            self._raw = log_in(login, keys, lambda one: _connect(make_conninfo(**parameters, password=one), deadline_s))
+            self._raw = log_in(
+                login, credentials, lambda one: _connect(make_conninfo(**parameters, password=one), deadline_s)
+            )
             stack.callback(self._raw.finish)
             self._raw.nonblocking = 1
             self._raw.notice_handler = self._collect_warning

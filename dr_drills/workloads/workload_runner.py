@@ -61,10 +61,10 @@ class WorkloadRunner:
     attempt is logged as soon as it ends. Leaving the block raises GovcloudError if one could not be written.
     """
 
-    def __init__(self, clients: Iterable[WorkloadClient], hz: float, record: Path) -> None:
+    def __init__(self, clients: Iterable[WorkloadClient], hz: float, attempt_log: Path) -> None:
         # Markers get a random prefix per runner and client, so that a resumed run never reuses one.
         self._lanes = {client.name: _ClientState(client, secrets.token_hex(5)) for client in clients}
-        self._hz, self._path = hz, record
+        self._hz, self._path = hz, attempt_log
         self._lock, self._stop = Lock(), Event()
 
     def __enter__(self) -> Self:
@@ -108,8 +108,8 @@ class WorkloadRunner:
     def attempts(self, name: str = "") -> tuple[Attempt, ...]:
         """Return the finished attempts of the named client, or of all clients."""
         with self._lock:
-            lanes = [self._lanes[name]] if name else self._lanes.values()
-            return tuple(attempt for lane in lanes for attempt in lane.ended)
+            states = [self._lanes[name]] if name else self._lanes.values()
+            return tuple(attempt for lane in states for attempt in lane.ended)
 
     def _run_worker(self, lane: _ClientState) -> None:
         while not self._stop.is_set():

@@ -66,14 +66,14 @@ class ApplicationView:
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for host in fleet.running(Component.APP):
-        yield ProbeCall(read_health, host.host, (web, host.address, host.app.health_port))
+        yield ProbeCall(read_health, host.name, (web, host.address, host.app.health_port))
 
 
 def list_application_views(fleet: Fleet, readings: Readings) -> Iterator[ApplicationView]:
     """Yield one view per application."""
     servers = fleet.running(Component.APP)
     for service in dict.fromkeys(server.service for server in servers):
-        instances = {server.host: server for server in servers if server.service == service}
+        instances = {server.name: server for server in servers if server.service == service}
         yield ApplicationView(service, instances, {host: readings.of(read_health)[host] for host in instances})
 
 
@@ -147,8 +147,8 @@ def _require_sync_standby(tools: SmokeTestContext, app: Host) -> None:
     host, reading = tools.find_primary(app)
     if host.patroni.is_synchronous and not any(f.sync_state in SYNC_STATES for f in reading.followers):
         raise Disproved(
-            f"the primary {host.host} has no synchronous standby: commits are acknowledged without replication",
-            f"主库 {host.host} 没有同步备库：提交未经复制即被确认",
+            f"the primary {host.name} has no synchronous standby: commits are acknowledged without replication",
+            f"主库 {host.name} 没有同步备库：提交未经复制即被确认",
         )
 
 
@@ -159,8 +159,8 @@ def _require_sync_commit(tools: SmokeTestContext, app: Host) -> None:
         for owner, value in read_postgres(tools.web, login).commits:
             if value.lower() in ASYNC_COMMIT_VALUES:
                 raise Disproved(
-                    f"synchronous_commit is {value} for {owner} on {host.host}: see `govcloud status`",
-                    f"{host.host} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
+                    f"synchronous_commit is {value} for {owner} on {host.name}: see `govcloud status`",
+                    f"{host.name} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
                 )
 
 

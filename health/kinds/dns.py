@@ -108,7 +108,7 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     timeouts = (web.connect_timeout / 2, web.seconds) if web.connect_timeout < web.seconds else (web.seconds,)
     for server in fleet.running(Component.DNS):
         for fqdn in _list_fqdns(server):
-            yield ProbeCall(resolve_name, (server.host, fqdn), (server.address, fqdn, *timeouts))
+            yield ProbeCall(resolve_name, (server.name, fqdn), (server.address, fqdn, *timeouts))
     yield from probe_hosts_running(read_proxy, Component.PROXY)(fleet, web)
 
 
@@ -119,11 +119,11 @@ def _list_fqdns(server: Host) -> list[str]:
 def list_dns_views(fleet: Fleet, readings: Readings) -> Iterator[DnsView]:
     """Yield one view per name that the DNS servers serve."""
     servers = fleet.running(Component.DNS)
-    states = {app.address: _app_state(readings.of(read_health)[app.host]) for app in fleet.running(Component.APP)}
+    states = {app.address: _app_state(readings.of(read_health)[app.name]) for app in fleet.running(Component.APP)}
     for name in dict.fromkeys(name for host in servers for name in _list_fqdns(host)):
         serving_hosts = [host for host in servers if name in _list_fqdns(host)]
-        answers = {host.host: readings.of(resolve_name)[host.host, name] for host in serving_hosts}
-        sites = {host.host: host.site for host in serving_hosts}
+        answers = {host.name: readings.of(resolve_name)[host.name, name] for host in serving_hosts}
+        sites = {host.name: host.site for host in serving_hosts}
         yield DnsView(name, answers, sites, states, serving_hosts[0].dns.ttl)
 
 
@@ -138,10 +138,10 @@ def list_proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
         host: reading for host, reading in readings.of(read_patroni).items() if isinstance(reading, PatroniReading)
     }
     for service in dict.fromkeys(service for proxy in proxies for service in proxy.proxy.services):
-        servers = {server.host for server in fleet.running(Component.PATRONI) if server.service == service}
+        servers = {server.name for server in fleet.running(Component.PATRONI) if server.service == service}
         primaries = tuple(host for host, reading in patroni.items() if host in servers and reading.role == "primary")
         backends = {
-            proxy.host: _write_backends(readings, proxy, service)
+            proxy.name: _write_backends(readings, proxy, service)
             for proxy in proxies
             if service in proxy.proxy.services
         }
@@ -149,7 +149,7 @@ def list_proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
 
 
 def _write_backends(readings: Readings, host: Host, service: str) -> tuple[str, ...] | Unknown:
-    reading = readings.of(read_proxy)[host.host]
+    reading = readings.of(read_proxy)[host.name]
     return reading.backends.get(f"{service}-write", ()) if isinstance(reading, ProxyReading) else reading
 
 
@@ -218,7 +218,7 @@ def _list_dns_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for server in tools.fleet.running(Component.DNS):
         for name in server.dns.names:
             run = partial(_verify_dns_answer, tools, server, name)
-            yield SmokeTest("V04", server.service, f"{server.host} {name.fqdn}", run)
+            yield SmokeTest("V04", server.service, f"{server.name} {name.fqdn}", run)
 
 
 def _verify_dns_answer(tools: SmokeTestContext, server: Host, name: DnsName) -> Text:
@@ -247,11 +247,11 @@ def _list_proxy_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
             if app:
                 port = cluster.write_port
                 yield SmokeTest(
-                    "V05", proxy.service, f"{proxy.host}:{port}", partial(_verify_proxy_route, tools, proxy, app, port)
+                    "V05", proxy.service, f"{proxy.name}:{port}", partial(_verify_proxy_route, tools, proxy, app, port)
                 )
                 if pool := cluster.pool_port:
                     check = partial(_verify_proxy_route, tools, proxy, app, pool, pooled=True)
-                    yield SmokeTest("V05", proxy.service, f"{proxy.host}:{pool}", check)
+                    yield SmokeTest("V05", proxy.service, f"{proxy.name}:{pool}", check)
 
 
 def _verify_proxy_route(tools: SmokeTestContext, proxy: Host, app: Host, port: int, *, pooled: bool = False) -> Text:

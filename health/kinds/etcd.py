@@ -123,9 +123,9 @@ def list_etcd_views(fleet: Fleet, readings: Readings) -> Iterator[EtcdView]:
         quotas = {
             host: reading
             for host, reading in readings.of(read_quota).items()
-            if host in {member.host for member in servers}
+            if host in {member.name for member in servers}
         }
-        yield EtcdView(name, {server.host: readings.of(read_etcd)[server.host] for server in servers}, quotas)
+        yield EtcdView(name, {server.name: readings.of(read_etcd)[server.name] for server in servers}, quotas)
 
 
 def _check_quorum(view: EtcdView) -> Iterator[HealthFinding]:
@@ -187,7 +187,7 @@ def _free_space_hint(reading: EtcdReading) -> Text:
 def _list_etcd_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for members in tools.fleet.etcd_clusters().values():
         for writer, reader in zip(members, (*members[1:], members[0]), strict=True):
-            yield SmokeTest("V06", writer.service, writer.host, partial(_verify_write_and_read, tools, writer, reader))
+            yield SmokeTest("V06", writer.service, writer.name, partial(_verify_write_and_read, tools, writer, reader))
 
 
 def _verify_write_and_read(tools: SmokeTestContext, writer: Host, reader: Host) -> Text:
@@ -197,11 +197,11 @@ def _verify_write_and_read(tools: SmokeTestContext, writer: Host, reader: Host) 
     deleted = etcd.delete(tools.web, writer.address, key)
     if read_back != value or not deleted:
         raise Disproved(
-            f"the test key could not be read through {reader.host}, or not deleted",
-            f"测试键无法经 {reader.host} 读出，或未能删除",
+            f"the test key could not be read through {reader.name}, or not deleted",
+            f"测试键无法经 {reader.name} 读出，或未能删除",
         )
     return Text(
-        f"a test key was written, read through {reader.host} and deleted", f"测试键已写入、经 {reader.host} 读出并删除"
+        f"a test key was written, read through {reader.name} and deleted", f"测试键已写入、经 {reader.name} 读出并删除"
     )
 
 

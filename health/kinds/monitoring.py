@@ -105,7 +105,7 @@ def _hosts_by_service(fleet: Fleet) -> dict[str, list[Host]]:
 def list_monitoring_views(fleet: Fleet, readings: Readings) -> Iterator[MonitoringView]:
     """Yield a view per monitoring service."""
     for name, servers in _hosts_by_service(fleet).items():
-        alerts = {server.host: readings.of(read_alerts)[server.host] for server in servers}
+        alerts = {server.name: readings.of(read_alerts)[server.name] for server in servers}
         yield MonitoringView(name, alerts, {host: readings.of(read_heartbeat)[host] for host in alerts})
 
 
@@ -146,7 +146,7 @@ def _check_log_shipping(view: MonitoringView) -> Iterator[HealthFinding]:
 
 def _list_scrape_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for host in tools.fleet.running(Component.MONITORING):
-        yield SmokeTest("V31", host.service, host.host, partial(_verify_scrapes, tools.web, host))
+        yield SmokeTest("V31", host.service, host.name, partial(_verify_scrapes, tools.web, host))
 
 
 def _verify_scrapes(web: ProbeClient, server: Host) -> Text:
@@ -164,9 +164,9 @@ def _verify_scrapes(web: ProbeClient, server: Host) -> Text:
 
 
 def _list_log_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    hosts = {server.host for server in tools.fleet.hosts}
+    hosts = {server.name for server in tools.fleet.hosts}
     for server in tools.fleet.running(Component.MONITORING):
-        yield SmokeTest("V32", server.service, server.host, partial(_verify_recent_logs, tools.web, server, hosts))
+        yield SmokeTest("V32", server.service, server.name, partial(_verify_recent_logs, tools.web, server, hosts))
 
 
 def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text:

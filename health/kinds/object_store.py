@@ -110,17 +110,17 @@ class ObjectStoreView:
 
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for hosts in list_object_stores(fleet, web.keys).values():
-        yield from (ProbeCall(read_object_server, host.host, (web, host)) for host in hosts)
+        yield from (ProbeCall(read_object_server, host.name, (web, host)) for host in hosts)
 
 
 def list_object_store_views(fleet: Fleet, readings: Readings) -> Iterator[ObjectStoreView]:
     """Yield one view per object store that was probed."""
     responses = readings.of(read_object_server)
     for name, hosts in list_object_stores(fleet).items():
-        if hosts[0].host in responses:
+        if hosts[0].name in responses:
             store = hosts[0].object_store
             yield ObjectStoreView(
-                name, {host.host: responses[host.host] for host in hosts}, store.replica_by_server, store.quorum
+                name, {host.name: responses[host.name] for host in hosts}, store.replica_by_server, store.quorum
             )
 
 
@@ -173,7 +173,7 @@ def _list_replication_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for name, hosts in list_object_stores(tools.fleet, tools.keys).items():
         for host in hosts:
             run = partial(_verify_replication, tools.web, host, hosts, f"verify/{secrets.token_hex(8)}")
-            yield SmokeTest("V20", name, host.host, run)
+            yield SmokeTest("V20", name, host.name, run)
 
 
 def _verify_replication(web: ProbeClient, writer: Host, hosts: Sequence[Host], name: str) -> Text:

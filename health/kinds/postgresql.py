@@ -145,9 +145,9 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for host in fleet.running(Component.PATRONI):
         for database in host.patroni.databases[:1]:  # one account can read the settings of all
             login = DatabaseLogin(host.address, database.name, database.owner)
-            yield ProbeCall(read_postgres, host.host, (web, login))
+            yield ProbeCall(read_postgres, host.name, (web, login))
             if host.runs(Component.POOLER):
-                yield ProbeCall(probe_pooler, host.host, (web, replace(login, port=POOLER_PORT, pooled=True)))
+                yield ProbeCall(probe_pooler, host.name, (web, replace(login, port=POOLER_PORT, pooled=True)))
 
 
 def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
@@ -155,7 +155,7 @@ def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseVi
     patroni, servers, hosts = readings.of(read_patroni), readings.of(read_postgres), readings.of(read_host)
     poolers = readings.of(probe_pooler)
     for scope, members in fleet.patroni_clusters().items():
-        responses = [reading for server in members if (reading := known_or_none(patroni[server.host]))]
+        responses = [reading for server in members if (reading := known_or_none(patroni[server.name]))]
         leader = next((reading for reading in responses if reading.role in LEADER_ROLES), None)
         # A cluster without a primary replicates from the service's other cluster, whatever the topology declares.
         others = [
@@ -164,25 +164,25 @@ def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseVi
             if server.service == members[0].service and server not in members
         ]
         primary = _find_primary(responses) or _find_primary(
-            reading for server in others if (reading := known_or_none(patroni[server.host]))
+            reading for server in others if (reading := known_or_none(patroni[server.name]))
         )
         declared = any(member.patroni.is_dr_standby for member in members)
         follows = leader.role == "standby_leader" if leader else declared
         sync_standbys = {f.name for f in leader.followers if f.sync_state in SYNC_STATES} if leader else set()
         yield DatabaseView(
             scope,
-            tuple(_build_member_status(member, patroni[member.host], primary, sync_standbys) for member in members),
+            tuple(_build_member_status(member, patroni[member.name], primary, sync_standbys) for member in members),
             standby=follows,
             requires_sync=not follows and any(member.patroni.is_synchronous for member in members),
-            servers={server.host: servers[server.host] for server in members if server.host in servers},
+            servers={server.name: servers[server.name] for server in members if server.name in servers},
             free={
-                server.host: host.free_bytes_at(DATA)
+                server.name: host.free_bytes_at(DATA)
                 for server in members
-                if (host := known_or_none(hosts[server.host]))
+                if (host := known_or_none(hosts[server.name]))
             },
-            queued={server.host: host.queued for server in members if (host := known_or_none(hosts[server.host]))},
+            queued={server.name: host.queued for server in members if (host := known_or_none(hosts[server.name]))},
             archive_command=members[0].patroni.archive_command,
-            poolers={server.host: poolers[server.host] for server in members if server.host in poolers},
+            poolers={server.name: poolers[server.name] for server in members if server.name in poolers},
         )
 
 
@@ -199,17 +199,17 @@ def _build_member_status(
     host: Host, patroni: PatroniReading | Unknown, primary: PatroniReading | None, sync_standbys: set[str]
 ) -> MemberStatus:
     if isinstance(patroni, Unknown):
-        is_sync = host.host in sync_standbys  # the primary reports this even if the standby does not respond
-        return MemberStatus(host.host, host.site, "", "", None, is_sync, False, None, None, (), patroni)
+        is_sync = host.name in sync_standbys  # the primary reports this even if the standby does not respond
+        return MemberStatus(host.name, host.site, "", "", None, is_sync, False, None, None, (), patroni)
     written = primary.written if primary else None
     lag = max(0, written - patroni.replayed) if written is not None and patroni.replayed is not None else None
     return MemberStatus(
-        host=host.host,
+        host=host.name,
         site=host.site,
         role=patroni.role,
         state=patroni.state,
         timeline=patroni.timeline,
-        synchronous=host.host in sync_standbys,
+        synchronous=host.name in sync_standbys,
         paused=patroni.paused,
         lag_bytes=lag,
         lag_seconds=_lag_seconds(patroni, lag),

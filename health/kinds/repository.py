@@ -55,7 +55,7 @@ def list_repository_views(fleet: Fleet, readings: Readings) -> Iterator[Reposito
     """Yield one view per repository service."""
     servers = fleet.running(Component.PACKAGE_REPOSITORY)
     for service in dict.fromkeys(server.service for server in servers):
-        host_names = [server.host for server in servers if server.service == service]
+        host_names = [server.name for server in servers if server.service == service]
         yield RepositoryView(service, {host: readings.of(read_repository)[host] for host in host_names})
 
 
@@ -69,7 +69,7 @@ def _check_serves_packages(view: RepositoryView) -> Iterator[HealthFinding]:
 
 def _list_index_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for host in tools.fleet.running(Component.PACKAGE_REPOSITORY):
-        yield SmokeTest("V07", host.service, host.host, partial(_verify_index, tools, host))
+        yield SmokeTest("V07", host.service, host.name, partial(_verify_index, tools, host))
 
 
 def _verify_index(tools: SmokeTestContext, host: Host) -> Text:

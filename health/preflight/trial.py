@@ -169,7 +169,7 @@ def _deploy_and_log_in(
     inventory = open_inventory(source, os.environ, quiet.note)
     try:
         built_ones = inventory.deployed.servers
-        hosts = {h.name: h.site for h in inventory.register.hosts if h.name in built_ones and h.site not in results}
+        hosts = {h.name: h.site for h in inventory.registry.hosts if h.name in built_ones and h.site not in results}
         with graceful_stop(quiet.note) as stop:
             login_errors = check_logins(
                 inventory, hosts, {}, stop, HostAccessBackends(), refresh=False, note=quiet.note

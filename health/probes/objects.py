@@ -102,7 +102,7 @@ def _send_s3_request(
     if response.status not in expected:
         why = " ".join([str(response.status), *re.findall(r"<Code>(\w+)", response.body.decode(errors="replace"))])
         raise NoAnswer(
-            Text(f"{server.host} refused {method} ({why})", f"{server.host} 拒绝 {method}（{why}）"),
+            Text(f"{server.name} refused {method} ({why})", f"{server.name} 拒绝 {method}（{why}）"),
             code="object-request-rejected",
         )
     return response

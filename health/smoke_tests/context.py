@@ -50,7 +50,7 @@ class SmokeTestContext:
 
     def new_key(self, app: Host) -> str:
         """Return a new idempotency key for a test submission."""
-        return f"verify-{app.host[:20]}-{secrets.token_hex(8)}"
+        return f"verify-{app.name[:20]}-{secrets.token_hex(8)}"
 
     def submit_test_form(self, app: Host, key: str, scan: bytes = b"") -> ReceiptReading:
         """Submit a test form through one instance and return the receipt. Raises NoAnswer.
@@ -88,7 +88,7 @@ class SmokeTestContext:
             if not isinstance(reading, Unknown) and reading.role == "primary" and reading.state == "running"
         ]
         if len(primaries) != 1:
-            names = ", ".join(host.host for host, _ in primaries) or "none"
+            names = ", ".join(host.name for host, _ in primaries) or "none"
             raise Disproved(f"expected exactly one primary, found: {names}", f"应有且仅有一个主库，现为：{names}")
         return primaries[0]
 

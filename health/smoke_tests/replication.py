@@ -33,7 +33,7 @@ def _list_dr_replication_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
         for replica in tools.database_servers(app):
             if replica.patroni.is_dr_standby:
                 run = partial(_verify_replicated, tools, app, [replica], DR_REPLICATION_TIMEOUT_S, tools.new_key(app))
-                yield SmokeTest("V03", replica.service, replica.host, run)
+                yield SmokeTest("V03", replica.service, replica.name, run)
 
 
 def _verify_replicated(tools: SmokeTestContext, app: Host, replicas: list[Host], seconds: float, key: str) -> Text:
@@ -45,12 +45,12 @@ def _verify_replicated(tools: SmokeTestContext, app: Host, replicas: list[Host],
         if not missing:
             break
     else:
-        names = ", ".join(replica.host for replica in missing)
+        names = ", ".join(replica.name for replica in missing)
         raise Disproved(
             f"receipt {number} did not reach {names} within {seconds:g} s",
             f"{seconds:g} 秒后 {names} 中仍无回执 {number}",
         )
-    names, took = ", ".join(replica.host for replica in replicas), time.monotonic() - started
+    names, took = ", ".join(replica.name for replica in replicas), time.monotonic() - started
     return Text(f"receipt {number} reached {names} in {took:.1f} s", f"回执 {number} 在 {took:.1f} 秒内到达 {names}")
 
 

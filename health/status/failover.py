@@ -73,8 +73,8 @@ def list_failover_views(fleet: Fleet, readings: Readings) -> Iterator[FailoverVi
     agents: dict[str, dict[str, AgentReading | Unknown]] = {}
     for server in fleet.running(Component.FAILOVER_AGENT):
         for cluster in server.failover_agent.clusters:
-            host = readings.of(read_host)[server.host]
-            agents.setdefault(cluster.scope, {})[server.host] = host if isinstance(host, Unknown) else host.failover
+            host = readings.of(read_host)[server.name]
+            agents.setdefault(cluster.scope, {})[server.name] = host if isinstance(host, Unknown) else host.failover
     return (FailoverView(scope, by_host) for scope, by_host in agents.items())
 
 

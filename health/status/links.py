@@ -159,7 +159,7 @@ def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
 def _list_round_trips(fleet: Fleet, readings: Readings, source: str, target: str) -> Iterator[RoundTrip]:
     """Yield the recent round-trip measurements from the hosts of one site to another site."""
     for host in fleet.hosts:
-        reading = readings.of(read_host)[host.host]
+        reading = readings.of(read_host)[host.name]
         if host.site == source and isinstance(reading, HostReading) and target in reading.round_trips:
             trip = reading.round_trips[target]
             if trip.age <= MAX_MEASUREMENT_AGE_S:

@@ -46,7 +46,7 @@ def probe_fleet(
 
     The timeouts of the individual calls are set in `web`.
     """
-    calls = [ProbeCall(read_host, server.host, (web, server.address)) for server in fleet.hosts]
+    calls = [ProbeCall(read_host, server.name, (web, server.address)) for server in fleet.hosts]
     calls += [call for kind in load_service_checks() for call in kind.probes(fleet, web)]
     durations: dict[str, float] = {}
     answers = run_parallel(

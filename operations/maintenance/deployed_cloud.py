@@ -32,25 +32,25 @@ class DeployedCloud:
     note: Callable[[Text], None]
 
     @cached_property
-    def opened(self) -> LoadedInventory:
-        opened = open_inventory(self.source, os.environ, self.note, find_bundle)
-        use_inventory_routes(opened)
-        return opened
+    def inventory(self) -> LoadedInventory:
+        inventory = open_inventory(self.source, os.environ, self.note, find_bundle)
+        use_inventory_routes(inventory)
+        return inventory
 
     @cached_property
-    def keys(self) -> ProbeCredentials | None:
-        found = issue_operator_credentials(self.opened.home, os.environ, self.note)
-        return ProbeCredentials.from_operator_keys(found) if found else None
+    def credentials(self) -> ProbeCredentials | None:
+        operator_keys = issue_operator_credentials(self.inventory.home, os.environ, self.note)
+        return ProbeCredentials.from_operator_keys(operator_keys) if operator_keys else None
 
     @property
     def configured(self) -> ConfiguredHosts:
-        return ConfiguredHosts(self.opened.home.folder / CONFIGURED_HOSTS_FILE)
+        return ConfiguredHosts(self.inventory.home.folder / CONFIGURED_HOSTS_FILE)
 
     @cached_property
     def variables(self) -> dict[str, Any]:
         """The Ansible variables of the hosts that have been configured. A new server runs no service to wait for."""
         known = self.configured.read()
-        return {host: own for host, own in self.opened.inventory.variables.items() if host in known}
+        return {host: host_vars for host, host_vars in self.inventory.inventory.variables.items() if host in known}
 
     @cached_property
     def fleet(self) -> Fleet:
@@ -59,12 +59,15 @@ class DeployedCloud:
     def read(self, reader: Callable[..., Any]) -> Readings:
         return probe_fleet(
             self.fleet,
-            ProbeClient(self.keys, READ_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S),
+            ProbeClient(self.credentials, READ_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S),
             READ_TIMEOUT_S,
             readers=(reader,),
         )
 
     def check_health(self) -> HealthReport:
         return check_health(
-            self.opened.cloud, self.variables, self.keys, uniform_budget(self.opened.cloud.sites, HEALTH_TIMEOUT_S)
+            self.inventory.cloud,
+            self.variables,
+            self.credentials,
+            uniform_budget(self.inventory.cloud.sites, HEALTH_TIMEOUT_S),
         )

@@ -21,28 +21,32 @@ def reclaim_all_etcd_space(cloud: DeployedCloud) -> None:
     readings = cloud.read(read_etcd).of(read_etcd)
     for name, hosts in cloud.fleet.etcd_clusters().items():
         members = {
-            place.address: reading for place in hosts if isinstance(reading := readings[place.host], EtcdReading)
+            place.address: reading for place in hosts if isinstance(reading := readings[place.name], EtcdReading)
         }
         if any("NOSPACE" in alarm for reading in members.values() for alarm in reading.alarms):
             cloud.note(Text(f"{name} is out of space: compacting it", f"{name} 空间已满：正在压缩"))
             try:
-                reclaim_etcd_space(ProbeClient(cloud.keys, DEFRAGMENT_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S), list(members))
+                reclaim_etcd_space(
+                    ProbeClient(cloud.credentials, DEFRAGMENT_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S), list(members)
+                )
             except OutsideFailed as error:
                 cloud.note(Text(f"{name}: {error.what.en}", f"{name}：{error.what.zh}"))
 
 
-def reclaim_etcd_space(web: ProbeClient, members: Sequence[str]) -> None:
+def reclaim_etcd_space(client: ProbeClient, members: Sequence[str]) -> None:
     """Reclaim space in one cluster. Raises OutsideFailed if a member is unreachable or live keys exceed the quota."""
     with suppress(NoAnswer):  # etcd rejects the request if this revision is already compacted
-        call_etcd(web, members[0], "kv/compaction", {"revision": read_etcd(web, members[0]).revision, "physical": True})
+        call_etcd(
+            client, members[0], "kv/compaction", {"revision": read_etcd(client, members[0]).revision, "physical": True}
+        )
     for member in members:
-        call_etcd(web, member, "maintenance/defragment", {})
-        if (quota := read_quota(web, member)) and read_etcd(web, member).size_bytes >= quota:
+        call_etcd(client, member, "maintenance/defragment", {})
+        if (quota := read_quota(client, member)) and read_etcd(client, member).size_bytes >= quota:
             what = Text(
                 "etcd is still full after defragmentation; delete keys with etcdctl",
                 "碎片整理后 etcd 空间仍然不足：请用 etcdctl 删除键",
             )
             raise OutsideFailed(what, code="etcd-still-full")
-    for alarm in call_etcd(web, members[0], "maintenance/alarm", {"action": "GET"}).get("alarms", ()):
+    for alarm in call_etcd(client, members[0], "maintenance/alarm", {"action": "GET"}).get("alarms", ()):
         if alarm.get("alarm") == "NOSPACE":
-            call_etcd(web, members[0], "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})
+            call_etcd(client, members[0], "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})

@@ -47,22 +47,22 @@ class HostImpact:
 
 
 def predict_host_impacts(cloud: DeployedCloud, sites: tuple[str, ...]) -> Iterator[HostImpact]:
-    register, found = cloud.opened.register, dict[tuple[str, str], list[str]]()
+    register, impacts = cloud.inventory.registry, dict[tuple[str, str], list[str]]()
     for host, rule in _list_impacts_by_host(cloud):
         if not sites or register.by_name[host].site in sites:
-            found.setdefault((rule, register.by_name[host].service), []).append(host)
-    for (rule, service), hosts in found.items():
+            impacts.setdefault((rule, register.by_name[host].service), []).append(host)
+    for (rule, service), hosts in impacts.items():
         yield HostImpact(
             rule, service, tuple(hosts), None if rule == "secrets" else predict_write_pause(register.cloud, service)
         )
 
 
 def _list_impacts_by_host(cloud: DeployedCloud) -> Iterator[tuple[str, str]]:
-    opened, entries = cloud.opened, cloud.configured.read()
+    inventory, entries = cloud.inventory, cloud.configured.read()
     credentials = renew_expiring(
-        opened.register, open_vault(opened, os.environ, cloud.note).read(entries), datetime.now(UTC)
+        inventory.registry, open_vault(inventory, os.environ, cloud.note).read(entries), datetime.now(UTC)
     )
-    chosen = select_hosts(opened, credentials, read_plays(), entries, ConfigureOptions())
+    chosen = select_hosts(inventory, credentials, read_plays(), entries, ConfigureOptions())
     for host in (host for host in chosen.changed if host in entries):
         parts = changed_parts(entries[host], chosen.digests[host]) or ("settings",)
         yield from ((host, part) for part in parts if part in IMPACT_DESCRIPTIONS)
@@ -75,4 +75,4 @@ def _list_impacts_by_host(cloud: DeployedCloud) -> Iterator[tuple[str, str]]:
             if any(name.startswith(REBOOT_PACKAGE_PREFIXES) for name in view.outdated_packages(host))
             else "patch",
         )
-    yield from ((host, "release") for host in find_release_mismatches(opened.register, readings))
+    yield from ((host, "release") for host in find_release_mismatches(inventory.registry, readings))

@@ -37,9 +37,9 @@ READ_BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
 
 def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable[[Text], None]) -> HostRollout | None:
     """Patch the chosen hosts that are outdated; return None if none is. Raises GateRefused if not confirmed."""
-    view, home = build_upkeep_view(cloud.fleet, cloud.read(read_host)), cloud.opened.home
+    view, home = build_upkeep_view(cloud.fleet, cloud.read(read_host)), cloud.inventory.home
     record_installed_packages(
-        home, ((one.release, *row) for one in view.systems.values() for row in one.packages.items())
+        home, ((system.release, *row) for system in view.systems.values() for row in system.packages.items())
     )
     if unreachable := ", ".join(host for host in chosen if host not in view.systems):
         cloud.note(
@@ -52,7 +52,7 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
     hosts = sorted((h for h in view.hosts_to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
     if not hosts:
         return None
-    with closing(build_ssh_hosts(cloud.opened)) as ssh:
+    with closing(build_ssh_hosts(cloud.inventory)) as ssh:
         pending = call_parallel(
             {host: partial(ssh.run, host, (PATCH_TOOL, "pending"), COMMAND_TIMEOUT_S) for host in hosts},
             COMMAND_TIMEOUT_S,
@@ -70,7 +70,7 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
 
 
 def patch_host(coordinator: RestartCoordinator, ssh: CommandRunner, stop: Event, host: str) -> dict[str, Any]:
-    service = coordinator.cloud.opened.register.by_name[host].service
+    service = coordinator.cloud.inventory.registry.by_name[host].service
     try:
         result: dict[str, Any] = json.loads(ssh.run(host, (PATCH_TOOL, "apply"), PATCH_TIMEOUT_S) or "{}")
     except NoAnswer:

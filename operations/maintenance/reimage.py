@@ -36,18 +36,18 @@ _connection = cache(connect)
 
 def find_outdated_images(cloud: DeployedCloud, chosen: Collection[str]) -> dict[str, str]:
     """Return the declared image id of each host that runs another image or is in ERROR. Raises if a site is down."""
-    opened, source = cloud.opened, cloud.source
+    inventory, source = cloud.inventory, cloud.source
     outputs = cache(
-        stack_output_reader(opened.home, source if source.is_dir() else source.parent, os.environ, cloud.note)
+        stack_output_reader(inventory.home, source if source.is_dir() else source.parent, os.environ, cloud.note)
     )
-    found = {}
-    for host in (host for host in opened.register.hosts if host.name in chosen and host.name in cloud.variables):
-        images = outputs(names.stack_name(opened.cloud.name, host.site, names.FOUNDATION))["images"]
-        wanted = images[opened.register.service(host).image]
+    outdated = {}
+    for host in (host for host in inventory.registry.hosts if host.name in chosen and host.name in cloud.variables):
+        images = outputs(names.stack_name(inventory.cloud.name, host.site, names.FOUNDATION))["images"]
+        wanted = images[inventory.registry.service(host).image]
         server = _call_nova(cloud, host, lambda nova, id_: nova.get_server(id_))
         if server.image.id != wanted or server.status == "ERROR":
-            found[host.name] = wanted
-    return found
+            outdated[host.name] = wanted
+    return outdated
 
 
 def find_release_mismatches(register: HostRegistry, readings: Readings) -> tuple[str, ...]:
@@ -88,7 +88,7 @@ def reimage_hosts(
     """Reimage outdated hosts. Raises GateRefused up front if data would be lost or a primary is at the DR site."""
     images, register, coordinator = (
         find_outdated_images(cloud, chosen),
-        cloud.opened.register,
+        cloud.inventory.registry,
         RestartCoordinator(cloud),
     )
     if not images:
@@ -109,7 +109,7 @@ def reimage_hosts(
             raise GateRefused(what, code="reimage-needs-active-primary", where=service, fix=fix)
     listed = ", ".join(images)
     confirm(Text(f"erase the root disks of {listed}, one at a time", f"逐台清空并重建系统盘：{listed}"))
-    with lock_cloud(cloud.opened.home, "govcloud deploy", cloud.note) as (stop, share):
+    with lock_cloud(cloud.inventory.home, "govcloud deploy", cloud.note) as (stop, share):
         return roll_out_change(
             coordinator, list(images), partial(_rebuild_host, coordinator, images, terminal, stop, share), stop
         )
@@ -124,11 +124,11 @@ def _rebuild_host(
     name: str,
 ) -> dict[str, Any]:
     cloud = coordinator.cloud
-    host = cloud.opened.register.by_name[name]
+    host = cloud.inventory.registry.by_name[name]
     # Clear the recorded server id, so that the next deployment treats the host as new and configures it.
     cloud.configured.put([replace(cloud.configured.read()[name], server="", standing=HostConfigStatus.IN_PROGRESS)])
     _call_nova(cloud, host, lambda nova, id_: nova.rebuild_server(id_, images[name]))
-    KnownHosts(cloud.opened.home.folder / KNOWN_HOSTS).forget(name)
+    KnownHosts(cloud.inventory.home.folder / KNOWN_HOSTS).forget(name)
     until = time.monotonic() + REBUILD_TIMEOUT_S
     while (server := _call_nova(cloud, host, lambda nova, id_: nova.get_server(id_))).status != "ACTIVE":
         if server.status == "ERROR" or time.monotonic() > until:
@@ -144,8 +144,8 @@ def _rebuild_host(
 
 
 def _call_nova(cloud: DeployedCloud, host: PlannedHost, request: Callable[[Any, str], Any]) -> Any:
-    site = cloud.opened.cloud.sites[host.site]
-    server = cloud.opened.deployed.servers[host.name]
+    site = cloud.inventory.cloud.sites[host.site]
+    server = cloud.inventory.deployed.servers[host.name]
     result = call_catching_errors(
         host.site, lambda: request(_connection(site.openstack, site.limits.api).compute, server)
     )

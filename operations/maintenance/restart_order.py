@@ -56,7 +56,7 @@ def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> S
     """Extract the state of a service, and of the etcd cluster it depends on, from a health report."""
     members = Fleet(tuple(host for host in fleet.hosts if host.service == service))
     names = {service, *members.patroni_clusters(), *members.etcd_clusters()}
-    hosts = {host.host for host in members.hosts} | {
+    hosts = {host.name for host in members.hosts} | {
         peer.name for host in members.running(Component.PATRONI) for peer in host.patroni.etcd_members
     }
     blocking = (finding for finding in report.findings if finding.rule not in NON_BLOCKING_RULES)
@@ -139,11 +139,11 @@ class RestartCoordinator:
     def _watch_progress(self, service: str) -> Iterator[ProgressWatch]:
         """Track a database's servers for progress: replay, crash recovery and rewind times depend on the data size."""
         servers = [host for host in self.cloud.fleet.running(Component.PATRONI) if host.service == service]
-        if not servers or self.cloud.keys is None:
+        if not servers or self.cloud.credentials is None:
             yield ProgressWatch()
             return
-        with closing(build_ssh_hosts(self.cloud.opened)) as hosts:
-            yield watch_servers(self.cloud.keys, hosts, servers, servers, self.cloud.note)
+        with closing(build_ssh_hosts(self.cloud.inventory)) as hosts:
+            yield watch_servers(self.cloud.credentials, hosts, servers, servers, self.cloud.note)
 
     def _wait_for_switchover(self, service: str, primary: str, stop: Event, progress: ProgressWatch) -> None:
         """Wait for a switchover that outlasts Patroni's response, because the primary first writes a checkpoint."""
@@ -190,7 +190,7 @@ class RestartCoordinator:
 
     def _is_configured(self, service: str) -> bool:
         """Return whether any host of a service has been configured; until then, a restart cannot disrupt it."""
-        return self.cloud.keys is not None and any(host.service == service for host in self.cloud.fleet.hosts)
+        return self.cloud.credentials is not None and any(host.service == service for host in self.cloud.fleet.hosts)
 
     def observe_service(self, service: str) -> ServiceRestartState:
         return extract_restart_state(self.cloud.check_health(), self.cloud.fleet, service)

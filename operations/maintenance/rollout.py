@@ -38,7 +38,7 @@ def roll_out_change(
 
     `change` must return only once its host is back in sync, or raise GovcloudError.
     """
-    rollout, by_name = HostRollout(list(hosts)), coordinator.cloud.opened.register.by_name
+    rollout, by_name = HostRollout(list(hosts)), coordinator.cloud.inventory.registry.by_name
     try:
         while rollout.waiting:
             service = by_name[rollout.waiting[0]].service

@@ -36,7 +36,7 @@ ClusterMember = Mapping[str, Any]
 
 def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
     """Move the primary off a host, and return whether the move is confirmed. Raises GateRefused if it is not safe."""
-    assert cloud.keys is not None
+    assert cloud.credentials is not None
     host = cloud.fleet.get_host(primary)
     cluster = cloud.fleet.patroni_clusters()[host.patroni.scope]
     other_site = next((member.site for member in cluster if member.site != host.site), None)
@@ -44,9 +44,9 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
         if other_site is None or not host.patroni.is_synchronous:
             _switch_over_without_plan(cloud, host, host.patroni.name, _read_members(cloud, host))
             return True
-        observer = ClusterObserver(cloud.fleet, cloud.keys, seconds=HEALTH_TIMEOUT_S)
-        with closing(build_ssh_hosts(cloud.opened)) as hosts:
-            driver = PatroniDriver(cloud.fleet, cloud.keys, observer, hosts=hosts, show_progress=cloud.note)
+        observer = ClusterObserver(cloud.fleet, cloud.credentials, seconds=HEALTH_TIMEOUT_S)
+        with closing(build_ssh_hosts(cloud.inventory)) as hosts:
+            driver = PatroniDriver(cloud.fleet, cloud.credentials, observer, hosts=hosts, show_progress=cloud.note)
             _switch_over_to_site(driver, host.service, other_site)
     except NoAnswer as error:
         cloud.note(error.what)
@@ -56,7 +56,7 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
 
 def switch_over_removed_primaries(cloud: DeployedCloud) -> None:
     """Switch over from any primary that was removed from the topology, before its server is deleted."""
-    if cloud.keys is None:
+    if cloud.credentials is None:
         return
     removed = cloud.configured.read().keys() - cloud.variables.keys()
     for scope, hosts in cloud.fleet.patroni_clusters().items():
@@ -105,7 +105,7 @@ def _switch_over_without_plan(cloud: DeployedCloud, host: Host, leader: str, mem
     the topology. So it has no plan for a move within one site (including the DR site), for a cluster with asynchronous
     replication, or for a primary that was removed from the topology.
     """
-    assert cloud.keys is not None
+    assert cloud.credentials is not None
     declared = {member.patroni.name for member in cloud.fleet.patroni_clusters()[host.patroni.scope]}
     candidates = [
         member
@@ -119,13 +119,13 @@ def _switch_over_without_plan(cloud: DeployedCloud, host: Host, leader: str, mem
             host.service, Text(f"no standby is ready to take over from {leader}", f"没有可接替 {leader} 的备库")
         )
     candidate = min(candidates, key=lambda member: (_get_lag_bytes(member), member["name"]))
-    tools = ActionTools.for_service(cloud.fleet, host.service, cloud.keys)
+    tools = ActionTools.for_service(cloud.fleet, host.service, cloud.credentials)
     request = {"leader": leader, "candidate": candidate["name"]}
     send_patroni_request(tools, host, "POST", "/switchover", request, REQUEST_TIMEOUT_S)
 
 
 def _read_members(cloud: DeployedCloud, host: Host) -> Sequence[ClusterMember]:
-    response = ProbeClient(cloud.keys, HEALTH_TIMEOUT_S).get(f"https://{host.address}:{PORT}/cluster")
+    response = ProbeClient(cloud.credentials, HEALTH_TIMEOUT_S).get(f"https://{host.address}:{PORT}/cluster")
     return list(response.parse_json().get("members", ()))
 
 

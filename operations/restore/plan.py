@@ -77,14 +77,18 @@ class RestoreChange:
 
 def find_backup_before(backups: Iterable[BaseBackup], at: datetime, head: WalHead | None) -> BaseBackup | None:
     """Return the newest backup that ended before `at`, skipping any on an abandoned timeline branch."""
-    usable = (one for one in backups if one.ended + 1 <= at.timestamp() and (head is None or head.descends_from(one)))
-    return max(usable, key=lambda one: one.ended, default=None)
+    usable = (
+        backup
+        for backup in backups
+        if backup.ended + 1 <= at.timestamp() and (head is None or head.descends_from(backup))
+    )
+    return max(usable, key=lambda backup: backup.ended, default=None)
 
 
 def select_requested(restored: DatabaseStats, database: str, table: str) -> DatabaseStats:
     """Return the requested databases and tables. Raises InputInvalid if none existed or the table is ambiguous."""
-    found = {name: tables for name, tables in restored.items() if tables or not table}
-    if not found:
+    selected = {name: tables for name, tables in restored.items() if tables or not table}
+    if not selected:
         raise InputInvalid(
             Text("this table or database did not exist at that time", "该对象在所选时刻不存在"),
             code="restore-object-not-found",
@@ -94,46 +98,47 @@ def select_requested(restored: DatabaseStats, database: str, table: str) -> Data
                 "请尝试其他 --at；去掉 --table 与 --database 可列出当时的所有表",
             ),
         )
-    if table and len(found) > 1:
+    if table and len(selected) > 1:
         what = Text(
-            f"this table exists in several databases: {', '.join(found)}", f"多个数据库中都有该表：{'、'.join(found)}"
+            f"this table exists in several databases: {', '.join(selected)}",
+            f"多个数据库中都有该表：{'、'.join(selected)}",
         )
         raise InputInvalid(
             what, code="restore-table-ambiguous", where=table, fix=Text("add --database", "请加上 --database")
         )
-    return found
+    return selected
 
 
 def compare_tables(restored: DatabaseStats, live: DatabaseStats | None) -> list[TableComparison]:
-    found = []
+    comparisons = []
     for database, restored_tables in restored.items():
         live_tables = (live or {}).get(database, {})
         for name in sorted({*restored_tables, *live_tables}):
             old, new = restored_tables.get(name, {}), live_tables.get(name, {})
             state = "unknown" if live is None else _compare_table(old, new)
-            found.append(TableComparison(database, name, state, old.get("rows"), new.get("rows")))
-    return found
+            comparisons.append(TableComparison(database, name, state, old.get("rows"), new.get("rows")))
+    return comparisons
 
 
 def plan_changes(restored: DatabaseStats, live: DatabaseStats, table: str) -> list[RestoreChange]:
     """Return the changes that make the live data match the restored data. Raises GateRefused if a schema differs."""
-    found = []
+    changes = []
     for database, restored_tables in restored.items():
         live_tables = live.get(database)
         if live_tables is not None and all(
-            one.state == "same" for one in compare_tables({database: restored_tables}, live)
+            comparison.state == "same" for comparison in compare_tables({database: restored_tables}, live)
         ):
             continue
         if table:
-            found.append(_plan_table_change(database, table, restored_tables, live_tables))
+            changes.append(_plan_table_change(database, table, restored_tables, live_tables))
         elif database != MAINTENANCE_DATABASE:
             action = "create-database" if live_tables is None else "replace-database"
-            found.append(
+            changes.append(
                 RestoreChange(
                     action, database, restored_tables, live_tables is not None, _estimate_space(restored_tables)
                 )
             )
-    return found
+    return changes
 
 
 def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
@@ -146,7 +151,8 @@ def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
 def compute_plan_digest(service: str, at: datetime, wanted: Sequence[RestoreChange]) -> str:
     """Return the plan digest that an approver signs. It omits live rows, which keep changing and are all preserved."""
     rows = [
-        (one.action, one.database, {name: stats["checksum"] for name, stats in one.tables.items()}) for one in wanted
+        (change.action, change.database, {name: stats["checksum"] for name, stats in change.tables.items()})
+        for change in wanted
     ]
     return sha256(json.dumps(["restore", service, at.isoformat(), rows], sort_keys=True).encode()).hexdigest()
 

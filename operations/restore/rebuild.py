@@ -89,7 +89,7 @@ def rebuild_cluster(
             change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
             change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
             left_out = {
-                host for host, _ in list_wal_archives(service.inventory.register, service.name)
+                host for host, _ in list_wal_archives(service.inventory.registry, service.name)
             } - service.stanzas.keys()
             may_lose = _has_data(service, source, hosts) or bool(at or left_out)
             _require_space(source, {host: hosts[host] for host in others})
@@ -132,7 +132,10 @@ def _restore_primary(service: RestoreService, source: RebuildSource, report: Res
 
 def _choose_source(service: RestoreService, at: datetime | None) -> RebuildSource:
     """Choose the repository with the newest WAL, and a backup in it. Raises OutsideFailed or InputInvalid."""
-    calls = {host: partial(service.run_tool, host, "scratch", "newest", *own) for host, own in service.stanzas.items()}
+    calls = {
+        host: partial(service.run_tool, host, "scratch", "newest", *stanzas)
+        for host, stanzas in service.stanzas.items()
+    }
     ends = {}
     for host, result in call_parallel(calls, QUERY_TIMEOUT_S).items():
         if isinstance(result, Unknown):
@@ -236,7 +239,7 @@ def _replace_cluster_data(service: RestoreService, source: RebuildSource, kept: 
     for proxy in fleet.running(Component.PROXY):
         # A proxy has one route setting for all its databases, and the others may have their primary at the DR site.
         if set(proxy.proxy.services) == {service.name}:
-            run(proxy.host, ("sh", "-c", WRITE_ROUTE_SCRIPTS[ClusterSide.CITY]), QUERY_TIMEOUT_S)
+            run(proxy.name, ("sh", "-c", WRITE_ROUTE_SCRIPTS[ClusterSide.CITY]), QUERY_TIMEOUT_S)
     run(hosts[0], ("sh", "-c", START_SCRIPT), STOP_SECONDS)
     run(hosts[0], (f"{TOOLS_DIR}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
 
@@ -276,7 +279,7 @@ def _read_replica_progress(service: RestoreService, host: str) -> str:
 
 def _list_hosts(service: RestoreService) -> list[str]:
     """Return the service's hosts, those at the active sites first."""
-    names = (host.name for host in service.inventory.register.of_service(service.name))
+    names = (host.name for host in service.inventory.registry.of_service(service.name))
     return sorted(names, key=lambda name: service.fleet.get_host(name).patroni.is_dr_standby)
 
 

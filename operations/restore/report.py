@@ -18,7 +18,7 @@ from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import read_intact_prefix
-from dr_drills.evidence.report.files import DOCUMENT, PAGE, write_report
+from dr_drills.evidence.report.files import REPORT_HTML, REPORT_JSON, write_report
 from dr_drills.evidence.report.history import RESTORES_FOLDER
 from dr_drills.evidence.report.restores import get_restore_state
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown
@@ -62,13 +62,13 @@ class RestoreReport:
 
     @property
     def page(self) -> str:
-        return str(self.journal.folder / PAGE)
+        return str(self.journal.folder / REPORT_HTML)
 
     def document(self) -> dict[str, Any]:
         first = self.journal.events[0]
         facts = {name: first.data[name] for name in ("run", "service", "operator")}
         facts |= {"kind": first.data["restore"], "began": first.at}
-        files = {"report": str(self.journal.folder / DOCUMENT), "page": self.page}
+        files = {"report": str(self.journal.folder / REPORT_JSON), "page": self.page}
         return {"ok": not self.exit_code, **facts, **files, **self._state()}
 
     def save(self, kind: EventKind = EventKind.MEASURED) -> None:
@@ -111,7 +111,7 @@ def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreRe
     folder, run = home.folder / RESTORES_FOLDER, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     (folder / service.name).mkdir(mode=0o700, parents=True, exist_ok=True)
     facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
-    heads = load_journal_replicas(service.path, service.inventory.register, service.note).heads_only()
+    heads = load_journal_replicas(service.path, service.inventory.registry, service.note).heads_only()
     with (
         hold_cloud_lock(folder / service.name / "lock", "restore"),
         Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, targets=heads) as journal,

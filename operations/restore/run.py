@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from dr_drills.drills.publish import publish_metrics
 from dr_drills.evidence.approvals.approval import (
     ApprovalRequirement,
     VerifiedApproval,
@@ -25,7 +26,6 @@ from dr_drills.evidence.approvals.operator_identity import (
     read_operator_fingerprints,
     require_named_operator,
 )
-from dr_drills.evidence.report.publish import publish_metrics
 from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
 from operations.restore.plan import (
@@ -128,7 +128,9 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
                             copy.loaded = _rehearse_load(service, scratch, database, restored)
                 except (OutsideFailed, InputInvalid) as error:
                     report.record_error(error)
-        if mismatched := [one.repository for one in report.copies if any(row.state != "same" for row in one.tables)]:
+        if mismatched := [
+            restored.repository for restored in report.copies if any(table.state != "same" for table in restored.tables)
+        ]:
             what = Text("the restored tables differ from the originals", "恢复出的表与原表不一致")
             raise AnswerNo(what, code="rehearsal-tables-differ", where=", ".join(mismatched))
         if not report.copies and not report.errors:
@@ -137,7 +139,7 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
                 code="rehearsal-nothing-compared",
                 where=service.name,
             )
-    monitors = (host.name for host in service.inventory.register.of_kind("monitoring"))
+    monitors = (host.name for host in service.inventory.registry.of_kind("monitoring"))
     publish_metrics(service.home, service.hosts, monitors, service.note)
     return report
 
@@ -182,9 +184,9 @@ def _plan_put_back(
         return []
     report.plan_sha256 = compute_plan_digest(service.name, request.at, todo) if todo else None
     report.changes = [
-        {"action": one.action, "database": one.database, "table": request.table or None}
-        | {"second_person": one.overwrites, "state": "not-done", "kept": []}
-        for one in todo
+        {"action": change.action, "database": change.database, "table": request.table or None}
+        | {"second_person": change.overwrites, "state": "not-done", "kept": []}
+        for change in todo
     ]
     return todo
 
@@ -211,17 +213,17 @@ def require_second_person(
                 f"{sign} --as 姓名 --key 密钥，再以 {retry_options}--approval 文件 重新执行",
             ),
         )
-    found = verify_approval(
+    verified = verify_approval(
         approval, load_approvers(service.path, service.cloud, service.home.folder, approval.parsed_statement.who)
     )
     require_valid_approval(
-        found,
+        verified,
         ApprovalRequirement(
             service.cloud.name, plan, service.digest, get_operator_names(), read_operator_fingerprints(), used
         ),
         datetime.now(UTC),
     )
-    return found
+    return verified
 
 
 def _put_back(service: RestoreService, scratch: ScratchCopy, todo: list[RestoreChange], report: RestoreReport) -> None:

@@ -88,9 +88,9 @@ def choose_target_timeline(backup: BaseBackup, head: WalHead | None) -> str:
 def choose_backup(host: str, backups: list[BaseBackup] | Unknown, at: datetime, head: WalHead | None) -> BaseBackup:
     if isinstance(backups, Unknown):
         raise NoAnswer(backups.reason, code="backup-list-failed")
-    if found := find_backup_before(backups, at, head):
-        return found
-    first = format_utc(datetime.fromtimestamp(min(one.ended for one in backups) + 1, UTC)) if backups else "-"
+    if chosen := find_backup_before(backups, at, head):
+        return chosen
+    first = format_utc(datetime.fromtimestamp(min(backup.ended for backup in backups) + 1, UTC)) if backups else "-"
     raise InputInvalid(
         Text(f"no backup can be restored to {format_utc(at)}", f"没有可恢复到 {format_utc(at)} 的备份"),
         code="restore-time-not-covered",

@@ -89,22 +89,22 @@ class RestoreService:
 
     def find_primary(self) -> str | None:
         """Return the primary's host name, or None if none is reachable. Raises GateRefused if there are several."""
-        hosts = [host.name for host in self.inventory.register.of_service(self.name)]
+        hosts = [host.name for host in self.inventory.registry.of_service(self.name)]
         results = call_parallel(
             {host: partial(self.run_tool, host, "tables", "is_primary") for host in hosts}, QUERY_TIMEOUT_S
         )
-        found = [host for host in hosts if results[host] is True]
-        if len(found) > 1:
+        primaries = [host for host in hosts if results[host] is True]
+        if len(primaries) > 1:
             fix = Text(f"govcloud recover {self.path}", f"govcloud recover {self.path}")
             what = Text("more than one host is primary (split-brain)", "存在多个主库（脑裂）")
-            raise GateRefused(what, code="multiple-primaries-found", where=", ".join(found), fix=fix)
-        return found[0] if found else None
+            raise GateRefused(what, code="multiple-primaries-found", where=", ".join(primaries), fix=fix)
+        return primaries[0] if primaries else None
 
     def list_backups(self) -> dict[str, list[BaseBackup] | Unknown]:
         """Return the backups at each repository."""
 
         def listed(host: str) -> list[BaseBackup]:
-            return [BaseBackup(**row) for row in self.run_tool(host, "scratch", "backups", *self.stanzas[host])]
+            return [BaseBackup(**entry) for entry in self.run_tool(host, "scratch", "backups", *self.stanzas[host])]
 
         return call_parallel({host: partial(listed, host) for host in self.stanzas}, QUERY_TIMEOUT_S)
 

@@ -18,15 +18,15 @@ EXAMPLES = "'2026-03-01 14:05:00+08:00', '2026-03-01 14:05 Asia/Shanghai', '10m 
 def parse_target_time(text: str, now: datetime) -> datetime:
     """Parse --at and return it in UTC. Raises WrongUsage if it is malformed, ambiguous or in the future."""
     try:
-        found = _parse_time(text.strip(), now)
-        utc = found.astimezone(UTC)
+        parsed = _parse_time(text.strip(), now)
+        utc = parsed.astimezone(UTC)
     except (ValueError, KeyError, OverflowError, OSError):
         raise _build_usage_error(
             text, Text("not a valid time with a known time zone", "不是带有效时区的时间")
         ) from None
-    if found.tzinfo is None:
+    if parsed.tzinfo is None:
         raise _build_usage_error(text, Text("the time zone is missing", "缺少时区"))
-    if found.utcoffset() != found.replace(fold=1).utcoffset():
+    if parsed.utcoffset() != parsed.replace(fold=1).utcoffset():
         what = Text(
             "this time is ambiguous because of a daylight saving change: give a UTC offset",
             "该时刻正值夏令时切换：请写明时差",

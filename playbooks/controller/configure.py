@@ -149,7 +149,7 @@ class _ConfigurePass:
         last = kept.renewal.stage is RenewalStage.RETIRE
         if waiting or not (asked or last or renewal.is_renewal_urgent(kept, now)):
             return False
-        self._store_credentials(renewal.advance_renewal(self._loaded.register, kept, now))
+        self._store_credentials(renewal.advance_renewal(self._loaded.registry, kept, now))
         return not last
 
     @cached_property
@@ -158,7 +158,7 @@ class _ConfigurePass:
 
     def _credentials(self, entries: Mapping[str, HostConfigRecord]) -> CloudSecrets:
         """Return the cloud's secrets, generating or rotating them as needed. They are stored before use."""
-        register, now = self._loaded.register, datetime.now(UTC)
+        register, now = self._loaded.registry, datetime.now(UTC)
         self._stored_credentials = self._vault.read(entries)
         credentials = renewal.renew_expiring(register, self._stored_credentials, now)
         if self._options.secrets_only:
@@ -180,7 +180,7 @@ class _ConfigurePass:
             self._stored_credentials = credentials
 
     def _require_bundle(self, source: Path) -> None:
-        repositories = self._loaded.register.of_kind("repository")
+        repositories = self._loaded.registry.of_kind("repository")
         if any("repository_bundle" not in self._loaded.inventory.variables[host.name] for host in repositories):
             raise bundle_missing_error(source)
 
@@ -212,7 +212,7 @@ class _ConfigurePass:
             [play for play, _ in plays],
             render_static_inventory(self._loaded.inventory, self._loaded.ssh_targets),
             {
-                **secret_variables(self._loaded.register, credentials),
+                **secret_variables(self._loaded.registry, credentials),
                 **ssh_variables(credentials.ssh_keys, self._loaded.deployed.keys.values()),
                 "disk_move": self._options.move_data,
             },

@@ -84,5 +84,5 @@ def configured_services(loaded: LoadedInventory) -> tuple[str, ...]:
         for host, server in loaded.deployed.servers.items()
         if host in entries and entries[host].standing is HostConfigStatus.DONE and entries[host].server == server
     }
-    services = dict.fromkeys(host.service for host in loaded.register.hosts)
-    return tuple(name for name in services if all(host.name in done for host in loaded.register.of_service(name)))
+    services = dict.fromkeys(host.service for host in loaded.registry.hosts)
+    return tuple(name for name in services if all(host.name in done for host in loaded.registry.of_service(name)))

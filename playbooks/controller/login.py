@@ -50,11 +50,11 @@ def check_logins(
     all_hosts = tuple(hosts)
     jump_errors = _jump_host_errors({host: loaded.ssh_targets[host] for host in all_hosts})
     wanted = {
-        host: (loaded.register.by_name[host].address, loaded.deployed.servers[host])
+        host: (loaded.registry.by_name[host].address, loaded.deployed.servers[host])
         for host in all_hosts
         if host not in jump_errors
     }
-    sites = {host: loaded.cloud.sites[loaded.register.by_name[host].site] for host in wanted}
+    sites = {host: loaded.cloud.sites[loaded.registry.by_name[host].site] for host in wanted}
     known = KnownHosts(loaded.home.folder / KNOWN_HOSTS)
     known.update_addresses(wanted)
     if new_hosts := known.find_unknown(wanted):

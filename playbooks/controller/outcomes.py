@@ -30,7 +30,7 @@ class RawRunResults:
 
 def host_results(loaded: LoadedInventory, selection: HostSelection, raw: RawRunResults) -> tuple[HostResult, ...]:
     """Return the result of every selected host, in topology order."""
-    found = (_host_result(host.name, host.site, selection, raw) for host in loaded.register.hosts)
+    found = (_host_result(host.name, host.site, selection, raw) for host in loaded.registry.hosts)
     return tuple(end for end in found if end)
 
 

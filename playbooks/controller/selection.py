@@ -90,7 +90,7 @@ def hosts_within_limit(loaded: LoadedInventory, options: ConfigureOptions) -> tu
     wanted = {host for name in limit for host in known[name]}
     return tuple(
         host.name
-        for host in loaded.register.hosts
+        for host in loaded.registry.hosts
         if (not options.limit or host.name in wanted) and (not options.sites or host.site in options.sites)
         if host.name not in options.skip
     )
@@ -98,8 +98,8 @@ def hosts_within_limit(loaded: LoadedInventory, options: ConfigureOptions) -> tu
 
 def _limit_targets(loaded: LoadedInventory) -> Mapping[str, Sequence[str]]:
     """Map each name that `--limit` accepts (group, site, service or host) to its hosts."""
-    hosts = loaded.register.hosts
-    services = {h.service: [o.name for o in loaded.register.of_service(h.service)] for h in hosts}
+    hosts = loaded.registry.hosts
+    services = {h.service: [o.name for o in loaded.registry.of_service(h.service)] for h in hosts}
     sites = {site: [host.name for host in hosts if host.site == site] for site in loaded.cloud.sites}
     return {**loaded.inventory.groups, **sites, **services, **{host.name: [host.name] for host in hosts}}
 

@@ -10,7 +10,7 @@ import pytest
 
 from tests.topology.assess.random_clouds import random_cloud
 from tests.topology.assess.test_quanzhou import quanzhou
-from tests.topology.assess.test_simulator import played
+from tests.topology.assess.test_simulator import simulate_grades
 from topology.assess.assessment import assess_cloud
 from topology.assess.document import serialize_assessment
 from topology.model import Cloud
@@ -66,7 +66,7 @@ def test_assessment_of_1000_random_clouds_matches_simulation(first: int) -> None
     wrong = []
     for seed in range(first, first + AT_ONCE):
         found, cloud = assess_cloud(random_cloud(seed)), random_cloud(seed)
-        if (+found.singles, +found.doubles) != played(cloud):
+        if (+found.singles, +found.doubles) != simulate_grades(cloud):
             wrong.append(seed)
 
     assert wrong == []

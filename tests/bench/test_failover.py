@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.yard import LAB
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.bench, pytest.mark.timeout(7200)]
 
@@ -20,12 +20,12 @@ KINDS = {"site-network-loss": True, "site-network-loss-fast": True, "switchover-
 """The scenarios, and whether each has to be told which site."""
 
 
-def outages(hall: CityHall, scenario: str, *, sited: bool) -> tuple[list[float], int]:
+def outages(hall: DeployedCity, scenario: str, *, sited: bool) -> tuple[list[float], int]:
     """Return the seconds of each rehearsal, the site that suffers in turn, and how many acknowledged rows were lost."""
     seconds, lost = [], 0
     for site in islice(cycle(SITES), TIMES):
         words = ("--site", site) if sited else ()
-        ended = hall.govcloud.start("drill", "run", hall.path, scenario, *words, "--json").ended(600.0)
+        ended = hall.govcloud.start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
         document: dict[str, Any] = json.loads(ended.out)
         assert document["verdict"] == "pass", ended.text
         seconds.append(float(document["whole"]["seconds"]))
@@ -33,7 +33,7 @@ def outages(hall: CityHall, scenario: str, *, sited: bool) -> tuple[list[float],
     return seconds, lost
 
 
-def test_outage_of_each_method_is_compared_with_the_lease(hall: CityHall) -> None:
+def test_outage_of_each_method_is_compared_with_the_lease(hall: DeployedCity) -> None:
     """Lease expiry is the baseline, because it needs no intervention. No row is lost."""
     found = {scenario: outages(hall, scenario, sited=sited) for scenario, sited in KINDS.items()}
 

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.topology.town import ROOT, city
+from tests.topology.town import ROOT, render_large_topology
 from topology.load import read
 
 pytestmark = [pytest.mark.slow, pytest.mark.bench]
@@ -45,7 +45,7 @@ def frozen_heap() -> Iterator[None]:
 @pytest.mark.parametrize("departments", [500, 3300])
 def test_loading_and_checking_costs_little_more_than_parsing(departments: int, tmp_path: Path) -> None:
     """Source positions, limits, model and checks stay within a fixed factor of the bare C parser."""
-    text = city(departments)
+    text = render_large_topology(departments)
     path = tmp_path / "city.yaml"
     path.write_text(text, encoding="utf-8")
 

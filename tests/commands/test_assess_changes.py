@@ -10,7 +10,7 @@ import pytest
 import cli
 from commands.registration import run_cli
 from tests.topology.language.test_revision import git
-from tests.topology.town import town
+from tests.topology.town import write_town
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"
 SAFE = PORTAL.replace("}", ", dr_count: 1}")
@@ -24,7 +24,7 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     (tmp_path / "clouds").mkdir()
-    made = town(tmp_path / "clouds", (PORTAL, SAFE), NEAR)
+    made = write_town(tmp_path / "clouds", (PORTAL, SAFE), NEAR)
     git(made.parent, "init", "-q", "-b", "main")
     git(made.parent, "add", "-A")
     git(made.parent, "commit", "-q", "-m", "first")

@@ -18,7 +18,7 @@ from commands.assess_page import render_page
 from commands.registration import run_cli
 from commands.validate_assess import build_assessment_report
 from tests.dr_drills.evidence.report.test_page import BROWSERS, NASTY, Elements, drawn_by_a_browser
-from tests.topology.town import ROOT, town
+from tests.topology.town import ROOT, write_town
 from topology.load import load_cloud
 
 QUANZHOU = ROOT / "topology" / "quanzhou.yaml"
@@ -70,7 +70,7 @@ def test_page_loads_no_external_resources() -> None:
 def test_page_escapes_markup_in_titles(tmp_path: Path) -> None:
     """Text from a topology is never interpreted as HTML or as a template."""
     hostile = NASTY.replace("'", "")
-    path = town(
+    path = write_town(
         tmp_path, ("{zh: 小城,", f"{{zh: '{hostile}',"), ("{role: dr,", f"{{title: {{zh: '{hostile}'}}, role: dr,")
     )
     text = shown(path, "zh")
@@ -85,7 +85,7 @@ def test_page_highlights_unsurvived_failures_and_omits_unset_values(tmp_path: Pa
 
     assert text.count('class="city lost"') == 1
     assert re.findall(r"<details open><summary>.*?(city quanzhou)", text) == ["city quanzhou"]
-    assert ">None<" not in shown(town(tmp_path))
+    assert ">None<" not in shown(write_town(tmp_path))
 
 
 def test_assess_with_open_writes_and_opens_the_page(
@@ -94,7 +94,7 @@ def test_assess_with_open_writes_and_opens_the_page(
     """The page goes under GOVCLOUD_HOME unless a file is given; without a browser its path is printed."""
     opened: list[str] = []
     monkeypatch.setattr(webbrowser, "open", lambda address: bool(opened.append(address)))
-    path, file = str(town(tmp_path)), tmp_path / "page.html"
+    path, file = str(write_town(tmp_path)), tmp_path / "page.html"
 
     run_cli(cli.app, ["assess", path, "--open"])
     assert opened == [(home / "pages" / "smalltown.html").as_uri()]

@@ -10,7 +10,7 @@ import pytest
 
 import cli
 from commands.registration import run_cli
-from tests.topology.town import town
+from tests.topology.town import write_town
 
 QUANZHOU = Path(__file__).parents[2] / "topology" / "quanzhou.yaml"
 DRILL = {
@@ -94,7 +94,7 @@ def test_assess_with_all_objectives_met_exits_0(tmp_path: Path, capsys: pytest.C
         "portal: {template: small, tier: standard, count: 2}",
         "portal: {template: small, tier: standard, count: 2, dr_count: 1}",
     )
-    kept = town(tmp_path, portal)
+    kept = write_town(tmp_path, portal)
 
     code, document = run_assess(capsys, str(kept))
 
@@ -103,7 +103,7 @@ def test_assess_with_all_objectives_met_exits_0(tmp_path: Path, capsys: pytest.C
 
 def test_assess_of_invalid_topology_lists_its_errors(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """An invalid topology is not assessed."""
-    broken = town(tmp_path, ("role: active", "role: actif"))
+    broken = write_town(tmp_path, ("role: active", "role: actif"))
 
     assert run_cli(cli.app, ["assess", str(broken)]) == 3
     assert "sites.east.role" in capsys.readouterr().err

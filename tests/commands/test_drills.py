@@ -33,8 +33,8 @@ from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import PASSPHRASE, get_state_directory
 from tests.commands.drilltown import NAME, console
-from tests.dr_drills.drills.stand import BY_LEASE
-from tests.topology.changes import flagship
+from tests.dr_drills.drills.simulated_cloud import BY_LEASE
+from tests.topology.changes import write_quanzhou
 
 
 def document(json_console: Console) -> dict[str, object]:
@@ -242,7 +242,7 @@ def test_drill_run_names_sort_by_time() -> None:
 
 def test_topology_drill_runs_by_its_name(tmp_path: Path) -> None:
     """The entry supplies scenario, level and target unless options override them; scenario names still work."""
-    path, nothing = flagship(tmp_path, {}), {"site": "", "link": ""}
+    path, nothing = write_quanzhou(tmp_path, {}), {"site": "", "link": ""}
 
     assert resolve_drill_name(path, "weekly-site-loss", None, nothing) == (
         "site-network-loss",

@@ -12,7 +12,7 @@ import cli
 from commands.formats import FORMAT_BY_EXTENSION, FORMATS
 from commands.options import Format
 from commands.registration import run_cli
-from tests.topology.town import BAD, town
+from tests.topology.town import BAD, write_town
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"
 SAFE = PORTAL.replace("}", ", dr_count: 1}")
@@ -44,7 +44,7 @@ def count_errors(file: Path) -> int:
 def test_output_files_agree_with_the_exit_code(tmp_path: Path, command: str, code: int) -> None:
     """One run writes every format, and each reports the same result."""
     wrong = {"validate": ("role: dr", "role: rd"), "assess": (PORTAL, PORTAL)}[command]
-    path = town(tmp_path, wrong if code else (PORTAL, SAFE))
+    path = write_town(tmp_path, wrong if code else (PORTAL, SAFE))
     files = [tmp_path / f"answer{ending}" for ending in FORMAT_BY_EXTENSION]
 
     assert run_cli(cli.app, [command, str(path), *[word for file in files for word in ("--to", str(file))]]) == code
@@ -67,7 +67,7 @@ def test_assess_of_invalid_topology_uses_the_requested_format(
 
 def test_format_json_equals_the_json_option(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """`--format json` and `--json` print the same document."""
-    path, documents = str(town(tmp_path)), []
+    path, documents = str(write_town(tmp_path)), []
     for command in ("validate", "assess"):
         for argv in (["--json"], ["--format", "json"]):
             run_cli(cli.app, [command, path, *argv])

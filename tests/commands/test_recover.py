@@ -21,14 +21,14 @@ from dr_drills.drills.forecast import predict_steps
 from dr_drills.drills.planning import DrillOptions, PlannedDrill
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.loss import DataLossEstimate
-from dr_drills.failover.repair import observe
-from dr_drills.failover.repair.state import ClientImpact, CloudState
+from dr_drills.repair import observe
+from dr_drills.repair.state import ClientImpact, CloudState
 from govcloud.console import Console
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.home import get_state_directory
 from health.verdicts import CheckResult, Verdict
-from tests.dr_drills.drills.stand import script
-from tests.dr_drills.failover.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
+from tests.dr_drills.drills.simulated_cloud import build_scenario
+from tests.dr_drills.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
 from tests.topology.planning.sites import SITES
 from tests.topology.planning.test_recovery import STATES
 from topology.planning.cluster_state import ClusterState, Tristate, to_tristate
@@ -85,7 +85,7 @@ Cloud = Callable[..., FakeInspector]
 def build_plan(
     _opened: object, states: Mapping[str, ClusterState], _services: object, move: PlanRequest
 ) -> PlannedDrill:
-    scenario = replace(script(str(move.kind), (), [move]), services=(SERVICE,))
+    scenario = replace(build_scenario(str(move.kind), (), [move]), services=(SERVICE,))
     return PlannedDrill(cast("Any", None), scenario, predict_steps(scenario, states), "0" * 64)
 
 

@@ -79,15 +79,16 @@ def well() -> Readings:
     responses: dict[Reader, Mapping[Any, Any]] = {
         read_patroni: _build_patroni_readings(),
         read_postgres: dict.fromkeys((PRIMARY, STANDBY, REMOTE), SERVER),
-        read_quota: {p.host: 2.0**31 for p in everyone().running(Component.ETCD)},
+        read_quota: {p.name: 2.0**31 for p in everyone().running(Component.ETCD)},
         read_etcd: {
-            p.host: _build_etcd_reading(p.host, p.variables["etcd_members"]) for p in everyone().running(Component.ETCD)
+            p.name: _build_etcd_reading(p.name, p._variables["etcd_members"])
+            for p in everyone().running(Component.ETCD)
         },
-        resolve_name: {(p.host, NAME): DnsReading(active, 5) for p in everyone().of_kind("dns")},
-        read_health: {p.host: HealthReading("ready" if p.active else "standby", p.site, "10.64.0.9") for p in apps},
-        read_proxy: {p.host: ProxyReading({"citizen-db-write": (PRIMARY,)}) for p in everyone().of_kind("dns")},
-        read_repository: {p.host: RepositoryReading(31) for p in everyone().of_kind("repository")},
-        read_host: {p.host: _build_host_reading(p.site, p.variables.get("backup_stanzas", [])) for p in all_hosts},
+        resolve_name: {(p.name, NAME): DnsReading(active, 5) for p in everyone().of_kind("dns")},
+        read_health: {p.name: HealthReading("ready" if p.active else "standby", p.site, "10.64.0.9") for p in apps},
+        read_proxy: {p.name: ProxyReading({"citizen-db-write": (PRIMARY,)}) for p in everyone().of_kind("dns")},
+        read_repository: {p.name: RepositoryReading(31) for p in everyone().of_kind("repository")},
+        read_host: {p.name: _build_host_reading(p.site, p._variables.get("backup_stanzas", [])) for p in all_hosts},
     }
     return Readings(responses)
 
@@ -105,7 +106,7 @@ def swapped(reader: Reader, responses: Mapping[Any, Any], base: Readings | None 
 
 def dark(*sites: str) -> Readings:
     """Return the readings taken while the given sites are unreachable."""
-    lost = {host.host for host in everyone().hosts if host.site in sites}
+    lost = {host.name for host in everyone().hosts if host.site in sites}
 
     def mask(key: Any, response: Any) -> Any:
         return SILENT if (key if isinstance(key, str) else key[0]) in lost else response

@@ -56,8 +56,8 @@ def test_exported_ssh_config_reaches_each_host_by_name(inventory: LoadedInventor
     near, far = (settings(tmp_path / "by-hand", f"quorum-{site}-1") for site in ("east", "far"))
     jump = settings(tmp_path / "by-hand", "gate.example.org")
 
-    assert set(hosts) == set(inventory.register.by_name)
-    assert near["hostname"] == inventory.register.by_name["quorum-east-1"].address
+    assert set(hosts) == set(inventory.registry.by_name)
+    assert near["hostname"] == inventory.registry.by_name["quorum-east-1"].address
     assert (near["user"], near["identityfile"], near["userknownhostsfile"]) == (
         "debian",
         "keys/east.data.key",
@@ -65,7 +65,7 @@ def test_exported_ssh_config_reaches_each_host_by_name(inventory: LoadedInventor
     )
     assert near["stricthostkeychecking"] == "true"
     assert (far["hostname"], far["proxyjump"]) == ("198.51.100.7", "ops@gate.example.org")
-    assert far["hostkeyalias"] == inventory.register.by_name["quorum-far-1"].address
+    assert far["hostkeyalias"] == inventory.registry.by_name["quorum-far-1"].address
     assert "known_hosts2" in jump["userknownhostsfile"]
 
 
@@ -108,7 +108,7 @@ def test_exported_script_runs_a_command_on_the_selected_hosts(inventory: LoadedI
         on("far", "citizen-db", "a 'b c'")[2]
         == f"== citizen-db-far-1\n{folder} -n -F ssh_config citizen-db-far-1 a 'b c'\n"
     )
-    assert len(on(".+", ".+", "true")[1]) == len(inventory.register.hosts)
+    assert len(on(".+", ".+", "true")[1]) == len(inventory.registry.hosts)
     assert on("fa", "etcd", "true")[0::2] == (2, "hosts.txt has no etcd at fa\n")
 
 

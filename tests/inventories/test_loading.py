@@ -69,7 +69,7 @@ def test_partly_deployed_cloud_has_only_the_deployed_servers(tmp_path: Path, mem
 
     loaded = load_inventory(tmp_path, memory, **PASSPHRASE)
 
-    assert {loaded.register.by_name[host].site for host in loaded.deployed.servers} == {"donghai"}
+    assert {loaded.registry.by_name[host].site for host in loaded.deployed.servers} == {"donghai"}
     assert len(loaded.inventory.variables) == 18
 
 
@@ -92,18 +92,18 @@ def test_jump_hosts_apply_only_to_their_own_site(tmp_path: Path, memory: str) ->
     environ = {"GOVCLOUD_HOME": str(tmp_path / "home"), "XDG_RUNTIME_DIR": memory}
 
     loaded = open_inventory(source, environ, lambda _: None)
-    use_topology_routes(loaded.register, source, environ, lambda _: None)
+    use_topology_routes(loaded.registry, source, environ, lambda _: None)
 
-    behind = {host.name for host in loaded.register.hosts if host.site == "donghai"}
+    behind = {host.name for host in loaded.registry.hosts if host.site == "donghai"}
     assert {host for host, target in loaded.ssh_targets.items() if target.route} == behind
     route = loaded.ssh_targets["quorum-donghai-1"].route
     assert route
     assert route.jump
     assert route.jump.hosts == ("ops@gate.example.org", "ops@bastion.example.org:2222")
     assert "Include ~/.ssh/config" in route.jump.config.read_text(encoding="utf-8")
-    assert {host.name for host in loaded.register.hosts if is_forwarded(host.address)} == behind
+    assert {host.name for host in loaded.registry.hosts if is_forwarded(host.address)} == behind
     use_topology_routes(quanzhou(), QUANZHOU, environ, lambda _: None)
-    assert not any(is_forwarded(host.address) for host in loaded.register.hosts)
+    assert not any(is_forwarded(host.address) for host in loaded.registry.hosts)
 
 
 def test_floating_ips_are_read_from_the_stack_outputs(tmp_path: Path, memory: str) -> None:

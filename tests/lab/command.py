@@ -18,10 +18,10 @@ PROGRAM = Path(sys.executable).with_name("govcloud")
 
 
 @dataclass(frozen=True)
-class Ended:
+class CommandResult:
     """The result of a command. `seconds` is wall time; `cpu` is user and system time, including children."""
 
-    words: tuple[str, ...]
+    argv: tuple[str, ...]
     code: int
     out: str
     err: str
@@ -37,14 +37,14 @@ class Ended:
     @property
     def text(self) -> str:
         """Everything that was printed, for the message of a failed assertion."""
-        return f"govcloud {' '.join(self.words)} -> {self.code} after {self.seconds:.1f} s\n{self.out}\n{self.err}"
+        return f"govcloud {' '.join(self.argv)} -> {self.code} after {self.seconds:.1f} s\n{self.out}\n{self.err}"
 
 
-class Started:
+class RunningCommand:
     """A command that is still running."""
 
     def __init__(self, words: tuple[str, ...], environ: dict[str, str], through: Sequence[str] = ()) -> None:
-        self.words = words
+        self.argv = words
         self.began = time.monotonic()
         self.process = subprocess.Popen(
             [*through, PROGRAM, *words],
@@ -62,17 +62,17 @@ class Started:
             self.process.send_signal(number)
         return running
 
-    def told(self, words: str) -> str:
+    def wait_for_stderr(self, words: str) -> str:
         """Wait for a text on stderr and return the output so far, which the final result then omits."""
         assert self.process.stderr is not None
         text = ""
         while words not in text:
             line = self.process.stderr.readline()
-            assert line, f"{self.words} ended without {words!r}\n{text}"
+            assert line, f"{self.argv} ended without {words!r}\n{text}"
             text += line
         return text
 
-    def ended(self, limit: float = LIMIT_SECONDS) -> Ended:
+    def wait(self, limit: float = LIMIT_SECONDS) -> CommandResult:
         """Wait for the command to exit; after `limit` seconds, kill it and fail the test."""
         before = os.times()
         try:
@@ -80,10 +80,10 @@ class Started:
         except subprocess.TimeoutExpired:
             self.process.kill()
             out, err = self.process.communicate()
-            raise AssertionError(f"{self.words} did not end in {limit} s\n{out}\n{err}") from None
+            raise AssertionError(f"{self.argv} did not end in {limit} s\n{out}\n{err}") from None
         after = os.times()
         cpu = after.children_user + after.children_system - before.children_user - before.children_system
-        return Ended(self.words, self.process.returncode, out, err, time.monotonic() - self.began, cpu)
+        return CommandResult(self.argv, self.process.returncode, out, err, time.monotonic() - self.began, cpu)
 
 
 class Govcloud:
@@ -99,11 +99,11 @@ class Govcloud:
             **environ,
         }
 
-    def start(self, *words: str | Path) -> Started:
-        return Started(tuple(map(str, words)), self.environ, self.through)
+    def start(self, *words: str | Path) -> RunningCommand:
+        return RunningCommand(tuple(map(str, words)), self.environ, self.through)
 
-    def run(self, *words: str | Path, expect: int | None = 0, limit: float = LIMIT_SECONDS) -> Ended:
+    def run(self, *words: str | Path, expect: int | None = 0, limit: float = LIMIT_SECONDS) -> CommandResult:
         """Run the command for at most `limit` seconds; the exit code must be `expect` unless that is None."""
-        ended = self.start(*words).ended(limit)
-        assert expect is None or ended.code == expect, ended.text
-        return ended
+        result = self.start(*words).wait(limit)
+        assert expect is None or result.code == expect, result.text
+        return result

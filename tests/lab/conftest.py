@@ -17,7 +17,7 @@ from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
 from tests.lab.prerequisites import skip_unless_ci
-from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
+from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
@@ -81,18 +81,18 @@ def testcity(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCity]:
 
 
 @pytest.fixture(scope="session")
-def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
+def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     """The city, built and configured; taken down after the last test."""
-    with deployed(CityHall(tmp_path_factory.mktemp("hall"))) as made:
+    with deployed(DeployedCity(tmp_path_factory.mktemp("hall"))) as made:
         yield made
 
 
 @pytest.fixture(scope="session")
-def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[CityHall]:
+def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
     """The small deployed city that the quick tests share. They run in random order, so each must leave it healthy."""
     with ExitStack() as lifetime:
         pytestconfig.stash[STAGE_LIFETIME] = lifetime
-        yield lifetime.enter_context(deployed(CityHall(tmp_path_factory.mktemp("stage"), STAGE)))
+        yield lifetime.enter_context(deployed(DeployedCity(tmp_path_factory.mktemp("stage"), STAGE)))
 
 
 def uses_stage(item: pytest.Item | None) -> bool:
@@ -116,11 +116,11 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 
 @contextmanager
-def deployed(made: CityHall) -> Iterator[CityHall]:
-    made.lay_out()
-    tear_down_lab(made.cloud.name, made.place)  # an earlier session may have been killed
+def deployed(made: DeployedCity) -> Iterator[DeployedCity]:
+    made.copy_topology()
+    tear_down_lab(made.cloud.name, made.layout)  # an earlier session may have been killed
     lacking = "; ".join(
-        row.what.en for row in check_prerequisites(made.cloud, made.place) if not row.ok and not row.fixed_by_up
+        row.what.en for row in check_prerequisites(made.cloud, made.layout) if not row.ok and not row.fixed_by_up
     )
     if lacking:
         skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
@@ -128,10 +128,10 @@ def deployed(made: CityHall) -> Iterator[CityHall]:
         made.govcloud.run("lab", "up", made.path)
         made.govcloud.run("bundle", made.path)
         began = time.monotonic()
-        ended = made.govcloud.start("deploy", made.path, "--yes", "--json").ended(DEPLOY_SECONDS)
+        ended = made.govcloud.start("deploy", made.path, "--yes", "--json").wait(DEPLOY_SECONDS)
         assert ended.code == 0, ended.text
         assert {row["verdict"] for row in ended.document["verify"]["rows"]} == {"pass"}
         print(f"deployed and proven in {time.monotonic() - began:.0f} s, {ended.cpu:.0f} s of CPU")
         yield made
     finally:
-        tear_down_lab(made.cloud.name, made.place)
+        tear_down_lab(made.cloud.name, made.layout)

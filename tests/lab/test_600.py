@@ -19,7 +19,7 @@ from tests.lab import town
 from tests.lab.census import Connection
 from tests.lab.command import Govcloud
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB, Yard, active_sites
+from tests.lab.single_site import LAB, SingleSiteDeployment, active_sites
 
 pytestmark = [*LAB, pytest.mark.bench, pytest.mark.timeout(1200)]
 
@@ -52,7 +52,7 @@ class Cost:
 def test_600_resources_take_hardly_longer_than_a_bare_client(testcity: TestCity, tmp_path: Path) -> None:
     """The median wall time is at most 1.3 times that of the standard library's HTTP client."""
     site = active_sites(testcity.cloud)[0]
-    yard = Yard(tmp_path, testcity.clouds_yaml, testcity.cloud, site)
+    yard = SingleSiteDeployment(tmp_path, testcity.clouds_yaml, testcity.cloud, site)
     departments = {f"b-{number:02}": town.department("idle") for number in range(DEPARTMENTS)}
     content = town.topology("benchtown", testcity.cloud, (site,), departments)
     count = yard.plan(content)["sites"][site]["create"]
@@ -80,7 +80,7 @@ def _ratio(ours: list[Cost], bare: list[Cost]) -> float:
     return median(cost.wall for cost in ours) / median(cost.wall for cost in bare)
 
 
-def _deployed(yard: Yard, recording: Path) -> Cost:
+def _deployed(yard: SingleSiteDeployment, recording: Path) -> Cost:
     govcloud = Govcloud(
         yard.govcloud.home,
         Path(yard.govcloud.environ["OS_CLIENT_CONFIG_FILE"]),
@@ -91,14 +91,14 @@ def _deployed(yard: Yard, recording: Path) -> Cost:
     return Cost(round(ended.seconds, 2), round(ended.cpu, 2))
 
 
-def _again(yard: Yard) -> None:
+def _again(yard: SingleSiteDeployment) -> None:
     """Deploy once more: nothing has changed."""
     ended = yard.govcloud.run("deploy", yard.path, "--site", yard.site, "--yes", "--json")
     assert ended.document["stacks"] == []
     print(f"\nnothing changed, {DEPARTMENTS + 1} shards: {ended.seconds:.2f} s wall, {ended.cpu:.2f} s CPU")
 
 
-def _replayed(yard: Yard, recording: Path) -> Cost:
+def _replayed(yard: SingleSiteDeployment, recording: Path) -> Cost:
     """Make the recorded calls with the bare client, then remove what they made."""
     made = recording.with_suffix(".made.json")
     words = [sys.executable, "-m", "tests.bench.bare_client", str(recording), str(PARALLEL), str(made)]

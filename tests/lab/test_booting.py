@@ -22,8 +22,8 @@ from lab.status import read_lab_status
 from lab.up import start_lab
 from tests.lab.conftest import TestCity
 from tests.lab.login import Operator, host_keys, wait_until
+from tests.lab.single_site import LAB
 from tests.lab.test_lab import connect, quiet, site_of
-from tests.lab.yard import LAB
 
 pytestmark = [
     pytest.mark.city,

@@ -28,9 +28,9 @@ from tests.docs.by_hand import (
     blocks,
 )
 from tests.lab.serve.citizen import Citizen
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.serve.leftovers import picture
-from tests.lab.yard import LAB
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.leftovers import snapshot_lab
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
 
@@ -44,7 +44,7 @@ WELL_S = 90.0
 class Reader:
     """Types what the page says, with the names of this city; `a` leads now, `b` is the other site of the city."""
 
-    hall: CityHall
+    hall: DeployedCity
     a: str
     b: str
 
@@ -84,7 +84,7 @@ class Reader:
             assert time.monotonic() < until
 
 
-def begin(hall: CityHall) -> Reader:
+def begin(hall: DeployedCity) -> Reader:
     """Write the folder while the tool is there, and see who leads."""
     if not (hall.folder / FOLDER).exists():
         hall.govcloud.run("inventory", hall.path, "--out", hall.folder / FOLDER)
@@ -94,24 +94,24 @@ def begin(hall: CityHall) -> Reader:
 
 
 @pytest.fixture
-def reader(hall: CityHall) -> Iterator[Reader]:
+def reader(hall: DeployedCity) -> Iterator[Reader]:
     """A reader of the page; when he is done, all is well and nobody is shut out."""
     yield begin(hall)
     end(hall)
 
 
-def end(hall: CityHall) -> None:
+def end(hall: DeployedCity) -> None:
     """Wait until all is well again; no rule of a fence is left."""
     until = time.monotonic() + WELL_S
     while (told := hall.govcloud.run("status", hall.path, "--json", expect=None)).code:
         assert time.monotonic() < until, told.text
-    assert [line for line in picture(hall.place) if FENCE_TABLE_PREFIX in line] == []
+    assert [line for line in snapshot_lab(hall.layout) if FENCE_TABLE_PREFIX in line] == []
 
 
 @contextmanager
-def citizens(hall: CityHall, label: str) -> Iterator[Citizen]:
+def citizens(hall: DeployedCity, label: str) -> Iterator[Citizen]:
     """Somebody applies all the while, is served again at the end, and finds every receipt."""
-    with Citizen(hall.fleet, hall.keys, label) as citizen:
+    with Citizen(hall.fleet, hall.credentials, label) as citizen:
         wait_for_receipts(citizen)
         yield citizen
         wait_for_receipts(citizen)
@@ -126,7 +126,7 @@ def wait_for_receipts(citizen: Citizen, count: int = 5) -> None:
         time.sleep(0.2)
 
 
-def lost(hall: CityHall, citizen: Citizen) -> list[str]:
+def lost(hall: DeployedCity, citizen: Citizen) -> list[str]:
     """Return the receipts that nobody knows any more."""
     return citizen.lost(hall.fleet.running(Component.APP)[0].address)
 
@@ -137,7 +137,7 @@ def test_manual_inspection_shows_the_primary_and_dns(reader: Reader) -> None:
 
     assert "Sync Standby" in said
     assert "true" in said
-    assert said.count("city") >= len(reader.hall.fleet.hosts_with("dns_names"))
+    assert said.count("city") >= len(reader.hall.fleet.running(Component.DNS))
 
 
 def test_manual_site_failover_loses_no_row(reader: Reader) -> None:

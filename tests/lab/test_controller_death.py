@@ -9,12 +9,12 @@ import pytest
 
 from dr_drills.drills.runs import get_drills_directory
 from govcloud.home import get_state_directory
-from tests.lab.serve.cityhall import CityHall
+from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.deaths import Controller
-from tests.lab.serve.leftovers import left, picture
-from tests.lab.serve.people import enlist
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.leftovers import diff_snapshots, snapshot_lab
+from tests.lab.single_site import LAB
 from tests.lab.wires import eventually
-from tests.lab.yard import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.bench, pytest.mark.timeout(7200)]
 
@@ -45,9 +45,9 @@ KINDS = {
 
 
 @pytest.fixture(scope="module")
-def at(hall: CityHall) -> Controller:
+def at(hall: DeployedCity) -> Controller:
     """Return the controller's machine with the private keys of those whose signatures count."""
-    people = enlist(hall.folder, hall.path, PEOPLE)
+    people = create_approvers(hall.folder, hall.path, PEOPLE)
     return Controller(
         hall.govcloud,
         hall.path,
@@ -56,21 +56,21 @@ def at(hall: CityHall) -> Controller:
     )
 
 
-def words_for(hall: CityHall, at: Controller, kind: Kind) -> tuple[str, ...]:
-    words = (str(hall.short(kind.scenario)), *(("--site", at.leading_site()) if kind.sited else ()))
+def words_for(hall: DeployedCity, at: Controller, kind: Kind) -> tuple[str, ...]:
+    words = (str(hall.write_short_scenario(kind.scenario)), *(("--site", at.leading_site()) if kind.sited else ()))
     return (*words, *(at.agree(words) if kind.may_lose else ()))
 
 
-def is_well(hall: CityHall) -> bool:
+def is_well(hall: DeployedCity) -> bool:
     """Wait for all to be well."""
     return eventually(lambda: hall.govcloud.run("status", hall.path, "--json", expect=None).code == 0, WELL_S)
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS.keys())
-def test_run_completes_although_every_controller_is_killed(hall: CityHall, at: Controller, kind: Kind) -> None:
+def test_run_completes_although_every_controller_is_killed(hall: DeployedCity, at: Controller, kind: Kind) -> None:
     """No row is lost and no fault remains, although the RTO may be exceeded."""
     assert is_well(hall)
-    before = picture(hall.place)
+    before = snapshot_lab(hall.layout)
     # A run that dies amid its faults only heals: the first controller lives longer each time, until plans were gone on with.
     for first in count(1):
         acts, ended = at.kill_behind_each_act(words_for(hall, at, kind), first)
@@ -79,7 +79,7 @@ def test_run_completes_although_every_controller_is_killed(hall: CityHall, at: C
         assert ended.code in {0, 1, 6}, ended.text
         assert kind.may_lose or rows["lost"] == 0
         assert is_well(hall)
-        assert left(before, picture(hall.place)) == []
+        assert diff_snapshots(before, snapshot_lab(hall.layout)) == []
         if next(act for act in acts if act.startswith(("step-", "heal-"))).startswith("step-"):
             break
     assert len(acts) >= kind.acts, acts

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.lab.command import Ended
+from tests.lab.command import CommandResult
 from tests.soak import cluster
 from tests.soak.city import LabCity, open_test_city
 from tests.soak.cluster import require, wait_for, wait_for_roles
@@ -54,12 +54,12 @@ def declare(city: LabCity, **keys: Any) -> Iterator[None]:
         city.path.write_text(original)
 
 
-def deploy(city: LabCity) -> Ended:
+def deploy(city: LabCity) -> CommandResult:
     return city.run_govcloud("deploy", "--yes", "--no-patch")
 
 
 def query_all(city: LabCity, statement: str) -> list[str]:
-    return [city.run_sql_on(host.host, statement) for host in city.database_hosts]
+    return [city.run_sql_on(host.name, statement) for host in city.database_hosts]
 
 
 def test_declared_settings_reach_every_server_and_leave_again(load: Load) -> None:
@@ -92,7 +92,7 @@ def test_parameter_that_stops_postgresql_reaches_no_server(load: Load) -> None:
 
 def test_session_survives_a_stall_of_patroni(load: Load) -> None:
     """Patroni keeps its lease for that long, so the proxy has no reason to end sessions."""
-    city, primary = load.city, wait_for_roles(load.city, TIMEOUT_S).primary.host
+    city, primary = load.city, wait_for_roles(load.city, TIMEOUT_S).primary.name
     send_signal = ("systemctl", "kill", "--kill-whom=main", "patroni", "--signal")
 
     with city.proxies[0].connect() as session:
@@ -109,7 +109,7 @@ def test_session_survives_a_stall_of_patroni(load: Load) -> None:
 def test_former_primary_that_cannot_be_rewound_is_seeded_again(load: Load) -> None:
     """The WAL that pg_rewind needs is lost from its disk, and it can reach no archive. Nobody helps."""
     city, before = load.city, wait_for_roles(load.city, TIMEOUT_S)
-    host, identify = before.primary.host, ("sh", "-c", "stat -c %i /var/lib/postgresql/*/main")
+    host, identify = before.primary.name, ("sh", "-c", "stat -c %i /var/lib/postgresql/*/main")
     directory, archives = city.run_on(host, *identify), city.run_on(host, "cat", "/etc/patroni/archives.json")
     city.run_sql_on(host, "CHECKPOINT")
     segment = city.run_sql_on(host, "SELECT redo_wal_file FROM pg_control_checkpoint()")
@@ -147,7 +147,7 @@ def test_backup_that_a_failover_interrupts_is_repeated(load: Load) -> None:
         require(max(timelines) > before.timeline, "there is no full backup of the new timeline")
 
     city.run_on(repository, "systemctl", "start", "--no-block", f"govcloud-backup-full@{city.scope}")
-    wait_for(lambda: require(city.run_sql_on(before.primary.host, running) != "0", "no backup runs"), TIMEOUT_S, 0.1)
+    wait_for(lambda: require(city.run_sql_on(before.primary.name, running) != "0", "no backup runs"), TIMEOUT_S, 0.1)
     with lose_primary(city, before, "host-power"):
         wait_for_failover(load, before)
         wait_for(require_backup_of_new_timeline, TIMEOUT_S, 2.0)

@@ -9,8 +9,8 @@ import pytest
 from tests.lab import census, town
 from tests.lab.conftest import TestCity
 from tests.lab.fault_proxy import Call
-from tests.lab.twin import Twin, raised
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
+from tests.lab.two_sites import TwoSiteDeployment, two_site_deployment
 from topology.load import load_cloud
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
@@ -21,15 +21,15 @@ OLD = ("o-archive", "o-bridges")
 
 
 @pytest.fixture(scope="module")
-def twin(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Twin]:
+def twin(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment]:
     """Two sites with two departments, one with servers, volumes and floating addresses."""
-    with raised(testcity, tmp_path_factory.mktemp("departments"), "movetown", "127.0.77.3") as twin:
+    with two_site_deployment(testcity, tmp_path_factory.mktemp("departments"), "movetown", "127.0.77.3") as twin:
         twin.add(o_archive=town.department("pair", "high"), o_bridges=town.department("idle"))
         twin.deploy()
         yield twin
 
 
-def _owned(twin: Twin, departments: tuple[str, ...]) -> set[str]:
+def _owned(twin: TwoSiteDeployment, departments: tuple[str, ...]) -> set[str]:
     """Return the ids of departments' projects, networks, routers, groups and servers at the near site."""
     connection = twin.near_connection
     projects = {project.id for project in connection.identity.projects() if project.name in departments}
@@ -56,7 +56,7 @@ def _new_names(before: census.Census, after: census.Census) -> list[str]:
     return [name for names in census.minus(after, before).values() for name in names]
 
 
-def test_adding_a_department_touches_no_other(twin: Twin) -> None:
+def test_adding_a_department_touches_no_other(twin: TwoSiteDeployment) -> None:
     """Only the new department's stacks run, and no API call concerns the others."""
     others = _owned(twin, OLD)
     before, _ = twin.census()
@@ -78,7 +78,7 @@ def test_adding_a_department_touches_no_other(twin: Twin) -> None:
     print(f"add a department: {counted} calls counted, {len(twin.proxy.calls)} seen, none of another department's")
 
 
-def test_refresh_reads_the_other_departments(twin: Twin) -> None:
+def test_refresh_reads_the_other_departments(twin: TwoSiteDeployment) -> None:
     """Negative control: with --refresh, the proxy sees calls for the other departments."""
     others = _owned(twin, OLD)
     twin.proxy.forget()
@@ -90,7 +90,7 @@ def test_refresh_reads_the_other_departments(twin: Twin) -> None:
     assert ended.document["errors"] == []
 
 
-def test_removed_department_is_deleted_only_with_delete_option(twin: Twin) -> None:
+def test_removed_department_is_deleted_only_with_delete_option(twin: TwoSiteDeployment) -> None:
     """Exit 4 lists the options to add; with them, only that department is deleted, completely."""
     before, _ = twin.census()
     twin.add(r_gone=town.department("plain"))
@@ -116,7 +116,7 @@ def test_removed_department_is_deleted_only_with_delete_option(twin: Twin) -> No
     assert after["orphans"] == []
 
 
-def test_unchanged_topology_makes_no_api_call(twin: Twin) -> None:
+def test_unchanged_topology_makes_no_api_call(twin: TwoSiteDeployment) -> None:
     """A second deployment contacts no site."""
     twin.proxy.forget()
 
@@ -127,7 +127,7 @@ def test_unchanged_topology_makes_no_api_call(twin: Twin) -> None:
     print(f"nothing to change: {ended.seconds:.2f} s, {ended.cpu:.2f} s of CPU")
 
 
-def test_manual_changes_are_reported_by_drift_and_reverted_by_refresh(twin: Twin) -> None:
+def test_manual_changes_are_reported_by_drift_and_reverted_by_refresh(twin: TwoSiteDeployment) -> None:
     """A renamed subnet, a changed quota and a deleted rule are each reported and repaired."""
     before, _ = twin.census()
     connection = twin.near_connection
@@ -153,7 +153,7 @@ def test_manual_changes_are_reported_by_drift_and_reverted_by_refresh(twin: Twin
     twin.govcloud.run("drift", twin.path)
 
 
-def test_unmanaged_resources_are_reported_and_removed_unless_accepted(twin: Twin) -> None:
+def test_unmanaged_resources_are_reported_and_removed_unless_accepted(twin: TwoSiteDeployment) -> None:
     """A volume is reported with its creator but never removed; nothing is removed without --yes."""
     site, text = twin.near_connection, twin.path.read_text(encoding="utf-8")
     network, project = site.network, next(site.identity.projects(name="o-archive"))

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.serve.duty import Duty
-from tests.lab.serve.outside import Outside
-from tests.lab.serve.people import enlist
-from tests.lab.yard import LAB
+from tests.lab.serve.approvers import create_approvers
+from tests.lab.serve.background_clients import BackgroundClients
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.on_call import OnCallOperator
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.timeout(1500)]
 
@@ -19,22 +19,22 @@ CITY_SITES = ("--site", "north", "--site", "south")
 LIST_IDS = "SELECT string_agg(id::text, ',' ORDER BY id) FROM {}"
 
 
-def query(lab: CityHall, host: str, *statements: str) -> str:
+def query(lab: DeployedCity, host: str, *statements: str) -> str:
     options = (word for statement in statements for word in ("-c", statement))
     psql = ("runuser", "-u", "postgres", "--", "psql", "-qAtX", "-vON_ERROR_STOP=1", "permits", *options)
     return lab.govcloud.run("lab", "shell", lab.path, host, "--", *psql).out.strip()
 
 
-def is_primary(lab: CityHall, host: str) -> bool:
+def is_primary(lab: DeployedCity, host: str) -> bool:
     return query(lab, host, "SELECT pg_is_in_recovery()") == "f"
 
 
-def find_city_primary(lab: CityHall) -> str:
+def find_city_primary(lab: DeployedCity) -> str:
     (primary,) = (host for host in CITY_HOSTS if is_primary(lab, host))
     return primary
 
 
-def test_dropped_table_is_restored_to_a_point_in_time(stage: CityHall) -> None:
+def test_dropped_table_is_restored_to_a_point_in_time(stage: DeployedCity) -> None:
     """The table comes back from the backup and archived WAL, without the row that was written after that time."""
     primary = find_city_primary(stage)
     query(stage, primary, "CREATE TABLE deeds (id int PRIMARY KEY)", "INSERT INTO deeds VALUES (1), (2)")
@@ -48,26 +48,28 @@ def test_dropped_table_is_restored_to_a_point_in_time(stage: CityHall) -> None:
 
 
 @pytest.mark.last
-def test_dr_site_takes_over_with_a_second_person_and_fails_back(stage: CityHall, tmp_path: Path) -> None:
+def test_dr_site_takes_over_with_a_second_person_and_fails_back(stage: DeployedCity, tmp_path: Path) -> None:
     """Both active sites lose power. The DR site is promoted only with an approval, and its writes survive failback."""
-    operator = Duty(stage.govcloud, stage.path, enlist(tmp_path, stage.path, ("li.na", "chen.jing")))
+    operator = OnCallOperator(
+        stage.govcloud, stage.path, create_approvers(tmp_path, stage.path, ("li.na", "chen.jing"))
+    )
     query(stage, find_city_primary(stage), "CREATE TABLE visits AS SELECT 1 AS id")
 
-    with Outside(stage, "city-loss") as clients:
+    with BackgroundClients(stage, "city-loss") as clients:
         stage.govcloud.run("lab", "power", "off", stage.path, *CITY_SITES, limit=600)
-        operator.way_out()
+        operator.wait_for_recovery_plan()
         refused = stage.govcloud.run("recover", stage.path, "--yes", "--json", expect=4, limit=600)
         assert refused.document["error"]["code"] == "approval-required"
         assert not is_primary(stage, DR_HOST)
         service = operator.recover(1, "north", "south")["services"]["records"]
     assert (service["situation"], service["leader"]) == ("dr-leads-alone", "away")
-    assert clients.noticed().rows > 0
+    assert clients.measure_impact().rows > 0
     query(stage, DR_HOST, "INSERT INTO visits VALUES (2)")
 
-    with Outside(stage, "failback") as clients:
+    with BackgroundClients(stage, "failback") as clients:
         stage.govcloud.run("lab", "power", "on", stage.path, *CITY_SITES, limit=600)
         service = operator.recover(0, signed=True)["services"]["records"]
     assert service["situation"] == "well"
-    assert clients.noticed().lost == 0
+    assert clients.measure_impact().lost == 0
     assert not is_primary(stage, DR_HOST)
     assert query(stage, find_city_primary(stage), LIST_IDS.format("visits"), "DROP TABLE visits") == "1,2"

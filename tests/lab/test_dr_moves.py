@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.serve.people import enlist
-from tests.lab.yard import LAB
+from tests.lab.serve.approvers import create_approvers
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
@@ -23,19 +23,19 @@ STALLED_BYTES = 2**20
 """Too little lag for the health gate to refuse, so that the step `prepare-move` has to notice it."""
 
 
-def query(hall: CityHall, host: str, statement: str, program: str = "psql") -> str:
+def query(hall: DeployedCity, host: str, statement: str, program: str = "psql") -> str:
     words = ("runuser", "-u", "postgres", "--", program, "-XAtqc", statement)
     return hall.govcloud.run("lab", "shell", hall.path, host, "--", *words).out.strip()
 
 
-def await_answer(hall: CityHall, host: str, statement: str, expected: str) -> None:
+def await_answer(hall: DeployedCity, host: str, statement: str, expected: str) -> None:
     until = time.monotonic() + 120
     while (answer := query(hall, host, statement)) != expected:
         assert time.monotonic() < until, answer
         time.sleep(1)
 
 
-def create_receipts(hall: CityHall) -> str:
+def create_receipts(hall: DeployedCity) -> str:
     """Create a table with row 1 on all servers, and return the city's primary."""
     primary = next(host for host in (NORTH, SOUTH) if query(hall, host, "select pg_is_in_recovery()") == "f")
     query(hall, primary, "drop table if exists receipts; create table receipts as select 1 as id")
@@ -43,7 +43,7 @@ def create_receipts(hall: CityHall) -> str:
     return primary
 
 
-def switch_over(hall: CityHall, site: str) -> dict[str, Any]:
+def switch_over(hall: DeployedCity, site: str) -> dict[str, Any]:
     """Move the primary to a site, and return the run's report."""
     ended = hall.govcloud.run("switchover", hall.path, "--to", site, "--yes", "--json", expect=None, limit=LIMIT_S)
     print(ended.err)
@@ -56,7 +56,7 @@ def list_begun_steps(report: dict[str, Any]) -> dict[str, str]:
 
 
 @contextmanager
-def stalled_replay(hall: CityHall, host: str, primary: str) -> Iterator[None]:
+def stalled_replay(hall: DeployedCity, host: str, primary: str) -> Iterator[None]:
     """Stop a standby's startup process and put it behind. Patroni would undo pg_wal_replay_pause() within seconds."""
     pid = int(query(hall, host, "select pid from pg_stat_activity where backend_type = 'startup'"))
     shell = ("lab", "shell", hall.path, host, "--", "sh", "-c")
@@ -68,7 +68,7 @@ def stalled_replay(hall: CityHall, host: str, primary: str) -> Iterator[None]:
         hall.govcloud.run(*shell, f"kill -CONT {pid}")
 
 
-def test_moves_with_stalled_replay_leave_the_primary_writing(stage: CityHall) -> None:
+def test_moves_with_stalled_replay_leave_the_primary_writing(stage: DeployedCity) -> None:
     """Each direction fails before it stops the primary, then succeeds once replay resumes; no row is lost."""
     primary = create_receipts(stage)
     with stalled_replay(stage, AWAY, primary):
@@ -88,7 +88,7 @@ def test_moves_with_stalled_replay_leave_the_primary_writing(stage: CityHall) ->
     await_answer(stage, AWAY, "select count(*) from pg_replication_slots where slot_name = 'records_city'", "0")
 
 
-def take_over_at_dr_site(hall: CityHall, key: Path) -> None:
+def take_over_at_dr_site(hall: DeployedCity, key: Path) -> None:
     """Run the takeover with a second person's approval."""
     run, drill = hall.govcloud.run, (hall.path, "city-failover")
     plan = run("drill", "plan", *drill, "--json", expect=None).document["plan_sha256"]
@@ -99,12 +99,12 @@ def take_over_at_dr_site(hall: CityHall, key: Path) -> None:
     assert query(hall, AWAY, "select pg_is_in_recovery()") == "f"
 
 
-def test_failback_saves_the_writes_beyond_the_fork(stage: CityHall, tmp_path: Path) -> None:
+def test_failback_saves_the_writes_beyond_the_fork(stage: DeployedCity, tmp_path: Path) -> None:
     """Three acknowledged rows never reach the DR site; after the failback they are only in the saved copy."""
-    key = enlist(tmp_path, stage.path, ["li.na"])["li.na"]
+    key = create_approvers(tmp_path, stage.path, ["li.na"])["li.na"]
     primary, run = create_receipts(stage), stage.govcloud.run
     # A fence is refused while a site has some hosts that answer and a database host that does not.
-    city_hosts = [f"--host={place.host}" for place in stage.fleet.hosts if place.active]
+    city_hosts = [f"--host={place.name}" for place in stage.fleet.hosts if place.active]
     run("lab", "cut", stage.path, "--site", "away")
     try:
         for row in (2, 3, 4):

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from health.probes import etcd
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.yard import LAB
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
 from tests.soak import cluster
 from tests.soak.city import LabCity
 from tests.soak.cluster import Roles, require, wait_for, wait_for_roles
@@ -33,7 +33,7 @@ UPDATE_ALL = f"SET search_path = soak; {BULK_UPDATE.format(0, 100_000)}"
 
 
 @pytest.fixture
-def load(stage: CityHall, tmp_path: Path) -> Iterator[Load]:
+def load(stage: DeployedCity, tmp_path: Path) -> Iterator[Load]:
     """A light load. Afterwards every server must hold every acknowledged write, and `status` must be healthy."""
     city = LabCity(stage.path, stage.govcloud.environ, tmp_path)
     cluster.reset_handover_limit(city)
@@ -61,7 +61,7 @@ def list_failovers(city: LabCity) -> list[tuple[str, str]]:
 def require_published_lag(city: LabCity, roles: Roles) -> None:
     """Patroni compares a candidate with the position that the primary last wrote to etcd."""
     status = json.loads(str(etcd.get(city.web, city.etcd_hosts[0].address, f"/service/{city.scope}/status")))
-    received = int(city.run_sql_on(roles.standby.host, "SELECT pg_last_wal_receive_lsn() - '0/0'"))
+    received = int(city.run_sql_on(roles.standby.name, "SELECT pg_last_wal_receive_lsn() - '0/0'"))
     require(status["optime"] - received > LAG_BYTES, f"the published lag is {status['optime'] - received} bytes")
 
 
@@ -74,7 +74,7 @@ def test_agents_replace_a_primary_whose_site_is_cut_and_record_it(load: Load) ->
         wait_for_failover(load, before)
 
     assert wait_for_roles(city, READY_TIMEOUT_S).standby == before.primary
-    assert list_failovers(city)[len(earlier) :] == [(before.primary.host, before.standby.host)]
+    assert list_failovers(city)[len(earlier) :] == [(before.primary.name, before.standby.name)]
 
 
 def test_false_alarm_loses_no_write(load: Load) -> None:
@@ -83,10 +83,10 @@ def test_false_alarm_loses_no_write(load: Load) -> None:
     earlier = list_failovers(city)
 
     try:
-        city.run_on(before.primary.host, "nft", IGNORE_PINGS)
+        city.run_on(before.primary.name, "nft", IGNORE_PINGS)
         wait_for(lambda: require(len(list_failovers(city)) > len(earlier), "no handover is recorded"), 60.0)
     finally:
-        city.run_on(before.primary.host, "nft", "delete table inet false_alarm")
+        city.run_on(before.primary.name, "nft", "delete table inet false_alarm")
 
     load.wait_until_flowing()
     wait_for_roles(city, READY_TIMEOUT_S)
@@ -96,13 +96,13 @@ def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -
     """The standby lacks only WAL that nobody was acknowledged. The failover agent is stopped, so Patroni decides."""
     city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
     sender = city.run_sql_on(
-        before.primary.host, f"SELECT pid FROM pg_stat_replication WHERE application_name = '{before.standby.host}'"
+        before.primary.name, f"SELECT pid FROM pg_stat_replication WHERE application_name = '{before.standby.name}'"
     )
     try:
         cluster.control_agents(city, "stop")
-        city.run_on(before.primary.host, "sh", "-c", f"kill -STOP {int(sender)}")
-        city.run_sql_on(before.primary.host, "BEGIN; CREATE TABLE lag AS SELECT generate_series(1, 300000); ROLLBACK")
-        city.run_sql_on(before.primary.host, "CHECKPOINT")
+        city.run_on(before.primary.name, "sh", "-c", f"kill -STOP {int(sender)}")
+        city.run_sql_on(before.primary.name, "BEGIN; CREATE TABLE lag AS SELECT generate_series(1, 300000); ROLLBACK")
+        city.run_sql_on(before.primary.name, "CHECKPOINT")
         wait_for(lambda: require_published_lag(city, before), 30.0)
         with lose_primary(city, before, "host-power"):
             wait_for_failover(load, before)
@@ -115,7 +115,7 @@ def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -
 def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: Load) -> None:
     """pg_rewind needs all WAL since that checkpoint, which the old primary must not recycle when it stops."""
     city, before = load.city, move_primary_to_north(load)
-    primary = before.primary.host
+    primary = before.primary.name
     city.run_sql_on(primary, "CHECKPOINT")
     city.run_sql_on(primary, UPDATE_ALL)  # dirty pages keep a checkpoint that the WAL may trigger from finishing
     switch = "PERFORM pg_logical_emit_message(false, 'test', ''), pg_switch_wal()"

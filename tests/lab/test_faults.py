@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from tests.lab import census, town
-from tests.lab.command import Started
+from tests.lab.command import RunningCommand
 from tests.lab.conftest import TestCity
 from tests.lab.fault_proxy import Fault
-from tests.lab.twin import Twin, raised
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
+from tests.lab.two_sites import TwoSiteDeployment, two_site_deployment
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
 
@@ -22,9 +22,9 @@ DOWN = 10**6
 
 
 @pytest.fixture(scope="module")
-def twin(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Twin]:
+def twin(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment]:
     """Two sites with one small department."""
-    with raised(testcity, tmp_path_factory.mktemp("faults"), "faulttown", "127.0.77.1") as twin:
+    with two_site_deployment(testcity, tmp_path_factory.mktemp("faults"), "faulttown", "127.0.77.1") as twin:
         twin.add(f_base=town.department("idle"))
         twin.deploy()
         yield twin
@@ -41,14 +41,14 @@ def _errors(document: dict[str, Any]) -> dict[str, str]:
     return found
 
 
-def _wait(run: Started, until: Callable[[], bool]) -> None:
+def _wait(run: RunningCommand, until: Callable[[], bool]) -> None:
     """Wait until something is so while the command runs."""
     while not until():
-        assert run.process.poll() is None, run.ended().text
+        assert run.process.poll() is None, run.wait().text
         time.sleep(0.01)
 
 
-def test_transient_faults_are_handled_in_the_same_run(twin: Twin) -> None:
+def test_transient_faults_are_handled_in_the_same_run(twin: TwoSiteDeployment) -> None:
     """Lost responses are looked up, 429 honors Retry-After, 401 logs in again, and slow calls finish."""
     names = ("f-lost", "f-reset", "f-server", "f-busy", "f-token", "f-slow")
     templates = {"f-server": "plain"}
@@ -72,7 +72,7 @@ def test_transient_faults_are_handled_in_the_same_run(twin: Twin) -> None:
     assert twin.deploy().document["stacks"] == []
 
 
-def test_unknown_outcome_exits_with_6_and_the_rerun_completes(twin: Twin) -> None:
+def test_unknown_outcome_exits_with_6_and_the_rerun_completes(twin: TwoSiteDeployment) -> None:
     """After an HTTP 500 or a lost connection, the client cannot tell whether the call took effect."""
     names = ("u-error", "u-reset", "u-fine")
     twin.add(**{name: town.department("idle") for name in names})
@@ -93,7 +93,7 @@ def test_unknown_outcome_exits_with_6_and_the_rerun_completes(twin: Twin) -> Non
     twin.assert_equal_sites()
 
 
-def test_rejections_exit_with_5_and_the_rerun_completes(twin: Twin) -> None:
+def test_rejections_exit_with_5_and_the_rerun_completes(twin: TwoSiteDeployment) -> None:
     """An exceeded quota, a name in use and an HTTP 400 each fail one department, with the reason."""
     small = {**town.QUOTA, "networks": 1, "security_group_rules": 2}
     twin.add(
@@ -122,7 +122,7 @@ def test_rejections_exit_with_5_and_the_rerun_completes(twin: Twin) -> None:
     twin.assert_equal_sites()
 
 
-def test_site_down_before_the_run_is_reported_once(twin: Twin) -> None:
+def test_site_down_before_the_run_is_reported_once(twin: TwoSiteDeployment) -> None:
     """Nothing is changed at a site whose Keystone is unreachable; the other site completes."""
     twin.add(d_before=town.department("idle"))
     down = Fault("reset-before", "*", ".*", times=DOWN)
@@ -138,7 +138,7 @@ def test_site_down_before_the_run_is_reported_once(twin: Twin) -> None:
     twin.assert_equal_sites()
 
 
-def test_site_failing_mid_run_does_not_stop_the_other(twin: Twin) -> None:
+def test_site_failing_mid_run_does_not_stop_the_other(twin: TwoSiteDeployment) -> None:
     """The run stops at that site instead of trying each department."""
     names = [f"m-{number}" for number in range(5)]
     twin.add(**{name: town.department("idle") for name in names})
@@ -150,7 +150,7 @@ def test_site_failing_mid_run_does_not_stop_the_other(twin: Twin) -> None:
         twin.proxy.forget()
         _wait(run, lambda: sum(call.changes for call in twin.proxy.calls) >= trigger)
         down.first = 0
-        ended = run.ended()
+        ended = run.wait()
 
     assert ended.code in {5, 6}, ended.text
     assert len(ended.document["errors"]) <= len(names), ended.text
@@ -159,7 +159,7 @@ def test_site_failing_mid_run_does_not_stop_the_other(twin: Twin) -> None:
     twin.assert_equal_sites()
 
 
-def test_proxy_records_the_calls_of_a_deployment(twin: Twin) -> None:
+def test_proxy_records_the_calls_of_a_deployment(twin: TwoSiteDeployment) -> None:
     """Negative control for the tests that assert that no call was made."""
     twin.add(c_control=town.department("idle"))
     twin.proxy.forget()
@@ -169,7 +169,7 @@ def test_proxy_records_the_calls_of_a_deployment(twin: Twin) -> None:
     assert sum(call.changes for call in twin.proxy.calls) > 10
 
 
-def test_site_comparison_detects_an_extra_group(twin: Twin) -> None:
+def test_site_comparison_detects_an_extra_group(twin: TwoSiteDeployment) -> None:
     """Negative control: a group created manually at one site shows up as a difference."""
     group = twin.near_connection.identity.create_group(name="by-hand", domain_id="default")
     try:

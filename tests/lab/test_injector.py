@@ -10,8 +10,8 @@ from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
 from govcloud.errors import WrongUsage
 from lab.injector import LabInjector
 from lab.namespaces import run_in_namespace
+from tests.lab.network_lab import NetworkOnlyLab, network_only_lab
 from tests.lab.wires import eventually, latency, silent
-from tests.lab.wiretown import Town, raised_town
 
 HOST = {"one": "10.96.1.3", "two": "10.96.2.3", "three": "10.96.3.3"}
 OPEN = "10.96.1.2"
@@ -19,13 +19,13 @@ OPEN = "10.96.1.2"
 
 
 @pytest.fixture(scope="module")
-def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Town]:
-    with raised_town(tmp_path_factory.mktemp("injector")) as town:
+def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NetworkOnlyLab]:
+    with network_only_lab(tmp_path_factory.mktemp("injector")) as town:
         yield town
 
 
 @pytest.fixture
-def injector(town: Town) -> Iterator[LabInjector]:
+def injector(town: NetworkOnlyLab) -> Iterator[LabInjector]:
     made = LabInjector(town.cloud, town.place)
     yield made
     for applied in made.in_force():
@@ -39,7 +39,9 @@ def test_injector_supports_exactly_the_scenario_faults() -> None:
 
 @pytest.mark.parametrize(("fault", "kind", "name"), [("cut", "site", "one"), ("cut", "carrier", "red")])
 @pytest.mark.lab
-def test_cut_and_heal_are_idempotent(town: Town, injector: LabInjector, fault: str, kind: str, name: str) -> None:
+def test_cut_and_heal_are_idempotent(
+    town: NetworkOnlyLab, injector: LabInjector, fault: str, kind: str, name: str
+) -> None:
     """The fault is active until it is healed, and repeating either call changes nothing."""
     for _ in range(2):
         injector.inject(fault, kind, name)
@@ -52,7 +54,7 @@ def test_cut_and_heal_are_idempotent(town: Town, injector: LabInjector, fault: s
 
 
 @pytest.mark.lab
-def test_slow_link_adds_latency_and_is_listed(town: Town, injector: LabInjector) -> None:
+def test_slow_link_adds_latency_and_is_listed(town: NetworkOnlyLab, injector: LabInjector) -> None:
     """Both direct links get 50 ms more each way, and the fault is listed under its drill name."""
     before = latency(town.host("one", "h2"), HOST["two"])
     for line in ("one-two-red", "one-two-blue"):
@@ -66,7 +68,7 @@ def test_slow_link_adds_latency_and_is_listed(town: Town, injector: LabInjector)
 
 
 @pytest.mark.lab
-def test_api_outage_blocks_only_the_control_plane(town: Town, injector: LabInjector) -> None:
+def test_api_outage_blocks_only_the_control_plane(town: NetworkOnlyLab, injector: LabInjector) -> None:
     """Keystone is unreachable while the site's hosts keep responding."""
     site = town.sites["one"]
     assert not silent(town.sites["two"].seat, site.address)
@@ -79,7 +81,7 @@ def test_api_outage_blocks_only_the_control_plane(town: Town, injector: LabInjec
 
 
 @pytest.mark.lab
-def test_unknown_fault_is_refused_with_the_valid_names(town: Town, injector: LabInjector) -> None:
+def test_unknown_fault_is_refused_with_the_valid_names(town: NetworkOnlyLab, injector: LabInjector) -> None:
     """A fault that cannot be injected is not recorded."""
     with pytest.raises(WrongUsage):
         injector.inject("earthquake", "site", "one")

@@ -15,9 +15,9 @@ import pytest
 
 from tests.lab import census, town
 from tests.lab.census import Census
-from tests.lab.command import Started
+from tests.lab.command import RunningCommand
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB, Yard, active_sites
+from tests.lab.single_site import LAB, SingleSiteDeployment, active_sites
 from topology.model import Cloud
 
 pytestmark = [*LAB, pytest.mark.timeout(900), pytest.mark.city]
@@ -69,7 +69,7 @@ class Reference:
 class Ground:
     """The site that is disturbed and the one that is not, with the references taken so far."""
 
-    def __init__(self, quiet: Yard, struck: Yard, first: town.Topology) -> None:
+    def __init__(self, quiet: SingleSiteDeployment, struck: SingleSiteDeployment, first: town.Topology) -> None:
         self.quiet, self.struck, self.first = quiet, struck, first
         self._references: dict[str, Reference] = {}
 
@@ -86,7 +86,7 @@ class Ground:
         return self._references[phase.name]
 
     @staticmethod
-    def words(yard: Yard, content: town.Topology) -> tuple[str, ...]:
+    def words(yard: SingleSiteDeployment, content: town.Topology) -> tuple[str, ...]:
         """Return the options that name what the plan would destroy."""
         document = yard.plan(content, expect=None)
         named = [str(row["needs"]) for row in document["destroys"] if row["needs"]]
@@ -98,7 +98,9 @@ def ground(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iter
     """Two equal sites; what was built at them is destroyed afterwards."""
     sites = active_sites(testcity.cloud)
     folder = tmp_path_factory.mktemp("kill")
-    quiet, struck = (Yard(folder / site, testcity.clouds_yaml, testcity.cloud, site) for site in sites[:2])
+    quiet, struck = (
+        SingleSiteDeployment(folder / site, testcity.clouds_yaml, testcity.cloud, site) for site in sites[:2]
+    )
     first = _first(testcity.cloud, sites[:2])
     print(f"GOVCLOUD_SEED={SEED}")
     yield Ground(quiet, struck, first)
@@ -115,19 +117,19 @@ def _first(lab: Cloud, sites: tuple[str, ...]) -> town.Topology:
     return town.changed(town.topology(NAME, lab, sites, departments), ("templates/plain/volume_gb", 1))
 
 
-def _journals(yard: Yard) -> list[Path]:
+def _journals(yard: SingleSiteDeployment) -> list[Path]:
     return [path for path in (yard.folder / "home").glob("stacks/*/states/*.journal") if path.stat().st_size]
 
 
 class Growth:
     """How many bytes a running deployment has put into its journals; those of a finished stack are emptied."""
 
-    def __init__(self, yard: Yard) -> None:
+    def __init__(self, yard: SingleSiteDeployment) -> None:
         self._yard = yard
         self._sizes: dict[Path, int] = {}
         self.bytes = 0
 
-    def follow(self, run: Started, limit: float) -> bool:
+    def follow(self, run: RunningCommand, limit: float) -> bool:
         """Wait until so many bytes have been written; False when the deployment ended before."""
         while self.bytes < limit:
             if run.process.poll() is not None:
@@ -143,16 +145,16 @@ class Growth:
             self._sizes[path] = size
 
 
-def _watched(yard: Yard, run: Started) -> int:
+def _watched(yard: SingleSiteDeployment, run: RunningCommand) -> int:
     """Let a deployment end and return how much it wrote to its journals."""
     growth = Growth(yard)
     growth.follow(run, float("inf"))
-    ended = run.ended()
+    ended = run.wait()
     assert ended.code == 0, ended.text
     return growth.bytes
 
 
-def _open_intents(yard: Yard) -> int:
+def _open_intents(yard: SingleSiteDeployment) -> int:
     """Return how many operations the journals begin and do not end."""
     count = 0
     for path in _journals(yard):
@@ -162,7 +164,7 @@ def _open_intents(yard: Yard) -> int:
     return count
 
 
-def _unfinished(yard: Yard) -> bool:
+def _unfinished(yard: SingleSiteDeployment) -> bool:
     """Whether a stack is on record as being worked on."""
     records = (yard.folder / "home").glob("stacks/*/records/*.json")
     return any(json.loads(path.read_text(encoding="utf-8"))["result"] == "acting" for path in records)
@@ -176,7 +178,7 @@ def _struck(ground: Ground, phase: Phase, fraction: float, delay: float) -> int 
     if Growth(yard).follow(run, fraction * reference.written):
         time.sleep(delay)
     alive = run.signal(signal.SIGKILL)
-    run.ended()
+    run.wait()
     left, hit = _open_intents(yard), alive and _unfinished(yard)
     again = yard.deploy(phase.end, *words)
     found = yard.census()
@@ -205,11 +207,11 @@ def _kills(ground: Ground, phase: Phase, wanted: int, back: Phase | None = None)
     return struck
 
 
-def _return(yard: Yard, phase: Phase) -> None:
+def _return(yard: SingleSiteDeployment, phase: Phase) -> None:
     if phase.name == "create":
         yard.destroy()
         assert all(not names for names in yard.census().values()), yard.census()
-        assert yard.lost() == []
+        assert yard.list_missing() == []
     else:
         yard.deploy(phase.start)
 

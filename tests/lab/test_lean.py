@@ -11,7 +11,7 @@ from lab.commands import run_command
 from lab.openstack.install import venv_path
 from lab.openstack.template import openstack_environment
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
 
 pytestmark = LAB
 

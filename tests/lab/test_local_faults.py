@@ -16,11 +16,11 @@ from pathlib import Path
 import pytest
 
 from tests.lab import town
-from tests.lab.command import PROGRAM, Started
+from tests.lab.command import PROGRAM, RunningCommand
 from tests.lab.conftest import TestCity
 from tests.lab.fault_proxy import Fault
-from tests.lab.twin import Twin, raised
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
+from tests.lab.two_sites import TwoSiteDeployment, two_site_deployment
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
 
@@ -31,16 +31,16 @@ PROMPT = "Type yes to continue:"
 
 
 @pytest.fixture(scope="module")
-def twin(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Twin]:
+def twin(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment]:
     """Two sites with two small departments, one of which has a server and so a private key."""
-    with raised(testcity, tmp_path_factory.mktemp("local"), "localtown", "127.0.77.2") as twin:
+    with two_site_deployment(testcity, tmp_path_factory.mktemp("local"), "localtown", "127.0.77.2") as twin:
         twin.add(l_base=town.department("idle"), l_keys=town.department("plain"))
         twin.deploy()
         yield twin
 
 
 @contextmanager
-def _held(twin: Twin) -> Iterator[Fault]:
+def _held(twin: TwoSiteDeployment) -> Iterator[Fault]:
     """Hold the first new network of the near site up while the block runs, or until it is freed."""
     fault = Fault("slow", "POST", r"/v2\.0/networks", seconds=HELD_S)
     with twin.proxy.spoiled(fault):
@@ -50,27 +50,27 @@ def _held(twin: Twin) -> Iterator[Fault]:
             fault.freed.set()
 
 
-def _reached(fault: Fault, run: Started) -> None:
+def _reached(fault: Fault, run: RunningCommand) -> None:
     """Wait until a deployment stands before what is held up."""
     while not fault.hits:
-        assert run.process.poll() is None, run.ended().text
+        assert run.process.poll() is None, run.wait().text
         time.sleep(0.01)
 
 
-def _journals(twin: Twin) -> list[Path]:
+def _journals(twin: TwoSiteDeployment) -> list[Path]:
     return [path for path in twin.state.glob("states/*.journal") if path.stat().st_size]
 
 
-def test_interrupt_exits_with_130_and_a_consistent_state(twin: Twin) -> None:
+def test_interrupt_exits_with_130_and_a_consistent_state(twin: TwoSiteDeployment) -> None:
     """Ctrl-C lets running operations finish and starts no others; the next deployment continues."""
     twin.add(i_one=town.department("idle"), i_two=town.department("idle"))
     with _held(twin) as network:
         run = twin.start()
         _reached(network, run)
         run.signal(signal.SIGINT)
-        told = run.told("stopping:")
+        told = run.wait_for_stderr("stopping:")
         network.freed.set()
-        ended = run.ended()
+        ended = run.wait()
 
     assert ended.code == 130, ended.text
     assert ended.document["interrupted"]
@@ -81,7 +81,7 @@ def test_interrupt_exits_with_130_and_a_consistent_state(twin: Twin) -> None:
     twin.assert_equal_sites()
 
 
-def test_concurrent_deployment_is_refused_and_names_the_first(twin: Twin) -> None:
+def test_concurrent_deployment_is_refused_and_names_the_first(twin: TwoSiteDeployment) -> None:
     """The error names the lock holder, and the first deployment is not disturbed."""
     twin.add(l_second=town.department("idle"))
     with _held(twin) as network:
@@ -89,7 +89,7 @@ def test_concurrent_deployment_is_refused_and_names_the_first(twin: Twin) -> Non
         _reached(network, first)
         second = twin.deploy(expect=4)
         network.freed.set()
-        ended = first.ended()
+        ended = first.wait()
 
     assert str(first.process.pid) in second.document["error"]["what"]
     assert "govcloud deploy" in second.document["error"]["what"]
@@ -97,7 +97,7 @@ def test_concurrent_deployment_is_refused_and_names_the_first(twin: Twin) -> Non
 
 
 @pytest.mark.parametrize("room", [0, ROOM])
-def test_full_disk_stops_the_run_and_loses_nothing(twin: Twin, room: int) -> None:
+def test_full_disk_stops_the_run_and_loses_nothing(twin: TwoSiteDeployment, room: int) -> None:
     """No operation starts on a full disk, and the same command completes once there is space."""
     twin.add(**{f"disk-{room}": town.department("idle")})
     ballast = twin.govcloud.home / "ballast"
@@ -124,7 +124,7 @@ def _fill(ballast: Path, room: int) -> None:
 
 
 @pytest.mark.parametrize("suffix", [".json", ".journal"])
-def test_corrupt_state_file_fails_only_its_stack(twin: Twin, suffix: str) -> None:
+def test_corrupt_state_file_fails_only_its_stack(twin: TwoSiteDeployment, suffix: str) -> None:
     """The file is named and left unchanged; once it is restored, the deployment completes."""
     stack = f"{twin.name}.{twin.near}.l-base"
     path = twin.state / "states" / f"{stack}{suffix}"
@@ -151,7 +151,7 @@ def test_corrupt_state_file_fails_only_its_stack(twin: Twin, suffix: str) -> Non
 class Terminal:
     """A deployment on a terminal of its own, which asks before it acts."""
 
-    def __init__(self, twin: Twin) -> None:
+    def __init__(self, twin: TwoSiteDeployment) -> None:
         self._ours, theirs = pty.openpty()
         words: list[str | Path] = [PROGRAM, "deploy", twin.path]
         environ = {**twin.govcloud.environ, "TERM": "xterm", "COLUMNS": "200"}
@@ -185,7 +185,7 @@ class Terminal:
         return self._process.wait(timeout=60)
 
 
-def test_topology_edited_during_the_prompt_is_not_deployed(twin: Twin) -> None:
+def test_topology_edited_during_the_prompt_is_not_deployed(twin: TwoSiteDeployment) -> None:
     """A confirmation applies only to the plan shown; the next run deploys the new plan."""
     twin.add(q_first=town.department("idle"))
     twin.proxy.forget()
@@ -204,7 +204,7 @@ def test_topology_edited_during_the_prompt_is_not_deployed(twin: Twin) -> None:
     twin.assert_equal_sites()
 
 
-def test_any_answer_but_yes_changes_nothing(twin: Twin) -> None:
+def test_any_answer_but_yes_changes_nothing(twin: TwoSiteDeployment) -> None:
     """Even `y` is not accepted."""
     twin.add(n_first=town.department("idle"))
     twin.proxy.forget()
@@ -217,7 +217,7 @@ def test_any_answer_but_yes_changes_nothing(twin: Twin) -> None:
     twin.deploy()
 
 
-def test_secrets_never_appear_in_plain_text(twin: Twin) -> None:
+def test_secrets_never_appear_in_plain_text(twin: TwoSiteDeployment) -> None:
     """No password, passphrase, private key or token is in the state, the output or a command line."""
     twin.proxy.forget()
     twin.add(s_keys=town.department("plain"))
@@ -226,7 +226,7 @@ def test_secrets_never_appear_in_plain_text(twin: Twin) -> None:
     while run.process.poll() is None:
         lines |= _command_lines()
         time.sleep(0.05)
-    ended = run.ended()
+    ended = run.wait()
     secrets = _secrets(twin)
     exported = twin.govcloud.run("state", "export", f"{twin.name}.{twin.near}.s-keys").out
     places = {str(path): path.read_bytes() for path in twin.govcloud.home.rglob("*") if path.is_file()}
@@ -242,7 +242,7 @@ def test_secrets_never_appear_in_plain_text(twin: Twin) -> None:
     assert found == []
 
 
-def _secrets(twin: Twin) -> dict[str, str]:
+def _secrets(twin: TwoSiteDeployment) -> dict[str, str]:
     """Return what must not be found, by kind; keys and passwords as the proxy saw them pass."""
     calls = twin.proxy.calls
     users = "".join(call.body for call in calls if call.path.endswith("/v3/users"))

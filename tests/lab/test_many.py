@@ -20,9 +20,9 @@ from health.kinds.monitoring import query_prometheus
 from health.probes import etcd
 from health.probes.patroni import read_patroni
 from lab.down import tear_down_lab
-from tests.lab.serve.cityhall import STAGE, CityHall
+from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.single_site import LAB
 from tests.lab.test_rolling import longest_gap
-from tests.lab.yard import LAB
 from tests.playbooks.test_alerts import ALERTS, FILE
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(3600)]
@@ -33,11 +33,11 @@ RECEIVER, RECEIVED = "packages-away-1", "/var/log/alerts.jsonl"
 
 
 @pytest.fixture(scope="module")
-def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
+def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     """The city, deployed and proven, with a receiver for its alerts on one of its hosts."""
-    made = CityHall(tmp_path_factory.mktemp("many"), STAGE.with_name("many.yaml"))
-    made.lay_out()
-    tear_down_lab(made.cloud.name, made.place)
+    made = DeployedCity(tmp_path_factory.mktemp("many"), STAGE.with_name("many.yaml"))
+    made.copy_topology()
+    tear_down_lab(made.cloud.name, made.layout)
     try:
         made.govcloud.run("lab", "up", made.path, limit=DEPLOY_SECONDS)
         made.govcloud.run("bundle", made.path, limit=DEPLOY_SECONDS)
@@ -46,25 +46,25 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
         deploy(made)
         yield made
     finally:
-        tear_down_lab(made.cloud.name, made.place)
+        tear_down_lab(made.cloud.name, made.layout)
 
 
-def deploy(city: CityHall, *words: str) -> None:
+def deploy(city: DeployedCity, *words: str) -> None:
     ended = city.govcloud.run("deploy", city.path, "--yes", *words, limit=DEPLOY_SECONDS)
     print(f"deployed in {ended.seconds:.0f} s")
 
 
-def on(city: CityHall, host: str, *words: str) -> str:
+def on(city: DeployedCity, host: str, *words: str) -> str:
     return city.govcloud.run("lab", "shell", city.path, host, "--", *words).out
 
 
-def start_receiver(city: CityHall) -> None:
+def start_receiver(city: DeployedCity) -> None:
     program = STAGE.with_name("receiver.py").read_text(encoding="utf-8")
     output = ("-p", f"StandardOutput=append:{RECEIVED}", "-p", "StandardError=journal")
     on(city, RECEIVER, "systemd-run", "--unit=receiver", *output, "python3", "-c", program)
 
 
-def received(city: CityHall, name: str, status: str = "firing") -> list[dict[str, str]]:
+def received(city: DeployedCity, name: str, status: str = "firing") -> list[dict[str, str]]:
     alerts = map(json.loads, on(city, RECEIVER, "cat", RECEIVED).splitlines())
     return [alert for alert in alerts if (alert["alertname"], alert["status"]) == (name, status)]
 
@@ -77,16 +77,16 @@ def wait(what: str, holds: Callable[[], object], seconds: float = 240.0) -> None
     print(f"{what} after {time.monotonic() - began:.0f} s")
 
 
-def status(city: CityHall) -> dict[str, Any]:
+def status(city: DeployedCity) -> dict[str, Any]:
     return city.govcloud.run("status", city.path, "--json", expect=None).document
 
 
-def primary(city: CityHall, database: str) -> str:
+def primary(city: DeployedCity, database: str) -> str:
     servers = replace(city).fleet.patroni_clusters()[database]
-    return next(one.host for one in servers if read_patroni(city.web, one.address).role == "primary")
+    return next(one.name for one in servers if read_patroni(city.web, one.address).role == "primary")
 
 
-def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
+def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     """An alert or panel on a metric that no exporter provides would never fire."""
     address = city.fleet.of_kind("monitoring")[0].address
     expressions = " ".join(alert["expr"] for alert in ALERTS).replace("group_left", "")
@@ -100,12 +100,12 @@ def test_healthy_city_has_every_metric_and_no_alert(city: CityHall) -> None:
     assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2
     assert received(city, "DeployTest")
     city.govcloud.run("restore", city.path, "--service", "records", "--rehearse")
-    city.govcloud.run("drill", "run", city.path, city.short("one-line-cut"), expect=None, limit=900)
+    city.govcloud.run("drill", "run", city.path, city.write_short_scenario("one-line-cut"), expect=None, limit=900)
     wait("their metrics", lambda: len(query_prometheus(city.web, address, "govcloud_drill_passed")) == 3)
     assert [one for one in sorted(wanted) if not query_prometheus(city.web, address, one)] == []
 
 
-def test_weakened_commit_alert_reaches_the_webhook_once(city: CityHall) -> None:
+def test_weakened_commit_alert_reaches_the_webhook_once(city: DeployedCity) -> None:
     """Three monitoring servers see it, and its resolution is also sent."""
     host, name = primary(city, "archive"), "SynchronousCommitWeakened"
 
@@ -121,7 +121,7 @@ def test_weakened_commit_alert_reaches_the_webhook_once(city: CityHall) -> None:
     assert [alert["instance"] for alert in received(city, name)] == [host]
 
 
-def test_etcd_out_of_space_reaches_the_webhook(city: CityHall) -> None:
+def test_etcd_out_of_space_reaches_the_webhook(city: DeployedCity) -> None:
     """The alarm is raised through etcd's API, as a member does when its quota is exhausted."""
     address = city.fleet.etcd_clusters()["quorum"][0].address
     alarm = {"alarm": "NOSPACE", "memberID": etcd.read_etcd(city.web, address).member}
@@ -134,7 +134,7 @@ def test_etcd_out_of_space_reaches_the_webhook(city: CityHall) -> None:
         etcd.call_etcd(city.web, address, "maintenance/alarm", alarm | {"action": "DEACTIVATE"})
 
 
-def test_logs_reach_a_server_after_its_outage(city: CityHall) -> None:
+def test_logs_reach_a_server_after_its_outage(city: DeployedCity) -> None:
     """The other servers receive them in the meantime."""
     mark, folder = f"marker-{time.time_ns()}", "/var/lib/monitoring/logs/deeds-north-1"
 
@@ -153,12 +153,12 @@ def test_logs_reach_a_server_after_its_outage(city: CityHall) -> None:
 
 
 @pytest.mark.parametrize("site", ["north", "south"])
-def test_both_applications_survive_a_lost_site(city: CityHall, site: str) -> None:
+def test_both_applications_survive_a_lost_site(city: DeployedCity, site: str) -> None:
     """No row is lost, and the monitoring servers at the other sites raise alerts."""
     wait("healthy", lambda: status(city)["ok"])
     before = len(received(city, "HostDown"))
     print("primaries:", primary(city, "records"), primary(city, "archive"))
-    scenario = city.short("site-network-loss")
+    scenario = city.write_short_scenario("site-network-loss")
     scenario.write_text(scenario.read_text(encoding="utf-8").replace("hold: 3s", "hold: 45s"), encoding="utf-8")
 
     drill = city.govcloud.run("drill", "run", city.path, scenario, "--site", site, "--json", limit=900).document
@@ -175,20 +175,22 @@ PLACEMENTS = {
 }
 
 
-def test_placement_changes_under_writing_clients(city: CityHall) -> None:
+def test_placement_changes_under_writing_clients(city: DeployedCity) -> None:
     """No row is lost, no other server changes its address, and etcd has the declared members."""
     change = "placement"
     before, data = replace(city), yaml.safe_load(city.path.read_text(encoding="utf-8"))
-    addresses = {one.host: one.address for one in before.fleet.hosts}
+    addresses = {one.name: one.address for one in before.fleet.hosts}
     for service, placement in PLACEMENTS.items():
         data["services"][service]["placement"] = placement
     city.path.write_text(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), encoding="utf-8")
     planned = city.govcloud.run("plan", city.path, expect=None)
     deleted = re.findall(r"--delete '?(urn:[^\s']+)", planned.text)
-    markers = MarkerTables(before.fleet, city.keys, change)
+    markers = MarkerTables(before.fleet, city.credentials, change)
     markers.prepare()
     writers = [
-        client for client in build_test_clients(before.fleet, city.keys, change) if client.kind is ClientKind.WRITER
+        client
+        for client in build_test_clients(before.fleet, city.credentials, change)
+        if client.kind is ClientKind.WRITER
     ]
 
     with WorkloadRunner(writers, 2.0, city.folder / f"{change}.jsonl") as watch:
@@ -198,10 +200,10 @@ def test_placement_changes_under_writing_clients(city: CityHall) -> None:
     end = max(one.ended_s for one in watch.attempts())
     gaps = [longest_gap([end, *(a.ended_s for a in watch.attempts(one.name) if a.acknowledged)]) for one in writers]
     print(f"{change}: {len(rows)} rows, longest gaps {[round(gap, 1) for gap in gaps]}")
-    assert rows <= markers.present()
+    assert rows <= markers.read_markers()
     assert max(gaps) < city.cloud.tiers["critical"].rto
-    assert all(addresses.get(one.host, one.address) == one.address for one in after.hosts)
+    assert all(addresses.get(one.name, one.address) == one.address for one in after.hosts)
     members = after.etcd_clusters()["quorum"]
     listed = etcd.call_etcd(city.web, members[0].address, "cluster/member/list", {})["members"]
-    assert {one["name"] for one in listed} == {one.host for one in members}
+    assert {one["name"] for one in listed} == {one.name for one in members}
     wait("healthy", lambda: status(city)["ok"])

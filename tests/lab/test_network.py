@@ -30,8 +30,8 @@ from lab.wan.reconcile import read_wiring
 from lab.wan.report import read_link_statuses
 from tests.lab.command import Govcloud
 from tests.lab.echo import echo
+from tests.lab.network_lab import SLOT, NetworkOnlyLab, network_only_lab, topology
 from tests.lab.wires import answers, devices, eventually, ip, latency, silent
-from tests.lab.wiretown import SLOT, Town, raised_town, topology
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(120)]
 
@@ -40,14 +40,14 @@ ROOM_MS = 35.0
 
 
 @pytest.fixture(scope="module")
-def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Town]:
+def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NetworkOnlyLab]:
     """The town, until the module's last test."""
-    with raised_town(tmp_path_factory.mktemp("wiretown")) as made:
+    with network_only_lab(tmp_path_factory.mktemp("wiretown")) as made:
         yield made
 
 
 @pytest.fixture(autouse=True)
-def healed(town: Town) -> Iterator[None]:
+def healed(town: NetworkOnlyLab) -> Iterator[None]:
     """Nothing is cut when a test begins."""
     yield
     cut.heal_targets(town.cloud, town.place, NetworkTargets())
@@ -58,7 +58,7 @@ def near(measured: float | None, declared: float) -> bool:
     return measured is not None and declared <= measured <= declared + ROOM_MS
 
 
-def test_host_is_reached_from_the_operator_and_from_other_sites(town: Town) -> None:
+def test_host_is_reached_from_the_operator_and_from_other_sites(town: NetworkOnlyLab) -> None:
     """A host is reachable from the operator, the site's workstation, its neighbor and hosts at other sites."""
     assert latency("", "10.96.1.2") is not None
     assert latency(town.host("one", "h2"), "10.96.1.2") is not None
@@ -66,7 +66,7 @@ def test_host_is_reached_from_the_operator_and_from_other_sites(town: Town) -> N
     assert near(latency(town.sites["three"].seat, "10.96.1.2"), 120)
 
 
-def test_cut_link_fails_over_to_the_parallel_link_until_healed(town: Town) -> None:
+def test_cut_link_fails_over_to_the_parallel_link_until_healed(town: NetworkOnlyLab) -> None:
     """The 30 ms link carries all traffic while the 10 ms link is cut."""
     host, lines = town.host("two", "h2"), ("one-two-red",)
     for _ in range(2):
@@ -80,14 +80,14 @@ def test_cut_link_fails_over_to_the_parallel_link_until_healed(town: Town) -> No
     assert {line.state for line in read_link_statuses(town.place.run)} == {"up"}
 
 
-def test_traffic_transits_the_third_site_when_both_links_are_cut(town: Town) -> None:
+def test_traffic_transits_the_third_site_when_both_links_are_cut(town: NetworkOnlyLab) -> None:
     """Both links to the third site allow transit, so latency becomes 120 ms instead of 10."""
     cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-red", "one-two-blue")))
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 240)
 
 
-def test_carrier_cut_takes_down_all_its_links(town: Town) -> None:
+def test_carrier_cut_takes_down_all_its_links(town: NetworkOnlyLab) -> None:
     """One parallel link remains, and the link from the first site to the third is down."""
     cut.cut_targets(town.cloud, town.place, NetworkTargets(carriers=("red",)))
 
@@ -95,7 +95,7 @@ def test_carrier_cut_takes_down_all_its_links(town: Town) -> None:
     assert silent(town.host("one", "h2"), "10.96.3.2")
 
 
-def test_cut_site_works_inside_and_is_unreachable_outside(town: Town) -> None:
+def test_cut_site_works_inside_and_is_unreachable_outside(town: NetworkOnlyLab) -> None:
     """The site's workstation still reaches its hosts and API, and other sites are unaffected."""
     one = town.sites["one"]
     cut.cut_targets(town.cloud, town.place, NetworkTargets(sites=("one",)))
@@ -112,7 +112,7 @@ def test_cut_site_works_inside_and_is_unreachable_outside(town: Town) -> None:
     assert near(latency(one.seat, town.sites["two"].address), 20)
 
 
-def test_cut_host_is_isolated_and_its_neighbor_is_not(town: Town) -> None:
+def test_cut_host_is_isolated_and_its_neighbor_is_not(town: NetworkOnlyLab) -> None:
     """A host name that exists at two sites must be qualified with its site."""
     with pytest.raises(WrongUsage) as caught:
         cut.cut_targets(town.cloud, town.place, NetworkTargets(hosts=("h1",)))
@@ -128,7 +128,7 @@ def test_cut_host_is_isolated_and_its_neighbor_is_not(town: Town) -> None:
     assert latency("", "10.96.1.2") is not None
 
 
-def test_slow_site_adds_latency_and_loss(town: Town) -> None:
+def test_slow_site_adds_latency_and_loss(town: NetworkOnlyLab) -> None:
     """The site gets 30 ms more latency and loses half of the pings; traffic between other sites is unchanged."""
     slowness = LinkDegradation(latency_ms=30, loss=0.3)
     cut.slow_targets(town.cloud, town.place, NetworkTargets(sites=("three",)), slowness)
@@ -140,7 +140,7 @@ def test_slow_site_adds_latency_and_loss(town: Town) -> None:
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 20)
 
 
-def test_bandwidth_limit_is_enforced(town: Town) -> None:
+def test_bandwidth_limit_is_enforced(town: NetworkOnlyLab) -> None:
     """A megabyte takes at least as long as 20 Mbit/s allows, and much less without the limit."""
     free = transfer(town)
     cut.slow_targets(town.cloud, town.place, NetworkTargets(sites=("one",)), LinkDegradation(bandwidth_mbps=20))
@@ -150,7 +150,7 @@ def test_bandwidth_limit_is_enforced(town: Town) -> None:
     assert free < held
 
 
-def transfer(town: Town, size: int = 1_000_000) -> float:
+def transfer(town: NetworkOnlyLab, size: int = 1_000_000) -> float:
     """Return in how many seconds the seat of the first site got `size` bytes from that of the second."""
     here, there = town.sites["one"].seat, town.sites["two"].seat
     address = str(town.sites["one"].seat_addresses.outside.ip)
@@ -170,7 +170,7 @@ def transfer(town: Town, size: int = 1_000_000) -> float:
             return time.monotonic() - began
 
 
-def test_starting_the_lab_from_inside_a_site_is_refused(town: Town) -> None:
+def test_starting_the_lab_from_inside_a_site_is_refused(town: NetworkOnlyLab) -> None:
     """Only the lab machine itself can start the lab or power a site on."""
     with pytest.raises(GateRefused) as caught:
         call_in_namespace(town.sites["one"].seat, lambda: start_lab(town.cloud, town.place, lambda *_: None))
@@ -178,7 +178,7 @@ def test_starting_the_lab_from_inside_a_site_is_refused(town: Town) -> None:
     assert not is_in_lab_namespace(town.place.name_prefix)
 
 
-def test_security_group_allows_only_its_rules(town: Town) -> None:
+def test_security_group_allows_only_its_rules(town: NetworkOnlyLab) -> None:
     """Port 22 is open to operators but not tenants, 80 to group members, and 81 to nobody."""
     h1, h2, far = town.host("one", "h1"), town.host("one", "h2"), town.host("two", "h2")
 
@@ -189,7 +189,7 @@ def test_security_group_allows_only_its_rules(town: Town) -> None:
     assert not answers(h2, h1, "10.96.1.2", 81)
 
 
-def test_new_security_group_rule_applies_after_a_notification(town: Town) -> None:
+def test_new_security_group_rule_applies_after_a_notification(town: NetworkOnlyLab) -> None:
     """A notification about an unrelated group triggers no sync."""
     neutron, h1 = town.neutrons["three"], town.host("three", "h1")
     assert not answers("", h1, "10.96.3.2", 443)
@@ -204,12 +204,12 @@ def test_new_security_group_rule_applies_after_a_notification(town: Town) -> Non
     assert eventually(lambda: answers("", h1, "10.96.3.2", 443))
 
 
-def nudge(town: Town, site: str, words: str) -> None:
+def nudge(town: NetworkOnlyLab, site: str, words: str) -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as line:
         line.sendto(words.encode(), str(town.sites[site].run / "net.nudge"))
 
 
-def test_unknown_interface_and_spoofed_address_are_dropped(town: Town) -> None:
+def test_unknown_interface_and_spoofed_address_are_dropped(town: NetworkOnlyLab) -> None:
     """An interface without a Neutron port and a host using its neighbor's address reach nothing."""
     host, edge = town.host("two", "h2"), town.sites["two"].edge
     ip("-n", host, "address", "add", "10.96.2.9/26", "dev", "eth0")
@@ -235,7 +235,7 @@ def test_unknown_interface_and_spoofed_address_are_dropped(town: Town) -> None:
         ip("netns", "delete", stranger)
 
 
-def tap_of(town: Town, edge: str, bridge: str) -> bool:
+def tap_of(town: NetworkOnlyLab, edge: str, bridge: str) -> bool:
     """Tell whether the bridge is the one that the second site's hosts are on."""
     path = ["ip", "-n", edge, "-br", "link", "show", "master", bridge]
     return (
@@ -244,7 +244,7 @@ def tap_of(town: Town, edge: str, bridge: str) -> bool:
     )
 
 
-def test_floating_ip_reaches_its_host(town: Town) -> None:
+def test_floating_ip_reaches_its_host(town: NetworkOnlyLab) -> None:
     """The address is reachable from outside and from another site, subject to the host's rules."""
     h1 = town.host("one", "h1")
 
@@ -254,7 +254,7 @@ def test_floating_ip_reaches_its_host(town: Town) -> None:
     assert near(latency(town.host("two", "h2"), "10.97.1.9"), 20)
 
 
-def test_unknown_target_is_refused_with_the_valid_names(town: Town) -> None:
+def test_unknown_target_is_refused_with_the_valid_names(town: NetworkOnlyLab) -> None:
     """An unknown name changes nothing, and the error lists the valid names."""
     with pytest.raises(WrongUsage) as told:
         cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-white",)))
@@ -264,7 +264,7 @@ def test_unknown_target_is_refused_with_the_valid_names(town: Town) -> None:
 
 
 @pytest.fixture
-def govcloud(town: Town, tmp_path: Path) -> tuple[Govcloud, Path]:
+def govcloud(town: NetworkOnlyLab, tmp_path: Path) -> tuple[Govcloud, Path]:
     """The command and the topology it is given."""
     path = tmp_path / "wiretown.yaml"
     path.write_text(yaml.safe_dump(topology()))
@@ -303,7 +303,7 @@ def test_command_without_target_or_amount_is_a_usage_error(govcloud: tuple[Govcl
     assert {line.state for line in read_link_statuses(RUN_DIR / "wiretown")} == {"up"}
 
 
-def test_restart_after_kill_repairs_the_network_and_keeps_faults(town: Town) -> None:
+def test_restart_after_kill_repairs_the_network_and_keeps_faults(town: NetworkOnlyLab) -> None:
     """Killed agents and links are restarted, the cut stays active, and another start does nothing."""
     cut.cut_targets(town.cloud, town.place, NetworkTargets(links=("one-two-red",)))
     wiring = read_wiring(town.place.run)
@@ -313,16 +313,16 @@ def test_restart_after_kill_repairs_the_network_and_keeps_faults(town: Town) -> 
         os.kill(pid or 0, signal.SIGKILL)
     assert silent(town.host("two", "h2"), "10.96.1.3")
 
-    assert town.raise_network()
+    assert town.start_network()
 
     assert near(latency(town.host("two", "h2"), "10.96.1.3"), 60)
     assert all(lock_holder(lock) not in {None, pid} for lock, pid in killed.items())
-    assert not town.raise_network()
+    assert not town.start_network()
     for site in town.sites:
         town.sync(site)
 
 
-def test_down_leaves_nothing_of_the_network(tmp_path: Path, town: Town) -> None:
+def test_down_leaves_nothing_of_the_network(tmp_path: Path, town: NetworkOnlyLab) -> None:
     """Every process, namespace, interface and route of the lab is removed; other labs are not touched."""
     other = LabLayout("othertown", tmp_path / "lab", tmp_path, RUN_DIR / "othertown", tmp_path / "clouds.yaml")
     pair = {name: town.cloud.sites[name] for name in ("one", "two")}

@@ -13,8 +13,8 @@ from lab.layout import LabLayout
 from lab.namespaces import list_namespaces
 from lab.site import LabSite
 from tests.lab.conftest import TestCity
+from tests.lab.single_site import LAB
 from tests.lab.wires import answers, devices, eventually, ip, latency, plug, silent, sync
-from tests.lab.yard import LAB
 
 pytestmark = [*LAB, pytest.mark.timeout(240)]
 

@@ -10,7 +10,7 @@ import openstack
 import pytest
 
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
 
 pytestmark = LAB
 Document = dict[str, Any]

@@ -24,9 +24,9 @@ from health.probes.http_client import ProbeClient
 from health.probes.objects import get_local_object, list_object_stores, put_object
 from inventories.fleet import Host
 from tests.lab.conftest import deployed
-from tests.lab.serve.cityhall import STAGE, CityHall
-from tests.lab.test_drills import rehearsed
-from tests.lab.yard import LAB
+from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.single_site import LAB
+from tests.lab.test_drills import run_drill
 from topology.model import SiteRole
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
@@ -36,21 +36,21 @@ PARTITION = ("--link=north-south-one", "--link=north-south-two")
 
 
 @pytest.fixture(scope="module")
-def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
-    with deployed(CityHall(tmp_path_factory.mktemp("objects"), STAGE.with_name("objects.yaml"))) as made:
+def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
+    with deployed(DeployedCity(tmp_path_factory.mktemp("objects"), STAGE.with_name("objects.yaml"))) as made:
         yield made
 
 
 @pytest.fixture
-def web(city: CityHall) -> ProbeClient:
-    return ProbeClient(city.keys, 30.0, 2.0)
+def web(city: DeployedCity) -> ProbeClient:
+    return ProbeClient(city.credentials, 30.0, 2.0)
 
 
-def server(city: CityHall, site: str) -> Host:
+def server(city: DeployedCity, site: str) -> Host:
     return next(place for place in list_object_stores(city.fleet)["files"] if place.site == site)
 
 
-def shell(city: CityHall, site: str, line: str) -> str:
+def shell(city: DeployedCity, site: str, line: str) -> str:
     return city.govcloud.run("lab", "shell", city.path, f"files-{site}-1", "--", "bash", "-ec", line).out
 
 
@@ -62,8 +62,8 @@ def until(holds: Callable[[], bool], seconds: float = 400.0) -> float:
     return time.monotonic() - began
 
 
-def healed(city: CityHall) -> float:
-    web, places = ProbeClient(city.keys, 30.0), list_object_stores(city.fleet)["files"]
+def healed(city: DeployedCity) -> float:
+    web, places = ProbeClient(city.credentials, 30.0), list_object_stores(city.fleet)["files"]
 
     def is_in_sync() -> bool:
         try:
@@ -74,12 +74,12 @@ def healed(city: CityHall) -> float:
     return until(is_in_sync)
 
 
-def status(city: CityHall) -> str:
+def status(city: DeployedCity) -> str:
     return json.dumps(city.govcloud.run("status", city.path, "--json", expect=None).document)
 
 
 @contextmanager
-def cut(city: CityHall, *targets: str) -> Iterator[None]:
+def cut(city: DeployedCity, *targets: str) -> Iterator[None]:
     try:
         for target in targets:
             city.govcloud.run("lab", "cut", city.path, target)
@@ -89,25 +89,29 @@ def cut(city: CityHall, *targets: str) -> Iterator[None]:
 
 
 @contextmanager
-def upload(city: CityHall, name: str, size: int, secret: str = "") -> Iterator[HTTPSConnection]:
+def upload(city: DeployedCity, name: str, size: int, secret: str = "") -> Iterator[HTTPSConnection]:
     """Yield a connection on which a signed PUT of `size` bytes was announced."""
     place = server(city, "north")
     endpoint = objects._endpoint(place)
     url = sign(
-        objects._bucket(endpoint, secret or city.keys.passwords["files/operator"]),
+        objects._bucket(endpoint, secret or city.credentials.passwords["files/operator"]),
         "PUT",
         name,
         objects.SIGNATURE_LIFETIME,
     )
-    with closing(HTTPSConnection(place.address, 8080, timeout=30, context=create_tls_context(city.keys))) as line:
+    with closing(
+        HTTPSConnection(place.address, 8080, timeout=30, context=create_tls_context(city.credentials))
+    ) as line:
         line.request("PUT", url.removeprefix(endpoint), headers={"Content-Length": str(size)})
         yield line
 
 
-def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall) -> None:
+def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: DeployedCity) -> None:
     """Faults start and end while eight clients write; afterwards every object is read at every site."""
     client = ObjectUploader(
-        list_object_stores(city.fleet)["files"], ProbeClient(city.keys, 15.0, CONNECT_TIMEOUT_S), secrets.token_hex(4)
+        list_object_stores(city.fleet)["files"],
+        ProbeClient(city.credentials, 15.0, CONNECT_TIMEOUT_S),
+        secrets.token_hex(4),
     )
     with ThreadPoolExecutor(8) as pool:
         writes = [pool.submit(client.attempt, str(number)) for number in range(10_000)]
@@ -123,7 +127,7 @@ def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: CityHall
     assert ledger["acknowledged"] == ledger["at_every_site"] == 10_000
 
 
-def test_large_object_throughput_is_compared_with_the_disk(city: CityHall, web: ProbeClient) -> None:
+def test_large_object_throughput_is_compared_with_the_disk(city: DeployedCity, web: ProbeClient) -> None:
     """Prints the MB/s for 64 objects of 4 MB, four at a time, and for direct writes to the volume."""
     north, content, names = server(city, "north"), os.urandom(4_000_000), [f"large/{n}" for n in range(64)]
     with ThreadPoolExecutor(4) as pool:
@@ -135,7 +139,7 @@ def test_large_object_throughput_is_compared_with_the_disk(city: CityHall, web: 
     print(shell(city, "north", f"dd if=/dev/zero of={VOLUME}/dd bs=4MB count=64 oflag=dsync 2>&1; rm {VOLUME}/dd"))
 
 
-def test_isolated_site_writes_only_when_an_operator_allows(city: CityHall, web: ProbeClient) -> None:
+def test_isolated_site_writes_only_when_an_operator_allows(city: DeployedCity, web: ProbeClient) -> None:
     """Those writes are replicated to the other sites later."""
     away, name = server(city, "away"), secrets.token_hex(4)
     put_object(web, away, "before", b"before")
@@ -162,12 +166,12 @@ def try_put(web: ProbeClient, place: Host, name: str, content: bytes) -> bool:
     return True
 
 
-def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHall, web: ProbeClient) -> None:
+def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: DeployedCity, web: ProbeClient) -> None:
     """Its writes and deletions reach the active sites; after failback, an isolated DR site refuses writes."""
     places = list_object_stores(city.fleet)["files"]
     (dr,) = (place for place in places if city.cloud.sites[place.site].role is SiteRole.DR)
     others, prefix = [place for place in places if place != dr], secrets.token_hex(4)
-    isolation = [f"--host={place.host}" for place in others]
+    isolation = [f"--host={place.name}" for place in others]
     expected: dict[str, bytes | None] = {f"{prefix}/{number}": os.urandom(4096) for number in range(50)}
     overwritten, deleted, *_ = expected
     try:
@@ -199,7 +203,7 @@ def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: CityHa
     healed(city)
 
 
-def test_full_disk_at_one_site_is_reported_and_writes_continue(city: CityHall, web: ProbeClient) -> None:
+def test_full_disk_at_one_site_is_reported_and_writes_continue(city: DeployedCity, web: ProbeClient) -> None:
     """Writes succeed even through the full server, which catches up once it has space."""
     south, name, ballast = server(city, "south"), secrets.token_hex(4), f"{VOLUME}/ballast"
     fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast}"
@@ -213,20 +217,20 @@ def test_full_disk_at_one_site_is_reported_and_writes_continue(city: CityHall, w
     until(lambda: get_local_object(web, south, name) == b"kept", 120)
 
 
-def test_bad_uploads_are_refused_and_overwrite_nothing(city: CityHall, web: ProbeClient) -> None:
+def test_bad_uploads_are_refused_and_overwrite_nothing(city: DeployedCity, web: ProbeClient) -> None:
     """The cases are a truncated file, an oversized file, and another account's secret key."""
     put_object(web, server(city, "north"), "whole", b"whole")
     with upload(city, "whole", 2_000_000) as line:
         line.send(bytes(1_000_000))
     with upload(city, "whole", 6 << 30) as line:
         assert b"EntityTooLarge" in line.getresponse().read()
-    with upload(city, "whole", 0, city.keys.passwords["files/app-permits"]) as line:
+    with upload(city, "whole", 0, city.credentials.passwords["files/app-permits"]) as line:
         assert b"SignatureDoesNotMatch" in line.getresponse().read()
 
     assert {get_local_object(web, place, "whole") for place in list_object_stores(city.fleet)["files"]} == {b"whole"}
 
 
-def test_application_without_a_scan_needs_no_object_store(city: CityHall, web: ProbeClient) -> None:
+def test_application_without_a_scan_needs_no_object_store(city: DeployedCity, web: ProbeClient) -> None:
     """Scans use another site while the local server is down, and are refused without a quorum."""
     app, scan, key = city.fleet.of_kind("app")[0].address, b"%PDF-" + os.urandom(3_000_000), secrets.token_hex(8)
     until(lambda: web.get(f"http://{app}:8080/health").status == 200)
@@ -240,10 +244,10 @@ def test_application_without_a_scan_needs_no_object_store(city: CityHall, web: P
     healed(city)
 
 
-def test_drill_counts_objects_as_well_as_rows(city: CityHall) -> None:
+def test_drill_counts_objects_as_well_as_rows(city: DeployedCity) -> None:
     """Objects appear in the result and the report, but the uploader does not count toward the RTO."""
     until(lambda: city.govcloud.run("status", city.path, expect=None).code == 0)
-    document = rehearsed(city, "city-partition")
+    document = run_drill(city, "city-partition")
 
     (store,) = document["objects"]
     assert store["acknowledged"] == store["at_every_site"] > 0

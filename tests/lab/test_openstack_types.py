@@ -15,9 +15,9 @@ from stacks.engine.openstack.specs import no_creation_time
 from stacks.engine.openstack.types import KINDS
 from stacks.engine.provider import ApiRejected, CloudObject, CreationWindow
 from tests.lab import census
-from tests.lab.type_cases import CASES, Case
-from tests.lab.type_world import SECONDS, World
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
+from tests.lab.type_cases import CASES, ResourceTypeCase
+from tests.lab.type_world import SECONDS, ResourceFactory
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
 
@@ -26,27 +26,27 @@ NO_UPDATE = [case for case in CASES if case.changed is None]
 
 
 @pytest.fixture(scope="module")
-def world(testcity: Any, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
+def world(testcity: Any, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ResourceFactory]:
     """One site of the lab; what the tests left is removed."""
     entry = testcity.cloud.sites["east"].openstack
     connection = census.connect(entry, testcity.clouds_yaml)
     provider = make_provider_factory({entry: 8})("openstack", {"cloud": entry})
-    made = World(provider, connection, f"t-types-{secrets.token_hex(3)}", tmp_path_factory.mktemp("types"))
+    made = ResourceFactory(provider, connection, f"t-types-{secrets.token_hex(3)}", tmp_path_factory.mktemp("types"))
     yield made
     made.close()
 
 
-def create(world: World, case: Case) -> tuple[CloudObject, dict[str, Any]]:
+def create(world: ResourceFactory, case: ResourceTypeCase) -> tuple[CloudObject, dict[str, Any]]:
     inputs = {**({"name": world.prefix} if _named(case) else {}), **case.inputs(world)}
     checked = world.check(case.type, inputs)
     return world.provider.create(case.type, checked, SECONDS), checked
 
 
-def _named(case: Case) -> bool:
+def _named(case: ResourceTypeCase) -> bool:
     return "name" in KINDS[case.type].by_name
 
 
-def seen(world: World, case: Case, id_: str) -> Any:
+def seen(world: ResourceFactory, case: ResourceTypeCase, id_: str) -> Any:
     return case.see(world.see, id_)
 
 
@@ -56,7 +56,7 @@ def test_every_type_has_a_case() -> None:
 
 
 @ROWS
-def test_resource_lifecycle_follows_its_inputs(world: World, case: Case) -> None:
+def test_resource_lifecycle_follows_its_inputs(world: ResourceFactory, case: ResourceTypeCase) -> None:
     """Each step from creation to deletion is verified with openstacksdk."""
     provider = world.provider
     began = time.time()
@@ -74,7 +74,7 @@ def test_resource_lifecycle_follows_its_inputs(world: World, case: Case) -> None
     _gone(world, case, found, inputs)
 
 
-def _read_and_found(world: World, case: Case, found: CloudObject, inputs: dict[str, Any]) -> None:
+def _read_and_found(world: ResourceFactory, case: ResourceTypeCase, found: CloudObject, inputs: dict[str, Any]) -> None:
     """Reading tells what creating told; finding finds it, unless it is known."""
     read = world.provider.read(case.type, found.id, inputs, SECONDS)
     assert read == found.outputs
@@ -82,7 +82,7 @@ def _read_and_found(world: World, case: Case, found: CloudObject, inputs: dict[s
     assert world.provider.find(case.type, inputs, frozenset({found.id}), SECONDS) == []
 
 
-def _dated(world: World, case: Case, inputs: dict[str, Any], began: float) -> None:
+def _dated(world: ResourceFactory, case: ResourceTypeCase, inputs: dict[str, Any], began: float) -> None:
     """Where its row says that the API tells, an object is a stranger at any time but that of its making."""
     # An interface on a port of the program's own has that port's age.
     told = KINDS[case.type].creation_time is not no_creation_time and not inputs.get("portId")
@@ -92,7 +92,7 @@ def _dated(world: World, case: Case, inputs: dict[str, Any], began: float) -> No
 
 
 def _changed(
-    world: World, case: Case, found: CloudObject, inputs: dict[str, Any]
+    world: ResourceFactory, case: ResourceTypeCase, found: CloudObject, inputs: dict[str, Any]
 ) -> tuple[dict[str, Any], CloudObject]:
     """Change in place, twice: an update is safe to repeat."""
     wanted = world.check(case.type, {**inputs, **case.changes(world)}, inputs)
@@ -108,7 +108,7 @@ def _changed(
     return wanted, CloudObject(found.id, outputs)
 
 
-def _gone(world: World, case: Case, found: CloudObject, inputs: dict[str, Any]) -> None:
+def _gone(world: ResourceFactory, case: ResourceTypeCase, found: CloudObject, inputs: dict[str, Any]) -> None:
     """Gone for both clients, and deleting it again is no failure; a quota is back at its default."""
     if case.lasting:
         wanted = (case.made(world), case.changed and case.changed(world))
@@ -121,13 +121,13 @@ def _gone(world: World, case: Case, found: CloudObject, inputs: dict[str, Any]) 
 
 
 @pytest.mark.parametrize("case", NO_UPDATE, ids=lambda case: case.type.rsplit(":", 1)[1])
-def test_type_without_update_is_replaced_for_every_change(case: Case) -> None:
+def test_type_without_update_is_replaced_for_every_change(case: ResourceTypeCase) -> None:
     """A type without an update case can update in place only the properties that affect its deletion."""
     kind = KINDS[case.type]
     assert {row.name for row in kind.properties if not row.force_new} <= {"device"}
 
 
-def test_deleting_a_project_deletes_its_default_security_group(world: World) -> None:
+def test_deleting_a_project_deletes_its_default_security_group(world: ResourceFactory) -> None:
     """Neutron creates a `default` group for each project and never deletes it by itself."""
     found = world.make("openstack:identity/project:Project", name=world.name("grouped"))
     # Listing a project's groups is what makes Neutron make the default one.
@@ -137,7 +137,7 @@ def test_deleting_a_project_deletes_its_default_security_group(world: World) -> 
     assert found.id not in {group["project_id"] for group in raw}
 
 
-def test_server_is_resized_in_place(world: World) -> None:
+def test_server_is_resized_in_place(world: ResourceFactory) -> None:
     """A run that was interrupted between resize and confirm is completed too."""
     type_ = "openstack:compute/instance:Instance"
     small, large = world.flavors
@@ -156,7 +156,7 @@ def test_server_is_resized_in_place(world: World) -> None:
         world.provider.delete(type_, found.id, checked, found.outputs, SECONDS)
 
 
-def test_unschedulable_server_fails_with_novas_reason(world: World) -> None:
+def test_unschedulable_server_fails_with_novas_reason(world: ResourceFactory) -> None:
     """The failed server is deleted."""
     type_ = "openstack:compute/instance:Instance"
     huge = world.make("openstack:compute/flavor:Flavor", name=world.name("huge"), ram=2**30, vcpus=1, disk=1)
@@ -171,7 +171,7 @@ def test_unschedulable_server_fails_with_novas_reason(world: World) -> None:
     assert list(world.see.compute.servers(name=world.name("impossible"))) == []
 
 
-def test_name_taken_is_refused_with_the_apis_message(world: World) -> None:
+def test_name_taken_is_refused_with_the_apis_message(world: ResourceFactory) -> None:
     """Another owner's project with the same name is neither changed nor adopted."""
     theirs = world.see.identity.create_project(name=world.name("theirs"), description="theirs")
     try:
@@ -184,7 +184,7 @@ def test_name_taken_is_refused_with_the_apis_message(world: World) -> None:
         world.see.identity.delete_project(theirs.id)
 
 
-def test_manual_change_is_detected_and_reverted(world: World) -> None:
+def test_manual_change_is_detected_and_reverted(world: ResourceFactory) -> None:
     """Read, diff and update together repair drift."""
     type_ = "openstack:networking/network:Network"
     checked = world.check(type_, {"name": world.name("drift"), "description": "ours", "tags": ["a"]})
@@ -200,7 +200,7 @@ def test_manual_change_is_detected_and_reverted(world: World) -> None:
         world.provider.delete(type_, found.id, checked, found.outputs, SECONDS)
 
 
-def test_private_key_made_by_nova_belongs_to_its_public_key(world: World) -> None:
+def test_private_key_made_by_nova_belongs_to_its_public_key(world: ResourceFactory) -> None:
     """Only the create response contains the private key."""
     found = world.make("openstack:compute/keypair:Keypair", name=world.name("made"))
     private = serialization.load_pem_private_key(found.outputs["privateKey"].encode(), password=None)
@@ -208,7 +208,7 @@ def test_private_key_made_by_nova_belongs_to_its_public_key(world: World) -> Non
     assert found.outputs["publicKey"].startswith(public.decode())
 
 
-def test_create_makes_no_redundant_api_calls(world: World) -> None:
+def test_create_makes_no_redundant_api_calls(world: ResourceFactory) -> None:
     """The outputs come from the create response, without another read."""
     role = _case("role:").type
     world.provider.find(role, world.check(role, {"name": world.name("nobody")}), frozenset(), SECONDS)  # logs in
@@ -220,5 +220,5 @@ def test_create_makes_no_redundant_api_calls(world: World) -> None:
         world.provider.delete(case.type, found.id, inputs, found.outputs, SECONDS)
 
 
-def _case(part: str) -> Case:
+def _case(part: str) -> ResourceTypeCase:
     return next(case for case in CASES if part in case.type)

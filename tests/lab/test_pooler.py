@@ -83,7 +83,7 @@ def test_pooler_requires_tls_and_the_application_login(pooler: Endpoint, wrong: 
 
 def test_stopped_pooler_of_the_standby_is_reported_and_started(city: LabCity) -> None:
     """No client uses it, so only the next failover would show the fault."""
-    standby = wait_for_roles(city, 120).standby.host
+    standby = wait_for_roles(city, 120).standby.name
     city.run_on(standby, "systemctl", "stop", "pgbouncer")
 
     remarks = city.run_govcloud("status", "--json").document["remarks"]
@@ -110,7 +110,7 @@ def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None
 
     with psycopg.connect(conninfo, autocommit=True) as earlier:
         earlier.execute("SELECT 1")
-        city.run_on(primary.host, "patronictl", "switchover", "--force")
+        city.run_on(primary.name, "patronictl", "switchover", "--force")
         wait_for(write_on_new_timeline, 60)
         with pytest.raises(psycopg.OperationalError):
             earlier.execute("SELECT 1")
@@ -120,7 +120,7 @@ def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None
 def test_proxy_keeps_nine_tenths_of_direct_throughput(city: LabCity) -> None:
     """The TPC-B-like load through the proxy at the primary's site and directly, in alternating rounds."""
     primary, _ = find_primary(city, city.proxies[0])
-    direct = next(server for server in city.servers if server.name == primary.host)
+    direct = next(server for server in city.servers if server.name == primary.name)
     proxy = next(one for one in city.proxies if city.find_host(one.name).site == primary.site)
     tps: dict[Endpoint, list[float]] = {direct: [], proxy: []}
     with provide_tables(direct, 8):

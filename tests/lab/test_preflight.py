@@ -14,15 +14,15 @@ import yaml
 import topology
 from stacks.vlans import edge_vlans
 from tests.lab import census, town
-from tests.lab.command import Ended, Govcloud
+from tests.lab.command import CommandResult, Govcloud
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB, active_sites
+from tests.lab.single_site import LAB, active_sites
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
 WAITING = "waiting until 1 new server"
 
 
-class Flight:
+class PreflightSite:
     """A city that is not built yet, at one site of the lab."""
 
     def __init__(self, folder: Path, lab: TestCity) -> None:
@@ -43,30 +43,30 @@ class Flight:
     def write(self, content: town.Topology) -> None:
         self.path.write_text(yaml.safe_dump(content), encoding="utf-8")
 
-    def verdicts(self, ended: Ended) -> dict[str, str]:
+    def verdicts(self, ended: CommandResult) -> dict[str, str]:
         return {check: row["verdict"] for check, row in ended.document["sites"][self.site].items()}
 
-    def left(self) -> list[str]:
+    def list_leftovers(self) -> list[str]:
         """Return what is at the site that was not there before."""
         more = census.minus(census.take(self.connection), self.before)
         return [f"{kind}: {name}" for kind, names in more.items() for name in names]
 
 
 @pytest.fixture
-def flight(testcity: TestCity, tmp_path: Path) -> Flight:
-    return Flight(tmp_path, testcity)
+def flight(testcity: TestCity, tmp_path: Path) -> PreflightSite:
+    return PreflightSite(tmp_path, testcity)
 
 
-def test_preflight_passes_on_a_lab_site(flight: Flight) -> None:
+def test_preflight_passes_on_a_lab_site(flight: PreflightSite) -> None:
     """P04 is unknown because Neutron lists no physical network; P10 depends on this machine."""
     found = flight.verdicts(flight.govcloud.run("preflight", flight.path, "--json", expect=None))
     del found["P10"]
     assert {check for check, verdict in found.items() if verdict != "pass"} == {"P04"}
     assert found["P04"] == "unknown"
-    assert flight.left() == []
+    assert flight.list_leftovers() == []
 
 
-def test_deploy_with_a_used_vlan_is_refused_before_any_change(flight: Flight) -> None:
+def test_deploy_with_a_used_vlan_is_refused_before_any_change(flight: PreflightSite) -> None:
     """Preflight names the conflicting network; deploy does too, exits with 4 and creates nothing."""
     (vlan,) = edge_vlans("flighttown", ["edge"]).values()
     segment = {"provider_network_type": "vlan", "provider_physical_network": "public"}
@@ -80,7 +80,7 @@ def test_deploy_with_a_used_vlan_is_refused_before_any_change(flight: Flight) ->
         assert "network office" in ended.err
     finally:
         flight.connection.network.delete_network(taken)
-    assert flight.left() == []
+    assert flight.list_leftovers() == []
 
 
 @contextmanager
@@ -108,7 +108,7 @@ def lacking(connection: census.Connection, taken: str) -> Iterator[None]:
         network.delete_network(office)
 
 
-def test_all_missing_prerequisites_are_reported_at_once(flight: Flight) -> None:
+def test_all_missing_prerequisites_are_reported_at_once(flight: PreflightSite) -> None:
     """Preflight and deploy report each problem once, and the rerun completes after they are fixed."""
     good = town.changed(flight.content, ("departments/bureau/applications/desk/template", "pair"))
     site = f"sites/{flight.site}"
@@ -137,36 +137,36 @@ def test_all_missing_prerequisites_are_reported_at_once(flight: Flight) -> None:
         assert all(len(said) == 1 and told[check] in said[0] for check, said in failures.items()), failures
         refused = flight.govcloud.run("deploy", flight.path, "--yes", "--until", "build", expect=4)
         assert all(refused.err.count(words) == 1 for words in told.values()), refused.text
-    assert flight.left() == []
+    assert flight.list_leftovers() == []
 
     flight.write(good)
     flight.govcloud.run("deploy", flight.path, "--yes", "--until", "build")
     flight.govcloud.run("destroy", flight.path, "--yes")
-    assert flight.left() == []
+    assert flight.list_leftovers() == []
 
 
-def test_killed_trial_is_cleaned_up_by_the_next(flight: Flight) -> None:
+def test_killed_trial_is_cleaned_up_by_the_next(flight: PreflightSite) -> None:
     """SIGKILL leaves a server; the next trial removes it, passes and leaves nothing."""
     first = flight.govcloud.start("preflight", flight.path, "--try", "--json")
-    first.told(WAITING)
+    first.wait_for_stderr(WAITING)
     first.signal(signal.SIGKILL)
-    first.ended()
-    assert any("flighttown-try" in name for name in flight.left())
+    first.wait()
+    assert any("flighttown-try" in name for name in flight.list_leftovers())
 
     ended = flight.govcloud.run("preflight", flight.path, "--try", "--json", expect=None)
     found = flight.verdicts(ended)
     del found["P10"]
     assert set(found.values()) == {"pass"}, ended.text
     assert "P11" in found
-    assert flight.left() == []
+    assert flight.list_leftovers() == []
     print(f"a server built, entered and taken away: {ended.seconds:.0f} s")
 
 
-def test_interrupted_trial_leaves_nothing(flight: Flight) -> None:
+def test_interrupted_trial_leaves_nothing(flight: PreflightSite) -> None:
     """Ctrl-C exits with 130 after the cleanup."""
     started = flight.govcloud.start("preflight", flight.path, "--try")
-    started.told(WAITING)
+    started.wait_for_stderr(WAITING)
     started.signal(signal.SIGINT)
-    assert started.ended().code == 130
-    assert flight.left() == []
+    assert started.wait().code == 130
+    assert flight.list_leftovers() == []
     assert not list(flight.govcloud.home.glob("trials/*"))

@@ -12,7 +12,7 @@ import pytest
 
 from tests.lab import census, town
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB, Yard, active_sites
+from tests.lab.single_site import LAB, SingleSiteDeployment, active_sites
 
 NAME = "clitown"
 PLUGIN = "pulumi-resource-openstack"
@@ -42,8 +42,8 @@ pytestmark = [
 
 
 @pytest.fixture
-def yard(testcity: TestCity, tmp_path: Path) -> Iterator[Yard]:
-    made = Yard(tmp_path, testcity.clouds_yaml, testcity.cloud, active_sites(testcity.cloud)[0])
+def yard(testcity: TestCity, tmp_path: Path) -> Iterator[SingleSiteDeployment]:
+    made = SingleSiteDeployment(tmp_path, testcity.clouds_yaml, testcity.cloud, active_sites(testcity.cloud)[0])
     try:
         yield made
     finally:
@@ -55,14 +55,14 @@ def but_defaults(found: census.Census) -> census.Census:
     return {kind: [name for name in names if "/default" not in name] for kind, names in found.items()}
 
 
-def wanted(yard: Yard, testcity: TestCity, **more: str) -> town.Topology:
+def wanted(yard: SingleSiteDeployment, testcity: TestCity, **more: str) -> town.Topology:
     """Return a topology of one department with servers, volumes and floating addresses, and more of some template."""
     departments = {"c-desk": town.department("pair", "high")}
     departments |= {name.replace("_", "-"): town.department(template) for name, template in more.items()}
     return town.topology(NAME, testcity.cloud, (yard.site,), departments)
 
 
-def test_cli_builds_what_the_embedded_engine_builds(yard: Yard, testcity: TestCity) -> None:
+def test_cli_builds_what_the_embedded_engine_builds(yard: SingleSiteDeployment, testcity: TestCity) -> None:
     """According to the OpenStack API, both engines create the same resources; a second run changes nothing."""
     content = wanted(yard, testcity)
     built = yard.deploy(content, *ENGINE, "--json").document
@@ -78,7 +78,9 @@ def test_cli_builds_what_the_embedded_engine_builds(yard: Yard, testcity: TestCi
     assert not any(but_defaults(gone)[kind] for kind in census.UNIQUE)
 
 
-def test_state_moves_between_the_engines_unchanged(yard: Yard, testcity: TestCity, tmp_path: Path) -> None:
+def test_state_moves_between_the_engines_unchanged(
+    yard: SingleSiteDeployment, testcity: TestCity, tmp_path: Path
+) -> None:
     """Each engine finds nothing to change in what the other built."""
     yard.deploy(wanted(yard, testcity))
     before = yard.census()
@@ -96,7 +98,7 @@ def test_state_moves_between_the_engines_unchanged(yard: Yard, testcity: TestCit
         } == {engine}
 
 
-def test_cli_deletes_data_only_with_delete_option(yard: Yard, testcity: TestCity) -> None:
+def test_cli_deletes_data_only_with_delete_option(yard: SingleSiteDeployment, testcity: TestCity) -> None:
     """Removing a department is refused with exit code 4 until --delete names it."""
     yard.deploy(wanted(yard, testcity, c_gone="plain"), *ENGINE)
     before = yard.census()

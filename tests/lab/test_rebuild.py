@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.serve.people import enlist
+from tests.lab.serve.approvers import create_approvers
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
 from tests.lab.test_restore import CITY, COUNT, DR, primary, shell, sql, until
-from tests.lab.yard import LAB
 
 __all__ = ["primary"]
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
@@ -18,7 +18,7 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
 HOSTS = (*CITY, DR)
 
 
-def lose_all_copies(hall: CityHall, leader: str, damage: str) -> None:
+def lose_all_copies(hall: DeployedCity, leader: str, damage: str) -> None:
     """Everything that was written is in the archive by then."""
     sql(hall, leader, "SELECT txid_current()", "SELECT pg_switch_wal()")
     waiting = "find /var/lib/postgresql/*/main /var/lib/postgresql/archive-queue -name '*.ready' -o -path '*queue/*/0*'"
@@ -27,23 +27,23 @@ def lose_all_copies(hall: CityHall, leader: str, damage: str) -> None:
         shell(hall, host, "sh", "-c", f"systemctl stop patroni; cd /var/lib/postgresql/*/main && {damage}")
 
 
-def assert_whole(hall: CityHall, rows: str) -> None:
+def assert_whole(hall: DeployedCity, rows: str) -> None:
     assert [sql(hall, host, COUNT) for host in HOSTS] == [rows] * 3
     until("a healthy status", lambda: hall.govcloud.run("status", hall.path, expect=None).code == 0)
     assert len(hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]) == 2
 
 
-def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) -> None:
+def test_emptied_volumes_are_rebuilt_after_a_kill(hall: DeployedCity, primary: str) -> None:
     """It is refused while a member runs. The new timeline is archived, so it can be restored too."""
     words = ("restore", hall.path, "--rebuild", "--yes", "--json")
     assert "still running" in hall.govcloud.run(*words, expect=4).err
     lose_all_copies(hall, primary, "find . -mindepth 1 -delete")
     for last_words in ("stopping all cluster members", "starting as primary"):
         started = hall.govcloud.start(*words)
-        started.told(last_words)
+        started.wait_for_stderr(last_words)
         time.sleep(0 if "stopping" in last_words else 3)
         started.signal(signal.SIGKILL)
-        started.ended()
+        started.wait()
     until("a primary", lambda: '"role": "primary"' in hall.govcloud.run("status", hall.path, "--json", expect=None).out)
 
     hall.govcloud.run(*words)
@@ -51,13 +51,13 @@ def test_emptied_volumes_are_rebuilt_after_a_kill(hall: CityHall, primary: str) 
     assert_whole(hall, "100000")
 
 
-def test_damaged_data_is_kept_and_rebuild_needs_approval(hall: CityHall, primary: str, tmp_path) -> None:
+def test_damaged_data_is_kept_and_rebuild_needs_approval(hall: DeployedCity, primary: str, tmp_path) -> None:
     """The database is rebuilt to a point in time before rows were deleted."""
     at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
     lose_all_copies(hall, primary, "echo damaged >global/pg_control")
     words = ("restore", hall.path, "--rebuild", "--at", at, "--yes", "--json")
     plan = hall.govcloud.run(*words, expect=4).document["plan_sha256"]
-    key, signed = enlist(tmp_path, hall.path, ["li.na"])["li.na"], tmp_path / "signed"
+    key, signed = create_approvers(tmp_path, hall.path, ["li.na"])["li.na"], tmp_path / "signed"
     hall.govcloud.run("drill", "approve", hall.path, "--plan", plan, "--as", "li.na", "--key", key, "--to", signed)
 
     kept = hall.govcloud.run(*words, "--approval", signed).document["changes"][0]["kept"]

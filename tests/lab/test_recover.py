@@ -18,11 +18,11 @@ from inventories.components import Component
 from lab.up import load_sites
 from tests.lab.command import Govcloud
 from tests.lab.conftest import deployed
-from tests.lab.serve.cityhall import STAGE, CityHall
-from tests.lab.serve.duty import Duty, without_lab
-from tests.lab.serve.outside import Noticed, Outside
-from tests.lab.serve.people import enlist
-from tests.lab.yard import LAB
+from tests.lab.serve.approvers import create_approvers
+from tests.lab.serve.background_clients import BackgroundClients, ClientImpact
+from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.on_call import OnCallOperator, without_lab
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
 
@@ -46,8 +46,8 @@ USES = ("kind: app\n", "kind: app\n    uses: [records]\n")
 class Town:
     """`stores` are copies of the shared state, one at each site."""
 
-    hall: CityHall
-    duty: Duty
+    hall: DeployedCity
+    duty: OnCallOperator
     stores: Mapping[str, Path]
 
     def lab(self, words: str) -> None:
@@ -65,29 +65,29 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Town]:
 @contextmanager
 def built(folder: Path) -> Iterator[Town]:
     stores = {site: folder / f"store-{site}" for site in ("north", "south", "away")}
-    hall = CityHall(folder / "hall", folder / "source.yaml")
+    hall = DeployedCity(folder / "hall", folder / "source.yaml")
     for place in (*stores.values(), hall.folder):
         place.mkdir()
     text = STAGE.read_text(encoding="utf-8").replace(*SERVING).replace(*MORE).replace(*USES)
     hall.source.write_text(text.replace("drillcity", "dutycity"), encoding="utf-8")
     shared = {"GOVCLOUD_STORE": " ".join(f"file://{place}" for place in stores.values())}
     hall.govcloud.environ.update(shared)
-    people = enlist(hall.folder, hall.path, PEOPLE)
+    people = create_approvers(hall.folder, hall.path, PEOPLE)
     with deployed(hall):
-        own = without_lab(hall.place)
+        own = without_lab(hall.layout)
         operator = Govcloud(hall.home, hall.folder / "clouds.yaml", own, LOGNAME="wang.fang", **shared)
-        yield Town(hall, Duty(operator, hall.path, people), stores)
+        yield Town(hall, OnCallOperator(operator, hall.path, people), stores)
 
 
-def led_from(duty: Duty, site: str) -> None:
+def led_from(duty: OnCallOperator, site: str) -> None:
     """Have a site lead before something happens to it."""
-    found = duty.look()["services"].values()
+    found = duty.plan_recovery()["services"].values()
     assert {one["situation"] for one in found} == {"well"}, found
     if {one["leader"] for one in found} != {site}:
         duty.govcloud.run("switchover", duty.topology, "--to", site, "--yes")
 
 
-def told(what: str, noticed: Noticed) -> Noticed:
+def told(what: str, noticed: ClientImpact) -> ClientImpact:
     print(f"{what}: {noticed.seconds:.1f} s without service, {noticed.lost} of {noticed.rows} rows lost", flush=True)
     return noticed
 
@@ -96,14 +96,14 @@ def test_recover_fails_over_when_one_site_is_lost(town: Town) -> None:
     """A plan or the lease expiry, whichever is faster, promotes the standby; no row is lost."""
     duty = town.duty
     led_from(duty, "north")
-    with Outside(town.hall, "site-loss") as outside:
+    with BackgroundClients(town.hall, "site-loss") as outside:
         town.lab("cut --site north")
         assert duty.recover(1)["services"]["records"]["leader"] == "south"
-    lost = told("site lost", outside.noticed())
+    lost = told("site lost", outside.measure_impact())
     town.lab("heal --site north")
-    with Outside(town.hall, "site-back") as outside:
+    with BackgroundClients(town.hall, "site-back") as outside:
         assert duty.recover(0)["services"]["records"]["situation"] == "well"
-    back = told("site back", outside.noticed())
+    back = told("site back", outside.measure_impact())
 
     assert lost.lost == back.lost == 0
 
@@ -112,38 +112,38 @@ def test_survivor_serves_alone_until_the_others_are_back(town: Town) -> None:
     """Two people attest that the other sites are off. Their databases wait when they boot."""
     duty, hall = town.duty, town.hall
     led_from(duty, "north")
-    with Outside(hall, "two-lost") as outside:
+    with BackgroundClients(hall, "two-lost") as outside:
         town.lab("power off --site north --site away")
         found = duty.recover(1, "north", "away")["services"]["records"]
         assert (found["situation"], found["leader"]) == ("survivor-alone", "south")
-    lost = told("two sites lost", outside.noticed())
-    with Outside(hall, "two-back") as outside:
+    lost = told("two sites lost", outside.measure_impact())
+    with BackgroundClients(hall, "two-back") as outside:
         town.lab("power on --site north --site away")
         nobody_leads(hall, "north", "away")
         assert duty.recover(0)["services"]["records"]["situation"] == "well"
-    back = told("two sites back", outside.noticed())
+    back = told("two sites back", outside.measure_impact())
 
     assert lost.lost == back.lost == 0
 
 
 def test_dr_site_serves_clients_with_only_its_own_resources(town: Town, tmp_path: Path) -> None:
     """Both active sites and the deploying machine are lost; their databases later wait for the failback."""
-    hall, away = town.hall, next(s for s in load_sites(town.hall.cloud, town.hall.place) if s.name == "away")
+    hall, away = town.hall, next(s for s in load_sites(town.hall.cloud, town.hall.layout) if s.name == "away")
     led_from(town.duty, "north")
-    with Outside(hall, "city-loss") as outside:
+    with BackgroundClients(hall, "city-loss") as outside:
         town.lab("power off --site north --site south")
         with dark(hall.home, town.stores["north"], town.stores["south"]):
             duty = seated(town, away.seat, tmp_path)
             found = duty.recover(1, "north", "south")["services"]["records"]
     assert (found["situation"], found["leader"]) == ("dr-leads-alone", "away")
-    told("city lost", outside.noticed())
+    told("city lost", outside.measure_impact())
 
     duty.govcloud.environ["GOVCLOUD_STORE"] = town.duty.govcloud.environ["GOVCLOUD_STORE"]
-    with Outside(hall, "city-back") as outside:
+    with BackgroundClients(hall, "city-back") as outside:
         town.lab("power on --site north --site south")
         nobody_leads(hall, "north", "south")
         assert duty.recover(0, signed=True)["services"]["records"]["situation"] == "well"
-    assert told("city back", outside.noticed()).lost == 0
+    assert told("city back", outside.measure_impact()).lost == 0
 
 
 @contextmanager
@@ -156,18 +156,18 @@ def dark(*folders: Path) -> Iterator[None]:
         folder.with_name(f"{folder.name}.dark").rename(folder)
 
 
-def nobody_leads(hall: CityHall, *sites: str) -> None:
+def nobody_leads(hall: DeployedCity, *sites: str) -> None:
     """See for as long as databases need to lead after a boot that none does at these sites."""
     databases = [place for place in hall.fleet.running(Component.PATRONI) if place.site in sites]
     until = time.monotonic() + BOOT_S
     while time.monotonic() < until:
         for place in databases:
             with suppress(NoAnswer):
-                assert read_patroni(hall.web, place.address).role != "primary", place.host
+                assert read_patroni(hall.web, place.address).role != "primary", place.name
         time.sleep(1)
 
 
-def seated(town: Town, seat: str, folder: Path) -> Duty:
+def seated(town: Town, seat: str, folder: Path) -> OnCallOperator:
     """Return who has joined at the DR site: with its entry of clouds.yaml, the passphrase, and the store's copy there."""
     hall = town.hall
     entries = yaml.safe_load((hall.folder / "clouds.yaml").read_text(encoding="utf-8"))["clouds"]
@@ -175,6 +175,6 @@ def seated(town: Town, seat: str, folder: Path) -> Duty:
     (folder / "clouds.yaml").write_text(yaml.safe_dump(own), encoding="utf-8")
     (folder / "home").mkdir(mode=0o700)
     shutil.copy(hall.home.with_name(f"{hall.home.name}.dark") / "passphrase", folder / "home")
-    operator = Govcloud(folder / "home", folder / "clouds.yaml", without_lab(hall.place, seat), LOGNAME="zhao.min")
+    operator = Govcloud(folder / "home", folder / "clouds.yaml", without_lab(hall.layout, seat), LOGNAME="zhao.min")
     (joined,) = operator.run("join", f"file://{town.stores['away']}", "--to", folder, "--json").document["clouds"]
-    return Duty(operator, Path(joined["topology"]), town.duty.people)
+    return OnCallOperator(operator, Path(joined["topology"]), town.duty.people)

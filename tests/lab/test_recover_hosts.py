@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from govcloud.home import get_state_directory
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.yard import LAB
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.timeout(1500)]
 
@@ -18,7 +18,7 @@ LIMIT_S, NOTICE_S = 600.0, 60.0
 
 
 @pytest.fixture
-def city(stage: CityHall, request: pytest.FixtureRequest) -> Iterator[CityHall]:
+def city(stage: DeployedCity, request: pytest.FixtureRequest) -> Iterator[DeployedCity]:
     """The shared city; a test that fails does not leave it broken for the next."""
     failed = request.session.testsfailed
     yield stage
@@ -26,15 +26,15 @@ def city(stage: CityHall, request: pytest.FixtureRequest) -> Iterator[CityHall]:
         stage.govcloud.run("recover", stage.path, "--yes", expect=None, limit=LIMIT_S)
 
 
-def recover(city: CityHall, option: str, code: int) -> dict[str, Any]:
+def recover(city: DeployedCity, option: str, code: int) -> dict[str, Any]:
     return city.govcloud.run("recover", city.path, option, "--json", expect=code, limit=LIMIT_S).document
 
 
-def power_off(city: CityHall, *hosts: str) -> None:
+def power_off(city: DeployedCity, *hosts: str) -> None:
     city.govcloud.run("lab", "power", "off", city.path, *(f"--host={host}" for host in hosts))
 
 
-def run_on(city: CityHall, host: str, script: str) -> None:
+def run_on(city: DeployedCity, host: str, script: str) -> None:
     city.govcloud.run("lab", "shell", city.path, host, "--", "sh", "-ec", script)
 
 
@@ -46,7 +46,7 @@ def list_repairs(document: dict[str, Any]) -> set[tuple[str, str]]:
     return {(one["action"], one["host"]) for one in document["repairs"] if one["ok"]}
 
 
-def test_database_host_that_is_off_is_named_and_started(city: CityHall) -> None:
+def test_database_host_that_is_off_is_named_and_started(city: DeployedCity) -> None:
     """It is not mistaken for what a takeover left behind, so no plan runs."""
     host = "records-north-1"
     power_off(city, host)
@@ -58,9 +58,9 @@ def test_database_host_that_is_off_is_named_and_started(city: CityHall) -> None:
     city.govcloud.run("status", city.path)
 
 
-def test_application_outage_is_reported_and_repaired(city: CityHall) -> None:
+def test_application_outage_is_reported_and_repaired(city: DeployedCity) -> None:
     """The database has its primary all the while. A standby whose Patroni is stopped is started in the same run."""
-    apps = [place.host for place in city.fleet.of_kind("app")]
+    apps = [place.name for place in city.fleet.of_kind("app")]
     power_off(city, *apps)
 
     outage = recover(city, "--plan-only", 1)
@@ -76,7 +76,7 @@ def test_application_outage_is_reported_and_repaired(city: CityHall) -> None:
 
 
 @pytest.mark.city
-def test_etcd_member_is_replaced_although_recover_is_killed(city: CityHall) -> None:
+def test_etcd_member_is_replaced_although_recover_is_killed(city: DeployedCity) -> None:
     """The kill comes after the journal entry, while the member is being replaced."""
     host, journals = "quorum-north-1", get_state_directory(city.cloud.name, city.govcloud.environ).folder / "repairs"
     before = set(journals.glob("*/journal.jsonl"))
@@ -88,16 +88,16 @@ def test_etcd_member_is_replaced_although_recover_is_killed(city: CityHall) -> N
         assert time.monotonic() < until
         time.sleep(0.1)
     started.process.kill()
-    started.ended()
+    started.wait()
 
     assert recover(city, "--yes", 0)["runs"] == []
     assert all("run-ended" in path.read_text() for path in journals.glob("*/journal.jsonl"))
 
 
 @pytest.mark.city
-def test_cloud_whose_hosts_are_all_off_comes_back(city: CityHall) -> None:
+def test_cloud_whose_hosts_are_all_off_comes_back(city: DeployedCity) -> None:
     """No host accepts SSH when the command starts."""
-    hosts = [place.host for place in city.fleet.hosts]
+    hosts = [place.name for place in city.fleet.hosts]
     power_off(city, *hosts)
 
     assert list_repairs(recover(city, "--yes", 0)) == {("start-server", host) for host in hosts}

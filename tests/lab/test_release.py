@@ -6,7 +6,7 @@ import pytest
 
 from tests.lab.conftest import deployed
 from tests.lab.serve.year import YEAR, YearCity
-from tests.lab.yard import LAB
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.year, pytest.mark.timeout(5400)]
 

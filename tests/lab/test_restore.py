@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.serve.cityhall import CityHall
-from tests.lab.serve.people import enlist
-from tests.lab.yard import LAB
+from tests.lab.serve.approvers import create_approvers
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
 
@@ -20,11 +20,11 @@ STORES = ("files-north-1", "files-away-1")
 COUNT = "SELECT count(*) FROM deeds"
 
 
-def shell(hall: CityHall, host: str, *words: str) -> str:
+def shell(hall: DeployedCity, host: str, *words: str) -> str:
     return hall.govcloud.run("lab", "shell", hall.path, host, "--", *words).out.strip()
 
 
-def sql(hall: CityHall, host: str, *statements: str) -> str:
+def sql(hall: DeployedCity, host: str, *statements: str) -> str:
     words = (word for statement in statements for word in ("-c", statement))
     return shell(hall, host, "runuser", "-u", "postgres", "--", "psql", "-qAtX", "-vON_ERROR_STOP=1", "permits", *words)
 
@@ -37,14 +37,14 @@ def until(what: str, holds: Callable[[], object]) -> None:
     print(f"{what}: {time.monotonic() - began:.0f} s")
 
 
-def scratch(hall: CityHall) -> str:
+def scratch(hall: DeployedCity) -> str:
     return "".join(
         shell(hall, host, "sh", "-c", "ls /var/lib/pgbackrest/scratch; pgrep -x postgres; :") for host in STORES
     )
 
 
 @pytest.fixture
-def primary(hall: CityHall) -> str:
+def primary(hall: DeployedCity) -> str:
     """The primary's host, with a fresh table of 100,000 rows."""
     host = next(host for host in CITY if sql(hall, host, "SELECT pg_is_in_recovery()") == "f")
     fill = "INSERT INTO deeds (t) SELECT md5(n::text) FROM generate_series(1, 100000) n"
@@ -52,15 +52,15 @@ def primary(hall: CityHall) -> str:
     return host
 
 
-def test_dropped_table_is_restored_after_interrupted_attempts(hall: CityHall, primary: str) -> None:
+def test_dropped_table_is_restored_after_interrupted_attempts(hall: DeployedCity, primary: str) -> None:
     """Neither Ctrl-C nor kill -9 leaves a scratch instance behind."""
     at = sql(hall, primary, "SELECT now()", "DROP TABLE deeds")
     words = ("restore", hall.path, "--at", at, "--table", "deeds", "--put-back", "--yes", "--json")
     for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -9)):
         started = hall.govcloud.start(*words)
-        started.told("comparing")
+        started.wait_for_stderr("comparing")
         started.signal(number)
-        assert started.ended().code == code
+        assert started.wait().code == code
         assert bool(scratch(hall)) is (number == signal.SIGKILL)
     until("scratch copy gone after kill -9", lambda: not scratch(hall))
 
@@ -71,12 +71,12 @@ def test_dropped_table_is_restored_after_interrupted_attempts(hall: CityHall, pr
 
 
 @pytest.mark.parametrize("scope", [("--table", "deeds"), ()], ids=["table", "cluster"])
-def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: str, tmp_path: Path, scope) -> None:
+def test_overwriting_live_rows_needs_a_second_person(hall: DeployedCity, primary: str, tmp_path: Path, scope) -> None:
     """The operator's own approval is rejected, and another person's can be used only once."""
     at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
     words = ("restore", hall.path, "--at", at, *scope, "--put-back", "--yes", "--json")
     plan = hall.govcloud.run(*words, "--keep", expect=4).document["plan_sha256"]
-    for who, key in enlist(tmp_path, hall.path, ("wang.fang", "li.na")).items():
+    for who, key in create_approvers(tmp_path, hall.path, ("wang.fang", "li.na")).items():
         hall.govcloud.run("drill", "approve", hall.path, "--plan", plan, "--as", who, "--key", key, "--to", f"{key}.ok")
     hall.govcloud.run(*words, "--keep", "--approval", tmp_path / "wang.fang.ok", expect=4)
     assert sql(hall, primary, COUNT) == "10"
@@ -89,7 +89,7 @@ def test_overwriting_live_rows_needs_a_second_person(hall: CityHall, primary: st
     assert not scratch(hall)
 
 
-def test_unreachable_backup_repository_catches_up(hall: CityHall, primary: str) -> None:
+def test_unreachable_backup_repository_catches_up(hall: DeployedCity, primary: str) -> None:
     """Meanwhile the other repository can restore to the present; the rehearsal passes only with both."""
     hall.govcloud.run("lab", "cut", hall.path, "--host", STORES[1])
     try:
@@ -103,7 +103,7 @@ def test_unreachable_backup_repository_catches_up(hall: CityHall, primary: str) 
 
 
 @pytest.mark.parametrize("way", ["archive", "new copy"])
-def test_standbys_that_lost_their_slots_catch_up_automatically(hall: CityHall, primary: str, way: str) -> None:
+def test_standbys_that_lost_their_slots_catch_up_automatically(hall: DeployedCity, primary: str, way: str) -> None:
     """They use the WAL archive or, if no repository responds, a new base backup."""
     standbys, since = [host for host in (*CITY, DR) if host != primary], f"--since=@{time.time():.0f}"
     silent = STORES if way == "new copy" else ()

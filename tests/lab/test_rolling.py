@@ -16,10 +16,10 @@ from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from tests.lab.conftest import deployed
-from tests.lab.serve.cityhall import DEPLOY_SECONDS, STAGE, CityHall
+from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity
 from tests.lab.serve.year import YearCity
+from tests.lab.single_site import LAB
 from tests.lab.test_restore import until
-from tests.lab.yard import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
@@ -30,12 +30,12 @@ HZ = 10.0
 
 
 @pytest.fixture(scope="module")
-def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CityHall]:
+def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     """The city for rehearsals, with applications and their ways to the database at both active sites."""
     source = tmp_path_factory.mktemp("source") / "city.yaml"
     text = STAGE.read_text(encoding="utf-8").replace("placement: {south: 1}", "placement: {north: 1, south: 1}")
     source.write_text(text.replace("kind: postgresql", f"kind: postgresql, {flavor(ram_gb=1)}"), encoding="utf-8")
-    with deployed(CityHall(tmp_path_factory.mktemp("rolling"), source)) as made:
+    with deployed(DeployedCity(tmp_path_factory.mktemp("rolling"), source)) as made:
         yield made
 
 
@@ -43,13 +43,13 @@ def flavor(ram_gb: int, disk_gb: int = 12) -> str:
     return f"flavor: {{vcpus: 1, ram_gb: {ram_gb}, disk_gb: {disk_gb}}}"
 
 
-def want(city: CityHall, wanted: str) -> None:
+def want(city: DeployedCity, wanted: str) -> None:
     """Give the database servers another size in the topology."""
     text = city.path.read_text(encoding="utf-8")
     city.path.write_text(re.sub(r"flavor: \{[^}]*\}", wanted, text), encoding="utf-8")
 
 
-def sizes(city: CityHall) -> dict[str, int]:
+def sizes(city: DeployedCity) -> dict[str, int]:
     """Return the MiB of memory of each database server, as the sites' Nova tells it."""
     found = {}
     for site in city.cloud.sites:
@@ -59,25 +59,27 @@ def sizes(city: CityHall) -> dict[str, int]:
     return found
 
 
-def test_database_is_resized_under_writing_clients_without_losing_a_row(city: CityHall, tmp_path: Path) -> None:
+def test_database_is_resized_under_writing_clients_without_losing_a_row(city: DeployedCity, tmp_path: Path) -> None:
     """The plan names the servers, and clients wait for seconds rather than for a whole reboot."""
     want(city, flavor(ram_gb=2))
     (planned,) = city.govcloud.run("plan", city.path, "--json").document["servers"]
     assert (planned["effect"], set(planned["servers"])) == ("resizes", SERVERS)
-    markers = MarkerTables(city.fleet, city.keys, "rolling")
+    markers = MarkerTables(city.fleet, city.credentials, "rolling")
     markers.prepare()
     writers = [
-        client for client in build_test_clients(city.fleet, city.keys, "rolling") if client.kind is ClientKind.WRITER
+        client
+        for client in build_test_clients(city.fleet, city.credentials, "rolling")
+        if client.kind is ClientKind.WRITER
     ]
     assert len(writers) == 2
 
     with WorkloadRunner(writers, HZ, tmp_path / "attempts.jsonl") as watch:
         time.sleep(5)
-        ended = city.govcloud.start("deploy", city.path, "--yes", "--json").ended(DEPLOY_SECONDS)
+        ended = city.govcloud.start("deploy", city.path, "--yes", "--json").wait(DEPLOY_SECONDS)
         time.sleep(5)
 
     told = {one.marker for one in watch.attempts() if one.outcome is AttemptOutcome.ACKNOWLEDGED}
-    lost = told - markers.present()
+    lost = told - markers.read_markers()
     gaps = {
         client.name: longest_gap([a.ended_s for a in watch.attempts(client.name) if a.acknowledged])
         for client in writers
@@ -88,30 +90,30 @@ def test_database_is_resized_under_writing_clients_without_losing_a_row(city: Ci
     assert set(sizes(city).values()) == {2048}
     assert not lost
     assert max(gaps.values()) < GAP_S
-    markers.forget()
+    markers.delete_markers()
 
 
 def longest_gap(ends: list[float]) -> float:
     return max(after - before for before, after in pairwise(sorted(ends)))
 
 
-def test_deployment_killed_between_two_servers_resumes(city: CityHall) -> None:
+def test_deployment_killed_between_two_servers_resumes(city: DeployedCity) -> None:
     """After kill -9, the next run resizes the remaining servers and the service is healthy."""
     want(city, flavor(ram_gb=1))
     started = city.govcloud.start("deploy", city.path, "--yes")
-    started.told("records 2/3")
+    started.wait_for_stderr("records 2/3")
     started.signal(signal.SIGKILL)
-    started.ended()
+    started.wait()
     assert set(sizes(city).values()) == {1024, 2048}
 
-    ended = city.govcloud.start("deploy", city.path, "--yes", "--json").ended(DEPLOY_SECONDS)
+    ended = city.govcloud.start("deploy", city.path, "--yes", "--json").wait(DEPLOY_SECONDS)
 
     assert ended.code == 0, ended.text
     assert set(sizes(city).values()) == {1024}
     assert city.govcloud.run("status", city.path, "--json", expect=None).code == 0
 
 
-def test_smaller_disk_is_refused_before_any_change(city: CityHall) -> None:
+def test_smaller_disk_is_refused_before_any_change(city: DeployedCity) -> None:
     """Both `plan` and `deploy` refuse it and give the minimum size."""
     want(city, flavor(ram_gb=2, disk_gb=10))
     try:
@@ -123,7 +125,7 @@ def test_smaller_disk_is_refused_before_any_change(city: CityHall) -> None:
     assert set(sizes(city).values()) == {1024}
 
 
-def test_removed_primary_switches_over_first(city: CityHall) -> None:
+def test_removed_primary_switches_over_first(city: DeployedCity) -> None:
     """Clients wait for a switchover, not for a deleted server's lease to expire."""
     now = YearCity(city.folder, city.source)
     site = "south" if now.primary() == "records-north-1" else "north"

@@ -11,7 +11,7 @@ import pytest
 from tests.lab import census, town
 from tests.lab.command import Govcloud
 from tests.lab.conftest import TestCity
-from tests.lab.yard import LAB, Yard, active_sites
+from tests.lab.single_site import LAB, SingleSiteDeployment, active_sites
 
 pytestmark = [*LAB, pytest.mark.timeout(600)]
 
@@ -19,17 +19,19 @@ CHANGES = {"create", "update", "replace", "delete", "import", "adopt"}
 
 
 @pytest.fixture(scope="module")
-def yard(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Yard]:
+def yard(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iterator[SingleSiteDeployment]:
     """A site with what the first machine has built."""
     site = active_sites(testcity.cloud)[0]
-    yard = Yard(tmp_path_factory.mktemp("machines"), testcity.clouds_yaml, testcity.cloud, site)
+    yard = SingleSiteDeployment(tmp_path_factory.mktemp("machines"), testcity.clouds_yaml, testcity.cloud, site)
     departments = {"sm-archive": town.department("pair", "high"), "sm-bridges": town.department("idle")}
     yard.deploy(town.topology("secondtown", testcity.cloud, (site,), departments))
     yield yard
     yard.destroy()  # by the machine that can: the test below gives the yard over to it
 
 
-def test_second_machine_is_refused_rebuilds_the_state_and_changes_nothing(yard: Yard, tmp_path: Path) -> None:
+def test_second_machine_is_refused_rebuilds_the_state_and_changes_nothing(
+    yard: SingleSiteDeployment, tmp_path: Path
+) -> None:
     """A count with openstacksdk before and after shows that nothing was created, duplicated or lost."""
     key = tmp_path / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True, timeout=20)

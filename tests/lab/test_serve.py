@@ -15,8 +15,8 @@ from health.probes.patroni import read_patroni
 from inventories.components import Component
 from inventories.fleet import Host
 from tests.lab.serve.citizen import Citizen
-from tests.lab.serve.cityhall import DEPLOY_SECONDS, CityHall
-from tests.lab.yard import LAB
+from tests.lab.serve.deployed_city import DEPLOY_SECONDS, DeployedCity
+from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
 
@@ -28,16 +28,16 @@ LAG_S = 5.0
 CITIZENS = 4
 
 
-def test_deploy_again_changes_nothing_on_any_host(hall: CityHall) -> None:
+def test_deploy_again_changes_nothing_on_any_host(hall: DeployedCity) -> None:
     """A second run of every play on every host reports no changed task."""
-    ended = hall.govcloud.start("deploy", hall.path, "--yes", "--json", "--refresh").ended(DEPLOY_SECONDS)
+    ended = hall.govcloud.start("deploy", hall.path, "--yes", "--json", "--refresh").wait(DEPLOY_SECONDS)
 
     assert ended.code == 0, ended.text
     assert ended.document["configure"]["changed"] == 0, ended.text
     assert not Path("/tmp/govcloud-title-ran").exists()  # the payload in the department's title
 
 
-def test_receipt_written_at_one_site_is_read_at_the_other(hall: CityHall) -> None:
+def test_receipt_written_at_one_site_is_read_at_the_other(hall: DeployedCity) -> None:
     """The requests go through the application, with TLS that trusts only the cloud's CA."""
     north, south = (next(p for p in hall.fleet.running(Component.APP) if p.site == site) for site in ("north", "south"))
 
@@ -49,14 +49,14 @@ def test_receipt_written_at_one_site_is_read_at_the_other(hall: CityHall) -> Non
     assert (seen.site, seen.answered_by) == ("north", "south")
 
 
-def test_status_of_a_healthy_cloud_shows_the_primary(hall: CityHall) -> None:
+def test_status_of_a_healthy_cloud_shows_the_primary(hall: DeployedCity) -> None:
     """There is one primary and one synchronous standby, and one member failure is tolerated."""
     ended = hall.govcloud.run("status", hall.path, "--json", expect=None)
 
     assert ended.code == 0, ended.text
 
 
-def test_status_reports_an_unreachable_site_as_unknown_in_time(hall: CityHall) -> None:
+def test_status_reports_an_unreachable_site_as_unknown_in_time(hall: DeployedCity) -> None:
     """What cannot be observed is reported as unknown, never as healthy."""
     hall.govcloud.run("lab", "cut", hall.path, "--site", "away")
     try:
@@ -70,10 +70,10 @@ def test_status_reports_an_unreachable_site_as_unknown_in_time(hall: CityHall) -
     assert ended.seconds < 15
 
 
-def test_cutting_either_direct_link_is_hardly_noticed(hall: CityHall) -> None:
+def test_cutting_either_direct_link_is_hardly_noticed(hall: DeployedCity) -> None:
     """Traffic moves to the other link, and no receipt is lost."""
     app = next(iter(hall.fleet.running(Component.APP)))
-    with Citizen(hall.fleet, hall.keys, "lines") as citizen:
+    with Citizen(hall.fleet, hall.credentials, "lines") as citizen:
         for line in ("north-south-one", "north-south-two"):
             time.sleep(2)
             hall.govcloud.run("lab", "cut", hall.path, "--link", line)
@@ -87,27 +87,27 @@ def test_cutting_either_direct_link_is_hardly_noticed(hall: CityHall) -> None:
     assert citizen.lost(app.address) == []
 
 
-def role_of(hall: CityHall, role: str) -> Host:
+def role_of(hall: DeployedCity, role: str) -> Host:
     """Return the database server of the active sites that has a role now."""
     servers = (place for place in hall.fleet.running(Component.PATRONI) if place.active)
     return next(place for place in servers if read_patroni(hall.web, place.address).role == role)
 
 
-def test_write_is_not_acknowledged_before_the_other_site_has_it(hall: CityHall) -> None:
+def test_write_is_not_acknowledged_before_the_other_site_has_it(hall: DeployedCity) -> None:
     """A write blocks while the standby is cut off, until the standby has it or is no longer synchronous."""
     app = next(iter(hall.fleet.running(Component.APP)))
     began = time.monotonic()
     submit_form(hall.web, app.address, "before-the-copy-is-cut", "王小明")
     usual_s = time.monotonic() - began
     copy = role_of(hall, "replica")
-    hall.govcloud.run("lab", "cut", hall.path, "--host", copy.host)
+    hall.govcloud.run("lab", "cut", hall.path, "--host", copy.name)
     try:
         began = time.monotonic()
         with pytest.raises(NoAnswer):
             submit_form(hall.web, app.address, "while-the-copy-is-cut", "王小明")
         blocked_s = time.monotonic() - began
     finally:
-        hall.govcloud.run("lab", "heal", hall.path, "--host", copy.host)
+        hall.govcloud.run("lab", "heal", hall.path, "--host", copy.name)
     until = time.monotonic() + 60
     while True:
         try:
@@ -121,18 +121,18 @@ def test_write_is_not_acknowledged_before_the_other_site_has_it(hall: CityHall) 
     assert look_up_receipt(hall.web, app.address, given.number) is not None
 
 
-def dr_lag(hall: CityHall) -> tuple[int | None, float | None]:
+def dr_lag(hall: DeployedCity) -> tuple[int | None, float | None]:
     """Return how far the copy at the DR site is behind, in bytes and seconds, as `status` says it."""
     things = hall.govcloud.run("status", hall.path, "--json", expect=None).document["things"]
     server = things["postgresql"]["records-away"]["facts"]["servers"][0]
     return server["lag_bytes"], server["lag_seconds"]
 
 
-def test_dr_site_lag_is_reported_under_load(hall: CityHall) -> None:
+def test_dr_site_lag_is_reported_under_load(hall: DeployedCity) -> None:
     """The lag is small under load, grows when the links are slow, and disappears when idle."""
     with ExitStack() as crowd:
         for number in range(CITIZENS):
-            crowd.enter_context(Citizen(hall.fleet, hall.keys, f"lag-{number}"))
+            crowd.enter_context(Citizen(hall.fleet, hall.credentials, f"lag-{number}"))
         usual = [dr_lag(hall) for _ in range(5)]
         hall.govcloud.run("lab", "slow", hall.path, "--site", "away", "--latency", "150")
         try:
@@ -147,24 +147,24 @@ def test_dr_site_lag_is_reported_under_load(hall: CityHall) -> None:
     assert dr_lag(hall)[0] == 0
 
 
-def test_manually_deleted_server_is_recreated_and_configured(hall: CityHall) -> None:
+def test_manually_deleted_server_is_recreated_and_configured(hall: DeployedCity) -> None:
     """After deletion through the OpenStack API, `deploy` recreates it and it rejoins the cluster."""
     copy = role_of(hall, "replica")
     connection = hall.connect(copy.site)
-    server = next(s for s in connection.compute.servers(all_projects=True) if s.name == copy.host)
+    server = next(s for s in connection.compute.servers(all_projects=True) if s.name == copy.name)
     connection.compute.delete_server(server)
     connection.compute.wait_for_delete(server, wait=60)
 
-    ended = hall.govcloud.start("deploy", hall.path, "--yes", "--refresh", "--json").ended(DEPLOY_SECONDS)
+    ended = hall.govcloud.start("deploy", hall.path, "--yes", "--refresh", "--json").wait(DEPLOY_SECONDS)
 
     assert ended.code == 0, ended.text
     assert {row["verdict"] for row in ended.document["verify"]["rows"]} == {"pass"}
     assert read_patroni(hall.web, copy.address).role == "replica"
 
 
-def test_cluster_secrets_never_appear_in_plain_text(hall: CityHall) -> None:
+def test_cluster_secrets_never_appear_in_plain_text(hall: DeployedCity) -> None:
     """No cluster password is in a file on the operator's machine or in a command line."""
-    canaries = [text for text in hall.keys.passwords.values() if len(text) > 15]
+    canaries = [text for text in hall.credentials.passwords.values() if len(text) > 15]
     assert canaries
     words = subprocess.run(["ps", "axww", "-o", "args"], capture_output=True, text=True, timeout=30, check=True).stdout
     files = [p for root in ("/dev/shm", "/run") for p in Path(root).rglob("*govcloud*") if p.is_file()]

@@ -16,10 +16,10 @@ from health.probes.database import DatabaseLogin, query_row
 from health.probes.http_client import ProbeClient
 from tests.lab import test_restore
 from tests.lab.conftest import deployed
-from tests.lab.serve.duty import Duty
+from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.serve.year import SECONDS, YEAR, YearCity
+from tests.lab.single_site import LAB
 from tests.lab.test_restore import until
-from tests.lab.yard import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.year, pytest.mark.timeout(10800)]
 
@@ -74,19 +74,19 @@ def patches(city: YearCity) -> None:
 
 def stolen_secrets(city: YearCity) -> None:
     """Everything is renewed, with a kill -9 on the way; certificate, password and key from before are refused."""
-    old, folders = replace(city).keys, [city.folder / f"{age}-{time.time_ns()}" for age in ("old", "new")]
+    old, folders = replace(city).credentials, [city.folder / f"{age}-{time.time_ns()}" for age in ("old", "new")]
     city.run("inventory", "--out", folders[0])
     with city.used("secrets, first stage"):
         assert city.run("secrets renew", "all", "--step", "--yes", "--json").document["stage"] == "announce"
     with city.used("secrets, other stages"):
         started = city.govcloud.start("secrets", "renew", city.path, "--yes")
-        started.told("Patroni:")
+        started.wait_for_stderr("Patroni:")
         started.signal(signal.SIGKILL)
-        started.ended()
+        started.wait()
         assert city.run("secrets renew", "--yes", "--json").document["stage"] is None
     now = replace(city)
     stolen, member = (
-        replace(old, ca_certificate=now.keys.ca_certificate),
+        replace(old, ca_certificate=now.credentials.ca_certificate),
         now.fleet.etcd_clusters()["quorum"][0].address,
     )
     login = DatabaseLogin(now.fleet.patroni_clusters()["records"][0].address, "permits", "permits")
@@ -94,7 +94,7 @@ def stolen_secrets(city: YearCity) -> None:
         lambda keys: etcd.read_etcd(ProbeClient(keys, 3), member),
         lambda keys: query_row(login, keys, "SELECT 1", (), 3),
     ):
-        use(now.keys)
+        use(now.credentials)
         with pytest.raises(NoAnswer):
             use(stolen)
     city.run("inventory", "--out", folders[1])
@@ -113,7 +113,7 @@ def missed_renewal(city: YearCity) -> None:
         place = city.fleet.of_kind(kind)[0]
         show = "timeout 5 openssl s_client -cert host.crt -key host.key -connect {}:{} </dev/null 2>&- | openssl x509"
         for port in (*ports, *(["5432 -starttls postgres"] if kind == "postgresql" else ())):
-            city.on(place.host, f"{tls}; {show.format(place.address, port)} | cmp - host.crt")
+            city.on(place.name, f"{tls}; {show.format(place.address, port)} | cmp - host.crt")
 
 
 def new_flavor_and_volume(city: YearCity) -> None:
@@ -134,10 +134,10 @@ def site_lost_in_a_rolling_change(city: YearCity) -> None:
         city.on(f"quorum-{site}-1", "touch /run/reboot-required; govcloud-patch report")
     with city.used("a site lost in a rolling change", 60):
         started = city.govcloud.start("deploy", city.path, "--yes", "--json")
-        first = started.told("host 1/3").split()[-1].split("-")[1]
+        first = started.wait_for_stderr("host 1/3").split()[-1].split("-")[1]
         city.run("lab cut", "--site", "north" if first == "away" else "away")
         try:
-            ended = started.ended(SECONDS)
+            ended = started.wait(SECONDS)
         finally:
             city.run("lab heal")
         assert (ended.code, len(ended.document["patch"]["waiting"])) == (5, 3), ended.text
@@ -229,7 +229,7 @@ def site_dark_for_long(city: YearCity) -> None:
 
 def dr_site_leads_for_long(city: YearCity) -> None:
     """It has backups of its own while the city is off, and fails back although the city's WAL is long gone."""
-    duty = Duty(city.govcloud, city.path, {"second": city.folder / "second"})
+    duty = OnCallOperator(city.govcloud, city.path, {"second": city.folder / "second"})
     city.run("lab power off", "--site=north", "--site=south")
     duty.recover(1, "north", "south")
     outrun_slots(city, test_restore.DR)

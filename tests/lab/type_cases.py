@@ -8,19 +8,19 @@ from typing import Any
 
 from openstack.exceptions import NotFoundException
 
-from tests.lab.type_world import PUBLIC_KEY, Inputs, Seen, World
+from tests.lab.type_world import PUBLIC_KEY, Inputs, ResourceFactory, Seen
 
 
 @dataclass(frozen=True)
-class Case:
+class ResourceTypeCase:
     """A test case. `seen` maps a change ({} for none) to the expected state; `lasting` means undeletable (quotas)."""
 
     type: str
     inputs: Inputs
     see: Seen
-    made: Callable[[World], Any]
+    made: Callable[[ResourceFactory], Any]
     changes: Inputs = field(default=lambda _world: {})
-    changed: Callable[[World], Any] | None = None
+    changed: Callable[[ResourceFactory], Any] | None = None
     lasting: bool = False
 
 
@@ -95,11 +95,11 @@ def _network_quota(connection: Any, id_: str) -> Any:
     return connection.network.get_quota(id_.split("/", maxsplit=1)[0]).networks
 
 
-def _route_inputs(world: World) -> dict[str, Any]:
+def _route_inputs(world: ResourceFactory) -> dict[str, Any]:
     return {"routerId": world.router, "destinationCidr": "10.210.0.0/24", "nextHop": "10.201.0.250"}
 
 
-def _server_inputs(world: World) -> dict[str, Any]:
+def _server_inputs(world: ResourceFactory) -> dict[str, Any]:
     return {
         "flavorId": world.flavors[0],
         "imageId": world.image,
@@ -111,18 +111,18 @@ def _server_inputs(world: World) -> dict[str, Any]:
     }
 
 
-def _rule_inputs(world: World) -> dict[str, Any]:
+def _rule_inputs(world: ResourceFactory) -> dict[str, Any]:
     ports = {"portRangeMin": 443, "portRangeMax": 443, "protocol": "tcp", "remoteIpPrefix": "10.0.0.0/8"}
     return {"securityGroupId": world.security_group, "direction": "ingress", "ethertype": "IPv4", **ports}
 
 
-def _image_inputs(world: World) -> dict[str, Any]:
+def _image_inputs(world: ResourceFactory) -> dict[str, Any]:
     formats = {"containerFormat": "bare", "diskFormat": "raw", "localFilePath": world.image_file}
     return {**formats, "minDiskGb": 1, "properties": {"use": "test", "old": "1"}, "tags": ["x"]}
 
 
 CASES = (
-    Case(
+    ResourceTypeCase(
         "openstack:identity/project:Project",
         lambda _: {"description": "one", "tags": ["b", "a"]},
         lambda connection, id_: (
@@ -133,7 +133,7 @@ CASES = (
         changes=lambda _: {"description": "two", "enabled": False, "tags": ["c"]},
         changed=lambda _: ("two", False, ["c"]),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:identity/user:User",
         lambda world: {"password": "a long-enough secret", "defaultProjectId": world.project, "description": "one"},
         _shown("identity", "user", "description", "default_project_id", "is_enabled"),
@@ -141,7 +141,7 @@ CASES = (
         changes=lambda _: {"password": "another long secret", "description": "two", "enabled": False},
         changed=lambda world: ("two", world.project, False),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:identity/groupV3:GroupV3",
         lambda _: {"description": "one"},
         _shown("identity", "group", "description"),
@@ -149,7 +149,7 @@ CASES = (
         changes=lambda _: {"description": "two"},
         changed=lambda _: ("two",),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:identity/role:Role",
         lambda world: {"name": world.name("role")},
         _shown("identity", "role", "name"),
@@ -157,19 +157,19 @@ CASES = (
         changes=lambda world: {"name": world.name("renamed")},
         changed=lambda world: (world.name("renamed"),),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:identity/roleAssignment:RoleAssignment",
         lambda world: {"projectId": world.project, "groupId": world.group, "roleId": world.role},
         _assignment,
         made=lambda _: 1,
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:identity/userMembershipV3:UserMembershipV3",
         lambda world: {"userId": world.user, "groupId": world.group},
         _membership,
         made=lambda world: [world.user],
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:compute/flavor:Flavor",
         lambda _: {"ram": 192, "vcpus": 1, "disk": 1, "extraSpecs": {"hw:a": "1", "hw:b": "2"}, "description": "one"},
         _flavor,
@@ -177,19 +177,19 @@ CASES = (
         changes=lambda _: {"extraSpecs": {"hw:b": "3"}, "description": "two"},
         changed=lambda _: (192, "two", {"hw:b": "3"}),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:compute/keypair:Keypair",
         lambda _: {"publicKey": PUBLIC_KEY},
         _shown("compute", "keypair", "public_key"),
         made=lambda _: (PUBLIC_KEY,),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:compute/serverGroup:ServerGroup",
         lambda _: {"policies": "anti-affinity", "rules": {"maxServerPerHost": 2}},
         _shown("compute", "server_group", "policy", "rules"),
         made=lambda _: ("anti-affinity", {"max_server_per_host": 2}),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:compute/instance:Instance",
         _server_inputs,
         _server,
@@ -208,13 +208,13 @@ CASES = (
             *("SHUTOFF", world.name("renamed"), world.name("small"), {"tier": "db"}, ["default"], ["c"]),
         ),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:compute/volumeAttach:VolumeAttach",
         lambda world: {"instanceId": world.server, "volumeId": world.volume},
         _attachment,
         made=lambda world: ([world.volume], "in-use"),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:compute/quotaSetV2:QuotaSetV2",
         lambda world: {"projectId": world.project, "cores": 7, "instances": 3},
         _quota("compute", "cores"),
@@ -223,7 +223,7 @@ CASES = (
         changed=lambda _: 9,
         lasting=True,
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:blockstorage/volume:Volume",
         lambda _: {"size": 1, "description": "one", "metadata": {"a": "1"}},
         _shown("block_storage", "volume", "size", "description", "metadata"),
@@ -231,7 +231,7 @@ CASES = (
         changes=lambda _: {"size": 2, "description": "two", "metadata": {"b": "2"}},
         changed=lambda _: (2, "two", {"b": "2"}),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:blockstorage/quoteSetV3:QuoteSetV3",
         lambda world: {"projectId": world.project, "volumes": 7},
         _quota("block_storage", "volumes"),
@@ -240,7 +240,7 @@ CASES = (
         changed=lambda _: 9,
         lasting=True,
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/network:Network",
         lambda world: {"description": "one", "tags": ["a"], "tenantId": world.project, "mtu": 1400},
         _shown("network", "network", "description", "tags", "project_id", "mtu", "is_shared"),
@@ -248,7 +248,7 @@ CASES = (
         changes=lambda _: {"description": "two", "tags": ["b"], "mtu": 1300, "shared": True},
         changed=lambda world: ("two", ["b"], world.project, 1300, True),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/subnet:Subnet",
         lambda world: {
             "networkId": world.network,
@@ -268,7 +268,7 @@ CASES = (
         },
         changed=lambda _: (None, [{"start": "10.203.0.10", "end": "10.203.0.30"}], [], False),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/router:Router",
         lambda world: {"externalNetworkId": world.pool_id, "description": "one", "tags": ["a"]},
         lambda connection, id_: (
@@ -279,19 +279,19 @@ CASES = (
         changes=lambda _: {"description": "two", "tags": []},
         changed=lambda _: (True, "two", []),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/routerInterface:RouterInterface",
         lambda world: {"routerId": world.bare_router, "portId": world.inner_port},
         _interface,
         made=lambda world: (world.bare_router, world.subnet),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/routerRoute:RouterRoute",
         _route_inputs,
         _route,
         made=lambda _: [("10.210.0.0/24", "10.201.0.250")],
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/secGroup:SecGroup",
         lambda _: {"description": "one", "tags": ["a"], "deleteDefaultRules": True},
         lambda connection, id_: (
@@ -302,13 +302,13 @@ CASES = (
         changes=lambda _: {"description": "two", "tags": ["b"]},
         changed=lambda _: ("two", ["b"], 0),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/secGroupRule:SecGroupRule",
         _rule_inputs,
         _shown("network", "security_group_rule", "port_range_max", "protocol", "remote_ip_prefix", "direction"),
         made=lambda _: (443, "tcp", "10.0.0.0/8", "ingress"),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/port:Port",
         lambda world: {
             "networkId": world.network,
@@ -336,7 +336,7 @@ CASES = (
         },
         changed=lambda _: ("10.201.0.78", [], 0, ""),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/floatingIp:FloatingIp",
         lambda world: {"pool": world.pool, "description": world.name("floating"), "tags": ["a"]},
         lambda connection, id_: (
@@ -347,7 +347,7 @@ CASES = (
         changes=lambda world: {"description": world.name("changed"), "tags": []},
         changed=lambda world: (world.pool_id, world.name("changed"), []),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/floatingIpAssociate:FloatingIpAssociate",
         lambda world: {"floatingIp": world.floating.outputs["address"], "portId": world.ports[0]},
         _association,
@@ -355,7 +355,7 @@ CASES = (
         changes=lambda world: {"portId": world.ports[1]},
         changed=lambda world: world.ports[1],
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/quotaV2:QuotaV2",
         lambda world: {"projectId": world.project, "network": 7},
         _network_quota,
@@ -364,7 +364,7 @@ CASES = (
         changed=lambda _: 9,
         lasting=True,
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:networking/rbacPolicyV2:RbacPolicyV2",
         lambda world: {
             "action": "access_as_shared",
@@ -377,7 +377,7 @@ CASES = (
         changes=lambda _: {"targetTenant": "f" * 32},
         changed=lambda world: (world.network, "f" * 32),
     ),
-    Case(
+    ResourceTypeCase(
         "openstack:images/image:Image",
         _image_inputs,
         lambda connection, id_: (

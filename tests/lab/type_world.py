@@ -14,7 +14,7 @@ SECONDS = 300.0
 PUBLIC_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGJuY2RlZmdoaWprbG1ub3BxcnN0dXZ3eHl6MDEyMzQ1 test"
 
 
-class World:
+class ResourceFactory:
     """A factory that creates prefixed resources on first use and deletes them in reverse order."""
 
     def __init__(self, provider: OpenStackProvider, connection: Any, prefix: str, folder: Path) -> None:
@@ -143,6 +143,6 @@ class World:
         return self.make("openstack:blockstorage/volume:Volume", name=self.name("base"), size=1).id
 
 
-Inputs = Callable[[World], dict[str, Any]]
+Inputs = Callable[[ResourceFactory], dict[str, Any]]
 Seen = Callable[[Any, str], Any]
 """Reads an object through openstacksdk: connection, id -> what matters of it, None when it is gone."""

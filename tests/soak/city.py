@@ -18,9 +18,9 @@ from inventories.operator_credentials import issue_operator_credentials
 from lab import power
 from lab.injector import LabInjector
 from lab.layout import resolve_layout
-from tests.lab.command import Ended, Started
+from tests.lab.command import CommandResult, RunningCommand
 from tests.lab.conftest import deployed
-from tests.lab.serve.cityhall import CityHall
+from tests.lab.serve.deployed_city import DeployedCity
 from tests.soak.endpoints import Endpoint
 from topology.load import load_cloud
 
@@ -43,12 +43,12 @@ class LabCity:
         self.web = ProbeClient(self._keys, 3.0)
         self._ca_file = scratch / "ca.crt"
         self._ca_file.write_text(self._keys.ca_certificate)
-        self._app = self.fleet.running(Component.APP)[0].variables
+        self._app = self.fleet.running(Component.APP)[0]._variables
         self.database = str(self._app["app_database"])
         self.scope = next(
             host.service
-            for host in self.fleet.hosts_with("patroni_databases")
-            if any(one["name"] == self.database for one in host.variables["patroni_databases"])
+            for host in self.fleet.running(Component.PATRONI)
+            if any(one["name"] == self.database for one in host._variables["patroni_databases"])
         )
 
     @property
@@ -60,13 +60,13 @@ class LabCity:
     def etcd_hosts(self) -> tuple[Host, ...]:
         """The etcd members that hold the lease of the active sites' cluster."""
         primary_candidate = next(host for host in self.database_hosts if host.active)
-        return tuple(self.find_host(member["name"]) for member in primary_candidate.variables["patroni_etcd"])
+        return tuple(self.find_host(member["name"]) for member in primary_candidate._variables["patroni_etcd"])
 
     @property
     def backup_hosts(self) -> tuple[str, ...]:
         """The repositories of the active sites' cluster. The first one starts its backups without a delay."""
         member = next(host for host in self.database_hosts if host.active)
-        return tuple(repository["name"] for repository in member.variables.get("backup_repositories", ()))
+        return tuple(repository["name"] for repository in member._variables.get("backup_repositories", ()))
 
     @property
     def proxies(self) -> tuple[Endpoint, ...]:
@@ -80,10 +80,10 @@ class LabCity:
     @property
     def servers(self) -> tuple[Endpoint, ...]:
         """PostgreSQL's own port on every database host."""
-        return tuple(self._build_endpoint(host.host, host.address, POSTGRESQL_PORT) for host in self.database_hosts)
+        return tuple(self._build_endpoint(host.name, host.address, POSTGRESQL_PORT) for host in self.database_hosts)
 
     def find_host(self, name_or_address: str) -> Host:
-        return next(host for host in self.fleet.hosts if name_or_address in {host.host, host.address})
+        return next(host for host in self.fleet.hosts if name_or_address in {host.name, host.address})
 
     def run_on(self, host: str, *argv: str, timeout_s: float = 120.0) -> str:
         """Run a command as root on a host, whatever is cut, and return its output. Raises OutsideFailed."""
@@ -101,9 +101,9 @@ class LabCity:
         """Power off a host without noting a fault in the lab, because the product is expected to start it again."""
         power.power_off(self.cloud, self.place, power.PowerTargets(hosts=(host,)))
 
-    def run_govcloud(self, command: str, *options: str, timeout_s: float = 900.0) -> Ended:
+    def run_govcloud(self, command: str, *options: str, timeout_s: float = 900.0) -> CommandResult:
         """Run a govcloud command on this city's topology."""
-        return Started((*command.split(), str(self.path), *options), self.environ).ended(timeout_s)
+        return RunningCommand((*command.split(), str(self.path), *options), self.environ).wait(timeout_s)
 
     def _build_endpoint(self, name: str, address: str, port: int) -> Endpoint:
         user = str(self._app["app_database_user"])
@@ -118,7 +118,7 @@ def open_city(topology: Path | None, environ: Mapping[str, str] = os.environ) ->
         if topology:
             yield LabCity(topology.absolute(), environ, Path(name))
             return
-        with deployed(CityHall(Path(name), TOPOLOGY)) as hall:
+        with deployed(DeployedCity(Path(name), TOPOLOGY)) as hall:
             yield LabCity(hall.path, hall.govcloud.environ, Path(name))
 
 

@@ -78,14 +78,14 @@ def observe_roles(city: LabCity) -> Roles:
     standbys = [
         host for host in candidates if city.web.get(f"https://{host.address}:{PATRONI_PORT}/sync").status == 200
     ]
-    require(standbys, f"{primary.host} has no synchronous standby")
+    require(standbys, f"{primary.name} has no synchronous standby")
     # The sync key can be left over from before a failure, so ask PostgreSQL as well.
     streaming = city.run_sql_on(
-        primary.host, "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'"
+        primary.name, "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'"
     )
-    require(standbys[0].host in streaming.split(), f"commits on {primary.host} do not wait for {standbys[0].host}")
+    require(standbys[0].name in streaming.split(), f"commits on {primary.name} do not wait for {standbys[0].name}")
     for proxy in city.proxies[1:]:
-        require(find_primary(city, proxy) == (primary, timeline), f"{proxy.name} does not route to {primary.host}")
+        require(find_primary(city, proxy) == (primary, timeline), f"{proxy.name} does not route to {primary.name}")
     for member in city.etcd_hosts:
         etcd.get(city.web, member.address, f"/service/{city.scope}/leader")
     return Roles(primary, standbys[0], timeline)
@@ -106,7 +106,7 @@ def wait_for_replay(city: LabCity, timeout_s: float) -> None:
 
 def find_agent_hosts(city: LabCity) -> list[str]:
     """Return the running hosts on which the failover agent is installed."""
-    hosts = dict.fromkeys(host.host for host in (*city.etcd_hosts, *city.database_hosts))
+    hosts = dict.fromkeys(host.name for host in (*city.etcd_hosts, *city.database_hosts))
     return [host for host in hosts if not city.injector.is_off(host) and city.has_unit(host, AGENT_UNIT)]
 
 

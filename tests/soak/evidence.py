@@ -24,9 +24,9 @@ def save_evidence(load: Load, folder: Path, since_epoch: float, transcript: Sequ
     journalctl = ("journalctl", f"--since=@{since_epoch:.0f}", "--output=short-iso-precise", "--no-pager")
     for host in city.fleet.hosts:
         # Read from outside, so that it works for a host that is off, too.
-        machine = find_machine(load_sites(city.cloud, city.place), host.host)
+        machine = find_machine(load_sites(city.cloud, city.place), host.name)
         try:
             text = run_command(*journalctl, f"--directory={machine.root}/var/log/journal", seconds=60)
         except OutsideFailed as error:
             text = f"The journal cannot be read: {error}\n"
-        (folder / f"{host.host}.log").write_text(text)
+        (folder / f"{host.name}.log").write_text(text)

@@ -68,7 +68,7 @@ def find_service_restored(acknowledgements: Sequence[Acknowledgement], old_timel
 @contextmanager
 def lose_primary(city: LabCity, roles: Roles, fault: str) -> Iterator[None]:
     """Cut the primary's site or power off its host for the length of the block."""
-    target = ("cut", "site", roles.primary.site) if fault == "site-cut" else ("power", "host", roles.primary.host)
+    target = ("cut", "site", roles.primary.site) if fault == "site-cut" else ("power", "host", roles.primary.name)
     try:
         city.injector.inject(*target)
         yield

@@ -41,11 +41,11 @@ class NotApplicable(Exception):
 
 
 def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
-    units = {host.host: _list_units(city, host.host) for host in city.fleet.hosts}
+    units = {host.name: _list_units(city, host.name) for host in city.fleet.hosts}
     units = {host: names for host, names in units.items() if names}
-    units[PRIMARY] = units[STANDBY] = units[roles.primary.host]
+    units[PRIMARY] = units[STANDBY] = units[roles.primary.name]
     disks = [
-        host.host for host in city.fleet.hosts if "disk_path" in host.variables or "etcd_cluster" in host.variables
+        host.name for host in city.fleet.hosts if "disk_path" in host._variables or "etcd_cluster" in host._variables
     ]
     links = {name: line.ends for name, line in cut.load_wiring(city.place).links.items()}
     return FaultTargets(units, disks, city.fleet.sites, links)
@@ -96,7 +96,7 @@ class FaultRound:
         try:
             for target in fault.targets:
                 role = self._roles.get(target)
-                name = target if role is None else role.site if fault.kind.startswith("site") else role.host
+                name = target if role is None else role.site if fault.kind.startswith("site") else role.name
                 self._inject(fault, name, self._undo.setdefault(index, []))
                 self.log.append(f"{stamp} {fault.kind} {fault.unit} {name}")
         except NotApplicable as reason:
@@ -125,7 +125,7 @@ class FaultRound:
             self.stopped_hosts.append(name)
         elif fault.kind == "disk-full":
             undo.append(partial(self._remove_filler, name))
-            self._fillers[name] = f"{self._city.find_host(name).variables.get('disk_path', '/var/lib')}/{FILLER}"
+            self._fillers[name] = f"{self._city.find_host(name)._variables.get('disk_path', '/var/lib')}/{FILLER}"
             self._city.run_on(name, "bash", "-c", FILL_DISK_SCRIPT, "fill", self._fillers[name])
         else:
             self._break_process(fault, name, undo)
@@ -134,7 +134,7 @@ class FaultRound:
         """Thaw a site's hosts before it loses power: the lab would otherwise boot them into a frozen control group."""
         for host in self._city.fleet.hosts:
             if host.site == site:
-                self._city.injector.heal("freeze", "host", host.host)
+                self._city.injector.heal("freeze", "host", host.name)
 
     def _break_process(self, fault: PlannedFault, host: str, undo: list[Undo]) -> None:
         pids = self._find_pids(host, fault.unit)

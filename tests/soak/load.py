@@ -48,7 +48,7 @@ class Load:
         wait_for(probe, READY_TIMEOUT_S, pause_s=0.1)
 
     def verify_primary(self, roles: Roles) -> CheckResult:
-        server = next(one for one in self.city.servers if one.name == roles.primary.host)
+        server = next(one for one in self.city.servers if one.name == roles.primary.name)
         return wait_for(lambda: self.checker.verify(server), READY_TIMEOUT_S)
 
 

@@ -42,7 +42,7 @@ def time_rejoin(load: Load) -> float:
 def time_new_replica(load: Load) -> float:
     """Discard the standby's data, and return the time until it is the synchronous standby again."""
     city = load.city
-    standby = wait_for_roles(city, TIMEOUT_S).standby.host
+    standby = wait_for_roles(city, TIMEOUT_S).standby.name
     started_at, started_epoch = time.monotonic(), time.time()
     city.run_on(standby, "patronictl", "reinit", city.scope, standby, "--force")
 
@@ -80,7 +80,7 @@ OPERATIONS: dict[str, Callable[[Load], float]] = {
 
 def wait_until_settled(city: LabCity) -> None:
     """Wait for replication and archiving to catch up, so that no operation is charged for the work before it."""
-    primary = wait_for_roles(city, TIMEOUT_S).primary.host
+    primary = wait_for_roles(city, TIMEOUT_S).primary.name
     city.run_sql_on(primary, "CHECKPOINT", timeout_s=TIMEOUT_S)
     cluster.wait_for_replay(city, TIMEOUT_S)
     backlog = ("sh", "-c", ARCHIVE_BACKLOG)

@@ -33,7 +33,7 @@ def endpoint(server: Server) -> Endpoint:
     ca_file = server.folder / "ca.crt"
     ca_file.write_text(AUTHORITY.certificate)
     made = Endpoint("local", "127.0.0.1", server.port, DATABASE, USER, PASSWORD, ca_file)
-    server.wait_for_nobody(wanted=False)
+    server.require_missing_standby(wanted=False)
     create_tables(made, 1)
     with made.connect() as connection:
         connection.execute(SETUP.encode())
@@ -100,7 +100,7 @@ def test_run_without_any_acknowledgement_does_not_pass(endpoint: Endpoint) -> No
 
 def test_commit_whose_synchronous_wait_is_cancelled_is_not_acknowledged(server: Server, endpoint: Endpoint) -> None:
     """PostgreSQL reports success and the row is visible, but no standby has it."""
-    server.wait_for_nobody(wanted=True)
+    server.require_missing_standby(wanted=True)
     writer = Writer([endpoint], count(), 30.0)
     writer.start()
     server.wait_until("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", 1)

@@ -8,7 +8,7 @@ from pathlib import Path
 import yaml
 
 from lab.stock.layout import GATEWAY
-from tests.lab.command import Ended
+from tests.lab.command import CommandResult
 from tests.stock.conftest import STOCK, StockSite
 
 pytestmark = STOCK
@@ -29,7 +29,7 @@ def write_town(stock: StockSite, folder: Path, without: Collection[str]) -> Path
     return path
 
 
-def remarks(ended: Ended) -> dict[str, list[str]]:
+def remarks(ended: CommandResult) -> dict[str, list[str]]:
     """Return what preflight found, by each check that did not pass."""
     rows = ended.document["sites"][SITE].items()
     return {

@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 from tests.lab import census
-from tests.lab.command import Ended, Govcloud
+from tests.lab.command import CommandResult, Govcloud
 from tests.lab.login import wait_until
 from tests.stock.conftest import STOCK, StockSite
 
@@ -31,7 +31,7 @@ def test_cloud_is_built_its_host_configured_and_nothing_left(stock: StockSite, t
     memory = Path(tempfile.mkdtemp(dir="/dev/shm", prefix="gc-"))  # short: ssh keeps sockets there
     govcloud = Govcloud(stock.home, stock.clouds_yaml, XDG_RUNTIME_DIR=str(memory))
 
-    def step(*words: str) -> Ended:
+    def step(*words: str) -> CommandResult:
         ended = govcloud.run(*words[:1], town, *words[1:], limit=LIMIT)
         print(f"{' '.join(words)}: {ended.seconds / 60:.1f} min")
         return ended
@@ -44,7 +44,7 @@ def test_cloud_is_built_its_host_configured_and_nothing_left(stock: StockSite, t
         killed = govcloud.start("deploy", town, "--yes")
         wait_until("no key is used", lambda: keys(memory), LIMIT)
         assert killed.signal(signal.SIGKILL)
-        killed.ended()
+        killed.wait()
         wait_until("a key outlived the command", lambda: not keys(memory))
 
         assert "packages-pier-1" in step("deploy", "--yes").out

@@ -21,7 +21,7 @@ def load_cases(name: str) -> list[dict[str, Any]]:
     return table
 
 
-def flagship(folder: Path, changes: dict[str, Any]) -> Path:
+def write_quanzhou(folder: Path, changes: dict[str, Any]) -> Path:
     """Write the modified topology and its images into a folder. None deletes a value; `+` appends to a list."""
     data = copy.deepcopy(QUANZHOU_DATA)
     # List items are deleted from the end, so that the indexes of the remaining changes stay valid.

@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 import yaml
 
-from tests.topology.town import BAD, shipped, town
+from tests.topology.town import BAD, list_shipped_topologies, write_town
 from topology.addressing.ledger_rules import LEDGER_RULES
 from topology.diagnostics.findings import Severity
 from topology.formats.catalogue import RULES
@@ -78,7 +78,7 @@ def test_bad_topologies_number_at_least_sixty() -> None:
     assert len(FILES) >= 60
 
 
-@pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_shipped_topologies(), ids=lambda path: path.stem)
 def test_shipped_topology_has_no_findings(path: Path) -> None:
     """Valid topologies pass, as a control for the tests above."""
     reading = read(path)
@@ -89,7 +89,7 @@ def test_shipped_topology_has_no_findings(path: Path) -> None:
 
 def test_town_has_no_findings(tmp_path: Path) -> None:
     """The base topology that other tests modify is valid."""
-    assert read(town(tmp_path)).findings == ()
+    assert read(write_town(tmp_path)).findings == ()
 
 
 @pytest.mark.parametrize(

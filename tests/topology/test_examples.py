@@ -13,7 +13,7 @@ from commands.registration import run_cli
 from inventories.derive import derive_inventory
 from inventories.hosts import build_host_registry
 from tests.docs.examples import CLOUDS, PAGE, refreshed
-from tests.topology.town import ROOT, shipped
+from tests.topology.town import ROOT, list_shipped_topologies
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
@@ -150,6 +150,6 @@ def test_examples_page_is_up_to_date() -> None:
     """Run `make docs` to update the page."""
     text = PAGE.read_text(encoding="utf-8")
 
-    assert {FOLDER / name for name in CLOUDS} == {*shipped(), example_path("zhejiang")}
+    assert {FOLDER / name for name in CLOUDS} == {*list_shipped_topologies(), example_path("zhejiang")}
     assert refreshed(text) == text
     assert refreshed(text.replace("+ 1 | 3,340 |", "+ 1 | 3,341 |")) == text

@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from govcloud.errors import InputInvalid, TopologyInvalid
-from tests.topology.town import TOWN, city, town
+from tests.topology.town import TOWN, render_large_topology, write_town
 from topology.load import Reading, load_cloud, read
 
 VALID_DATA: dict[str, Any] = yaml.safe_load(TOWN)
@@ -106,7 +106,7 @@ def test_braces_outside_titles_are_always_refused(path: tuple[Any, ...]) -> None
 
 def test_load_cloud_of_good_topology_returns_the_cloud(tmp_path: Path) -> None:
     """Values are typed and keep the order of the file."""
-    cloud = load_cloud(town(tmp_path))
+    cloud = load_cloud(write_town(tmp_path))
 
     assert cloud.name == "smalltown"
     assert list(cloud.sites) == ["east", "west"]
@@ -117,7 +117,7 @@ def test_load_cloud_of_good_topology_returns_the_cloud(tmp_path: Path) -> None:
 
 def test_load_cloud_of_bad_topology_raises_every_error_at_once(tmp_path: Path) -> None:
     """YAML, schema, reference and check errors are reported in one run, in file order."""
-    path = town(
+    path = write_town(
         tmp_path,
         ("city: home", "city: no"),
         ("role: dr", "role: passive"),
@@ -152,8 +152,8 @@ def test_load_cloud_of_missing_file_raises_input_invalid(tmp_path: Path) -> None
 
 def test_read_of_good_topology_gives_files_and_digest(tmp_path: Path) -> None:
     """The digest covers the file contents, including comments."""
-    first = read(town(tmp_path))
-    second = read(town(tmp_path, ("cloud: smalltown", "cloud: smalltown # a comment")))
+    first = read(write_town(tmp_path))
+    second = read(write_town(tmp_path, ("cloud: smalltown", "cloud: smalltown # a comment")))
 
     assert first.files == (tmp_path / "town.yaml",)
     assert first.cloud == second.cloud
@@ -162,7 +162,7 @@ def test_read_of_good_topology_gives_files_and_digest(tmp_path: Path) -> None:
 
 def test_read_keeps_the_positions_of_a_valid_topology(tmp_path: Path) -> None:
     """Later checks can report the line of any value."""
-    places = read(town(tmp_path)).places
+    places = read(write_town(tmp_path)).places
 
     assert str(places.value(("links", 0, "between", 1))).endswith("town.yaml:7:22")
     assert str(places.key(("sites", "west"))).endswith("town.yaml:5:3")
@@ -170,7 +170,7 @@ def test_read_keeps_the_positions_of_a_valid_topology(tmp_path: Path) -> None:
 
 def test_cloud_written_as_json_loads_as_the_same_cloud(tmp_path: Path) -> None:
     """Durations and networks are serialized in topology syntax."""
-    cloud = load_cloud(town(tmp_path))
+    cloud = load_cloud(write_town(tmp_path))
     path = tmp_path / "again.yaml"
     path.write_text(cloud.model_dump_json(exclude_none=True))
 
@@ -181,6 +181,6 @@ def test_cloud_written_as_json_loads_as_the_same_cloud(tmp_path: Path) -> None:
 def test_large_topology_loads_without_findings(tmp_path: Path) -> None:
     """A file with 500 departments loads."""
     path = tmp_path / "city.yaml"
-    path.write_text(city(500), encoding="utf-8")
+    path.write_text(render_large_topology(500), encoding="utf-8")
 
     assert len(load_cloud(path).departments) == 500

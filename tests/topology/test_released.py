@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from tests.topology.changes import flagship
-from tests.topology.town import town
+from tests.topology.changes import write_quanzhou
+from tests.topology.town import write_town
 from topology.load import load_cloud
 from topology.validate import validate
 
@@ -32,7 +32,7 @@ def failing_ids(path: Path) -> list[str]:
 
 def test_service_outside_its_department_sites_fails_validation_but_loads(tmp_path: Path) -> None:
     """The first release built such a cloud without the server that had no project, but did not configure it."""
-    path = town(tmp_path, ("sites: [east, west]", "sites: [east]"))
+    path = write_town(tmp_path, ("sites: [east, west]", "sites: [east]"))
 
     assert failing_ids(path) == ["T535"]
     assert load_cloud(path).services["records"].placement == {"east": 1, "west": 1}
@@ -58,4 +58,4 @@ def test_cloud_with_only_required_keys_is_accepted(tmp_path: Path) -> None:
 )
 def test_questionable_topology_is_still_accepted(changes: dict[str, Any], tmp_path: Path) -> None:
     """A topology that may have worked with the first release gets at most a warning."""
-    assert failing_ids(flagship(tmp_path, changes)) == []
+    assert failing_ids(write_quanzhou(tmp_path, changes)) == []

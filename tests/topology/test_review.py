@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from tests.topology.changes import flagship, load_cases
-from tests.topology.town import shipped
+from tests.topology.changes import load_cases, write_quanzhou
+from tests.topology.town import list_shipped_topologies
 from topology.formats.catalogue import RULES
 from topology.formats.render import build_document, list_notes
 from topology.formats.sarif import render_sarif
@@ -22,7 +22,7 @@ FILE_RULES = {"T612", "T613"}
 
 
 def review_ids(folder: Path, changes: dict[str, Any]) -> set[str]:
-    return {finding.id for finding in validate([flagship(folder, changes)]).findings}
+    return {finding.id for finding in validate([write_quanzhou(folder, changes)]).findings}
 
 
 @pytest.mark.parametrize("case", load_cases("mistakes"), ids=lambda case: case["what"])
@@ -57,7 +57,7 @@ def test_every_review_rule_has_a_boundary_case() -> None:
     assert {case["rule"] for case in load_cases("limits")} | FILE_RULES == {review.rule.id for review in REVIEW_RULES}
 
 
-@pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_shipped_topologies(), ids=lambda path: path.stem)
 def test_shipped_topology_passes_the_review(path: Path) -> None:
     """The examples have no findings."""
     assert validate([path]).findings == []
@@ -65,7 +65,7 @@ def test_shipped_topology_passes_the_review(path: Path) -> None:
 
 def test_symlinked_image_is_checked_by_its_target(tmp_path: Path) -> None:
     """A symlink out of the folder is reported with its target, and so is a qcow2 file declared as raw."""
-    path = flagship(tmp_path / "cloud", {})
+    path = write_quanzhou(tmp_path / "cloud", {})
     image = tmp_path / "cloud" / "images" / "debian-12.yaml"
     image.replace(tmp_path / "elsewhere")
     image.symlink_to(tmp_path / "elsewhere")
@@ -84,7 +84,7 @@ def test_review_without_systemd_reports_schedules_as_unchecked(tmp_path: Path, m
     """Without systemd-analyze, an invalid schedule yields a note instead of a finding."""
     monkeypatch.setitem(calendars._CLEAN_ENV, "PATH", str(tmp_path))
     monkeypatch.setenv("PATH", str(tmp_path))
-    path_with_bad_schedule = flagship(tmp_path, {"drills.weekly-site-loss.schedule": "Sat 25:00"})
+    path_with_bad_schedule = write_quanzhou(tmp_path, {"drills.weekly-site-loss.schedule": "Sat 25:00"})
 
     checked = validate([path_with_bad_schedule])
 
@@ -99,7 +99,7 @@ def build_acceptance(rule: str, at: str, until: str = "2027-06-30") -> dict[str,
 
 def test_accepted_warning_is_suppressed_until_it_expires(tmp_path: Path) -> None:
     """Strict validation passes on the last day; a day later it reports the warning and the expiry."""
-    path = flagship(tmp_path, {"links.1.duct": "d1", **build_acceptance("T501", "links.1.duct")})
+    path = write_quanzhou(tmp_path, {"links.1.duct": "d1", **build_acceptance("T501", "links.1.duct")})
 
     on_the_day = validate([path], strict=True, today=date(2027, 6, 30))
     after = validate([path], strict=True, today=date(2027, 7, 1))
@@ -112,9 +112,9 @@ def test_accepted_warning_is_suppressed_until_it_expires(tmp_path: Path) -> None
 
 def test_acceptance_without_a_matching_warning_is_reported(tmp_path: Path) -> None:
     """An acceptance is unused if it matches no finding or matches an error."""
-    unused = validate([flagship(tmp_path, build_acceptance("T501", "links.1.duct"))])
+    unused = validate([write_quanzhou(tmp_path, build_acceptance("T501", "links.1.duct"))])
     error = validate(
-        [flagship(tmp_path, {"tiers.critical.rto": "24s", **build_acceptance("T522", "tiers.critical.rto")})]
+        [write_quanzhou(tmp_path, {"tiers.critical.rto": "24s", **build_acceptance("T522", "tiers.critical.rto")})]
     )
 
     assert [f.id for f in unused.findings] == ["T622"]
@@ -126,14 +126,14 @@ def test_acceptance_without_a_reason_has_no_effect(tmp_path: Path) -> None:
     """The warning remains, and the missing reason is reported."""
     without_reason = {"accepted.+": {"finding": "T501", "at": "links.1.duct", "reason": {}, "until": "2999-12-31"}}
 
-    checked = validate([flagship(tmp_path, {"links.1.duct": "d1", **without_reason})])
+    checked = validate([write_quanzhou(tmp_path, {"links.1.duct": "d1", **without_reason})])
 
     assert [(f.id, f.path) for f in checked.findings] == [("T501", "links.1.duct"), ("T622", "accepted.1.reason")]
 
 
 def test_accepted_warning_appears_in_json_and_sarif(tmp_path: Path) -> None:
     """JSON includes its reason and expiry date, and SARIF lists it as a suppressed result."""
-    checked = validate([flagship(tmp_path, {})], today=date(2026, 1, 1))
+    checked = validate([write_quanzhou(tmp_path, {})], today=date(2026, 1, 1))
 
     (accepted,) = build_document(checked)["accepted"]
     (result,) = json.loads(render_sarif("validate", (), checked.accepted, RULES, "en"))["runs"][0]["results"]

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.topology.changes import flagship
+from tests.topology.changes import write_quanzhou
 from topology.assess.components import FailureEffect
 from topology.assess.search import FailureSearch
 from topology.assess.subjects import list_subjects
@@ -32,7 +32,7 @@ def test_object_store_needs_a_surviving_remote_replica(
     placement: dict[str, int], lost: tuple[str, ...], expected: tuple[Tristate, Tristate], tmp_path: Path
 ) -> None:
     """`expected` holds the results for real-time replication and for no data loss."""
-    cloud = load_cloud(flagship(tmp_path, {"services.files.placement": placement}))
+    cloud = load_cloud(write_quanzhou(tmp_path, {"services.files.placement": placement}))
     store = next(subject for subject in list_subjects(cloud) if subject.name == "files")
 
     outcome = FailureSearch(cloud, (), {}).grade_failure(store, FailureEffect(frozenset(lost), frozenset()))

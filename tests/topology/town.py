@@ -45,7 +45,7 @@ drills:
 """
 
 
-def town(folder: Path, *changes: tuple[str, str], name: str = "town.yaml") -> Path:
+def write_town(folder: Path, *changes: tuple[str, str], name: str = "town.yaml") -> Path:
     """Write the topology into `folder` with each (old, new) replacement applied; `old` must occur exactly once."""
     text = TOWN
     for old, new in changes:
@@ -56,13 +56,13 @@ def town(folder: Path, *changes: tuple[str, str], name: str = "town.yaml") -> Pa
     return path
 
 
-def shipped() -> list[Path]:
+def list_shipped_topologies() -> list[Path]:
     """Return the single-file topologies that ship with the product."""
     found = sorted((ROOT / "topology").glob("*.yaml"))
     return [path for path in found if not path.name.endswith("addresses.yaml")]
 
 
-def city(departments: int) -> str:
+def render_large_topology(departments: int) -> str:
     """Return a topology of many departments with three applications each."""
     head = TOWN.replace("10.64.0.0/12", "10.0.0.0/8").replace("zones:", "management: 192.168.0.0/16\nzones:")
     start = head.index("departments:")

@@ -114,8 +114,8 @@ class AddressPlan:
 
 def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> AddressPlan:
     """Return the address plan. Raises TopologyInvalid if the zones are too small or the ledger conflicts."""
-    held = ledger or AddressLedger()
-    findings = find_allocation_errors(cloud, held)
+    previous = ledger or AddressLedger()
+    findings = find_allocation_errors(cloud, previous)
     if findings:
         raise TopologyInvalid(findings)
     given = {
@@ -125,7 +125,7 @@ def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> Address
         if external.cidr or external.network
     }
     return AddressPlan(
-        replace(assign_numbers(cloud, held), servers=_assign_server_slots(cloud, held)), cloud.zones, given
+        replace(assign_numbers(cloud, previous), servers=_assign_server_slots(cloud, previous)), cloud.zones, given
     )
 
 

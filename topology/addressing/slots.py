@@ -66,24 +66,24 @@ def _assign_section(
     names: Collection[str], held: Mapping[str, int], retired: Mapping[str, int], numbers: range
 ) -> tuple[dict[str, int], dict[str, int]]:
     away = {**retired, **{name: number for name, number in held.items() if name not in names}}
-    seats = {name: held[name] for name in sorted(names) if name in held}
-    for name in sorted(set(names) - set(seats)):
+    assigned = {name: held[name] for name in sorted(names) if name in held}
+    for name in sorted(set(names) - set(assigned)):
         if away.get(name, -1) in numbers:
-            seats[name] = away.pop(name)
-    free = sorted(set(numbers) - set(seats.values()) - set(away.values()))
+            assigned[name] = away.pop(name)
+    free = sorted(set(numbers) - set(assigned.values()) - set(away.values()))
     owners = {number: name for name, number in away.items() if number in numbers}
     spare = sorted(owners)
-    for name in sorted(set(names) - set(seats)):
-        seats[name] = _take_free_number(name, numbers, free or spare)
-        away.pop(owners.get(seats[name], ""), None)
+    for name in sorted(set(names) - set(assigned)):
+        assigned[name] = _take_free_number(name, numbers, free or spare)
+        away.pop(owners.get(assigned[name], ""), None)
         away.pop(name, None)
-    return seats, away
+    return assigned, away
 
 
 def _take_free_number(name: str, numbers: range, free: list[int]) -> int:
     """Remove and return the first free number from the name's hash onwards, wrapping around."""
-    own = numbers[int.from_bytes(sha256(name.encode()).digest()) % len(numbers)]
-    return free.pop(bisect_left(free, own) % len(free))
+    preferred = numbers[int.from_bytes(sha256(name.encode()).digest()) % len(numbers)]
+    return free.pop(bisect_left(free, preferred) % len(free))
 
 
 def find_allocation_errors(cloud: Cloud, ledger: AddressLedger) -> tuple[Finding, ...]:
@@ -99,8 +99,8 @@ def find_conflicts(ledger: AddressLedger, places: Mapping[str, Place], default: 
     """Yield a finding for each number assigned twice and each name that is both in use and retired."""
     for section in ("sites", "departments"):
         first: dict[int, str] = {}
-        for prefix, held in ((section, section), (f"retired.{section}", f"retired_{section}")):
-            for name, number in getattr(ledger, held).items():
+        for prefix, attribute in ((section, section), (f"retired.{section}", f"retired_{section}")):
+            for name, number in getattr(ledger, attribute).items():
                 path = f"ledger.{prefix}.{name}"
                 place = places.get(path, default)
                 if prefix != section and name in getattr(ledger, section):
@@ -125,17 +125,17 @@ def _describe_duplicate(number: int, path: str) -> Text:
 
 def _find_out_of_range(cloud: Cloud, ledger: AddressLedger) -> Iterator[Finding]:
     slots = range(ZONE_SLOT + 1, count_slots(cloud))
-    rows = (
+    sections = (
         ("sites", cloud.sites, ledger.sites, SITE_BLOCKS),
         ("departments", cloud.departments, ledger.departments, slots),
     )
-    for section, names, held, numbers in rows:
+    for section, names, assigned, numbers in sections:
         for name in names:
-            if len(numbers) and held.get(name, numbers[0]) not in numbers:
+            if len(numbers) and assigned.get(name, numbers[0]) not in numbers:
                 yield RANGE.make_finding(
                     Place(cloud.name),
                     ("ledger", section, name),
-                    _describe_out_of_range(held[name], numbers),
+                    _describe_out_of_range(assigned[name], numbers),
                     _ZONE_SHRUNK_HINT,
                 )
 
@@ -204,14 +204,14 @@ def _check_missing_range(cloud: Cloud, name: str, zone: Zone) -> Iterator[Findin
 
 
 def _too_small_finding(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Finding:
-    room = max(_count_zone_slots(zone) - 1, 0)
+    max_departments = max(_count_zone_slots(zone) - 1, 0)
     per = f"/{zone.subnet_prefix}"
     if zone.kind == "edge":
         what = Text(f"{zone.cidr} is too small for 8 site blocks", f"{zone.cidr} 不足以划分 8 个中心地址块")
     else:
         what = Text(
-            f"{zone.cidr} fits {room} departments ({per} each, 8 site blocks), but there are {len(cloud.departments)}",
-            f"{zone.cidr} 每个中心只能容纳 {room} 个部门（每个 {per}），现有 {len(cloud.departments)} 个",
+            f"{zone.cidr} fits {max_departments} departments ({per} each, 8 site blocks), but there are {len(cloud.departments)}",
+            f"{zone.cidr} 每个中心只能容纳 {max_departments} 个部门（每个 {per}），现有 {len(cloud.departments)} 个",
         )
     fix = Text(f"widen cidr to /{prefix} or larger", f"请将 cidr 扩大到 /{prefix} 或更大")
     if zone.kind == "edge":

@@ -28,23 +28,23 @@ class Assessment:
     """
 
     cloud: Cloud = field(repr=False)
-    learned: MeasuredDurations = field(repr=False)
+    measured: MeasuredDurations = field(repr=False)
     effects: tuple[FailureEffect, ...]
     findings: tuple[SubjectResults, ...]
     inoperable: tuple[SubjectOutcome, ...]
     singles: GradeCounts
     doubles: GradeCounts
-    rooms: Mapping[int, SpareCapacity]
+    spare_capacity: Mapping[int, SpareCapacity]
     city_lost: tuple[SubjectOutcome, ...]
 
     @property
     def violations(self) -> tuple[tuple[FailureKey, AssessedSubject, GradedOutcome], ...]:
         """The single failures that violate a tier's objectives, each with the affected subject and its outcome."""
         return tuple(
-            (key, found.subject, judged)
+            (key, found.subject, graded)
             for found in self.findings
-            for key, judged in found.singles.items()
-            if found.subject.judged and found.subject.tier and judged.grade >= Grade.BROKEN
+            for key, graded in found.singles.items()
+            if found.subject.is_graded and found.subject.tier and graded.grade >= Grade.BROKEN
         )
 
     def outcomes(self, key: FailureKey) -> Iterator[SubjectOutcome]:
@@ -62,26 +62,28 @@ class Assessment:
         """The outcomes for all graded subjects when one active site is lost, by site."""
         active = [name for name, site in self.cloud.sites.items() if site.role is SiteRole.ACTIVE]
         alone = {effect.sites: number for number, effect in enumerate(self.effects) if not effect.lines}
-        return {site: tuple(one for one in self.outcomes(alone[frozenset({site})]) if one[0].judged) for site in active}
+        return {
+            site: tuple(one for one in self.outcomes(alone[frozenset({site})]) if one[0].is_graded) for site in active
+        }
 
 
-def assess_cloud(cloud: Cloud, learned: MeasuredDurations | None = None) -> Assessment:
+def assess_cloud(cloud: Cloud, measured: MeasuredDurations | None = None) -> Assessment:
     """Grade every single and double failure. `measured` holds step durations measured in this cloud's drills."""
-    effects, known = list_failure_effects(cloud), learned or {}
+    effects, known = list_failure_effects(cloud), measured or {}
     search = FailureSearch(cloud, effects, known)
     placed = list_subjects(cloud)
     now = [(subject, search.grade_baseline(subject)) for subject in placed]
-    subjects = tuple(subject for subject, judged in now if judged.grade < Grade.UNKNOWN)
+    subjects = tuple(subject for subject, graded in now if graded.grade < Grade.UNKNOWN)
     findings = tuple(search.grade_all_failures(subject) for subject in subjects)
-    census, capacity = FailureCounter(effects, placed, findings), CloudCapacity(cloud)
+    counter, capacity = FailureCounter(effects, placed, findings), CloudCapacity(cloud)
     return Assessment(
         cloud,
         known,
         effects,
         findings,
         tuple(one for one in now if one[1].grade >= Grade.UNKNOWN),
-        census.count_singles(),
-        census.count_doubles(),
+        counter.count_singles(),
+        counter.count_doubles(),
         {number: capacity.compute_spare_without(effect.sites) for number, effect in enumerate(effects) if effect.sites},
         _assess_city_loss(cloud, search, subjects),
     )
@@ -92,4 +94,4 @@ def _assess_city_loss(
 ) -> tuple[SubjectOutcome, ...]:
     active = frozenset(name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE)
     lost = FailureEffect(active, frozenset())
-    return tuple((subject, search.grade_failure(subject, lost)) for subject in subjects if subject.judged)
+    return tuple((subject, search.grade_failure(subject, lost)) for subject in subjects if subject.is_graded)

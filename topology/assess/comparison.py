@@ -140,13 +140,13 @@ class TopologyComparison:
                 for one in self.servers
             ],
             "gains": compute_usage_changes(self.before.cloud, self.after.cloud),
-            "moved": [row._asdict() for row in self.moved],
+            "moved": [subnet._asdict() for subnet in self.moved],
             "drills_owed": list(self.drills_to_repeat),
         }
 
 
 def _list_inoperable(assessment: Assessment) -> Iterator[str]:
-    return (name for subject, _ in assessment.inoperable if subject.judged for name in subject.members)
+    return (name for subject, _ in assessment.inoperable if subject.is_graded for name in subject.members)
 
 
 def _serialize_grade_change(one: GradeChange) -> dict[str, Any]:
@@ -160,9 +160,9 @@ def _collect_grades(assessment: Assessment) -> dict[FailureComponent, dict[NameA
     found: dict[FailureComponent, dict[NameAndTier, Grade]] = {}
     for key in assessment.shared_failures:
         own = {
-            (name, subject.tier): judged.grade
-            for subject, judged in assessment.outcomes(key)
-            if subject.judged and subject.tier
+            (name, subject.tier): graded.grade
+            for subject, graded in assessment.outcomes(key)
+            if subject.is_graded and subject.tier
             for name in subject.members
         }
         if isinstance(key, int):
@@ -170,7 +170,7 @@ def _collect_grades(assessment: Assessment) -> dict[FailureComponent, dict[NameA
         else:
             found |= dict.fromkeys((FailureComponent(ComponentKind.HOST, name) for name in key.names), own)
     found[ANY_OWN_SERVER] = {
-        (name, one.subject.tier): max(judged.grade for key, judged in one.singles.items() if not _is_shared(key))
+        (name, one.subject.tier): max(graded.grade for key, graded in one.singles.items() if not _is_shared(key))
         for one in assessment.findings
         if one.subject.kind == APPLICATION and one.subject.tier
         for name in one.subject.members
@@ -195,7 +195,7 @@ def _compare_grades(
         for who, grade in grades.items():
             if grade != known.get(who, min(grade, usual.get(who[1], Grade.KEPT))):
                 changed.setdefault((who[1], known.get(who), grade), []).append(who[0])
-        yield from (GradeChange(part, *row, tuple(names)) for row, names in changed.items())
+        yield from (GradeChange(part, *change, tuple(names)) for change, names in changed.items())
 
 
 def compute_usage_changes(before: Cloud, after: Cloud) -> dict[str, dict[str, int]]:

@@ -27,13 +27,13 @@ class FailureCounter:
         findings: Collection[SubjectResults],
     ) -> None:
         self._effects = effects
-        self._judged = [found for found in findings if found.subject.judged]
+        self._judged = [found for found in findings if found.subject.is_graded]
         self._shared: dict[FailureKey, Grade] = dict.fromkeys(range(len(effects)), Grade.KEPT)
-        self._shared |= {hosts: Grade.KEPT for one in placed for hosts in one.rests_on.values() if hosts.service}
+        self._shared |= {hosts: Grade.KEPT for one in placed for hosts in one.host_groups.values() if hosts.service}
         for found in self._judged:
-            for key, judged in found.singles.items():
+            for key, graded in found.singles.items():
                 if not _is_application_host(key):
-                    self._shared[key] = max(judged.grade, self._shared[key])
+                    self._shared[key] = max(graded.grade, self._shared[key])
 
     def count_singles(self) -> GradeCounts:
         """Return how many single failures there are of each grade."""
@@ -64,14 +64,14 @@ class FailureCounter:
         """Yield (grade alone, grade combined, number of pairs) for pairs that are worse than either failure alone."""
         shared: dict[FailurePair, Grade] = {}
         for found in self._judged:
-            for pair, judged in found.doubles.items():
+            for pair, graded in found.doubles.items():
                 if any(map(_is_application_host, pair)):
                     alone = max(
                         found.singles[key].grade if _is_application_host(key) else self._shared[key] for key in pair
                     )
-                    yield alone, max(alone, judged.grade), self._count_pair_failures(pair) * len(found.subject.members)
+                    yield alone, max(alone, graded.grade), self._count_pair_failures(pair) * len(found.subject.members)
                 else:
-                    shared[pair] = max(judged.grade, shared.get(pair, Grade.KEPT))
+                    shared[pair] = max(graded.grade, shared.get(pair, Grade.KEPT))
         for pair, grade in shared.items():
             alone = max(self._shared[key] for key in pair)
             yield alone, max(alone, grade), self._count_pair_failures(pair)

@@ -41,46 +41,48 @@ class DatabaseOutcome(NamedTuple):
 
     survival: Survival
     leader: str = ""
-    knows: frozenset[str] = frozenset()
-    given_up: frozenset[str] = frozenset()
+    discoverable_from: frozenset[str] = frozenset()
+    fenced: frozenset[str] = frozenset()
     loss: DataLoss = DataLoss.NONE
-    terms: tuple[OutagePhase, ...] = ()
+    phases: tuple[OutagePhase, ...] = ()
     quorum: bool = True
 
 
 def predict_database_outcomes(
-    database: DatabaseModel, states: Iterable[DatabaseModelState], damage: FailureState
+    database: DatabaseModel, states: Iterable[DatabaseModelState], failures: FailureState
 ) -> frozenset[DatabaseOutcome]:
     """Return the outcome of each state, assuming the best recovery plan wherever an operator must act."""
-    return frozenset(_predict_outcome(database, state, damage)._replace(quorum=bool(state.console)) for state in states)
+    return frozenset(
+        _predict_outcome(database, state, failures)._replace(quorum=bool(state.etcd_leader)) for state in states
+    )
 
 
-def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, damage: FailureState) -> DatabaseOutcome:
-    if state.doubtful:
+def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, failures: FailureState) -> DatabaseOutcome:
+    if state.unmeasured:
         return DatabaseOutcome(Survival.UNKNOWN, loss=DataLoss.UNKNOWN)
-    if not state.leads:
-        found = min(list_recovery_options(database, state, damage), key=_rank_option, default=None)
+    if not state.has_primary:
+        found = min(list_recovery_options(database, state, failures), key=_rank_option, default=None)
         return (
             DatabaseOutcome(Survival.NOT)
             if found is None
-            else _build_manual_outcome(found, damage, lost=_has_lost_writes(database, state))
+            else _build_manual_outcome(found, failures, lost=_has_lost_writes(database, state))
         )
     if state.stuck:
         return DatabaseOutcome(Survival.NOT, state.leader[0])
-    everywhere = frozenset(damage.ground.near)
+    everywhere = frozenset(failures.connectivity.near)
     if state.took_over:
         loss = DataLoss.UNSENT if _has_lost_writes(database, state) else DataLoss.NONE
-        heard = database.store.list_connected_sites(damage, state.console)
+        connected = database.store.list_connected_sites(failures, state.etcd_leader)
         return DatabaseOutcome(
             Survival.ITSELF,
             state.leader[0],
-            heard,
+            connected,
             loss=loss,
-            terms=outage_phases.list_lease_failover_phases(database.lease_s),
+            phases=outage_phases.list_lease_failover_phases(database.lease_s),
         )
     if state.waited:
         waited = (OutagePhase(outage_phases.STANDBY_LOSS, outage_phases.STANDBY_LOSS_S),)
-        return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, terms=waited)
+        return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, phases=waited)
     return DatabaseOutcome(Survival.UNTOUCHED, state.leader[0], everywhere)
 
 
@@ -90,13 +92,13 @@ def _has_lost_writes(database: DatabaseModel, state: DatabaseModelState) -> bool
 
 
 def _rank_option(option: RecoveryOption) -> tuple[bool, float]:
-    return not option.whole, option.plan.predicted_s
+    return not option.has_all_writes, option.plan.predicted_s
 
 
-def _build_manual_outcome(option: RecoveryOption, damage: FailureState, *, lost: bool) -> DatabaseOutcome:
+def _build_manual_outcome(option: RecoveryOption, failures: FailureState, *, lost: bool) -> DatabaseOutcome:
     given_up = frozenset(option.plan.case.lost)
-    loss = DataLoss.UNSENT if lost or not option.whole else DataLoss.NONE
-    knows = frozenset(damage.ground.near) - given_up
+    loss = DataLoss.UNSENT if lost or not option.has_all_writes else DataLoss.NONE
+    knows = frozenset(failures.connectivity.near) - given_up
     return DatabaseOutcome(
         Survival.PERSON, option.to, knows, given_up, loss, outage_phases.list_plan_phases(option.plan)
     )

@@ -31,12 +31,12 @@ class DatabaseModel(NamedTuple):
     def nodes(self) -> tuple[DatabaseNode, ...]:
         return tuple((site, number) for site, count in self.city for number in range(min(count, MAX_MODELLED_SERVERS)))
 
-    def list_promotable_dr_sites(self, damage: FailureState) -> tuple[str, ...]:
+    def list_promotable_dr_sites(self, failures: FailureState) -> tuple[str, ...]:
         """Return the DR sites whose cluster can still be promoted, because its own etcd has a quorum."""
         return tuple(
             site
             for site, count in self.dr
-            if 2 * damage.count_up(ServerSlot("database", site), count_etcd_voters(count)) > count_etcd_voters(count)
+            if 2 * failures.count_up(ServerSlot("database", site), count_etcd_voters(count)) > count_etcd_voters(count)
         )
 
 
@@ -54,15 +54,15 @@ class DatabaseModelState(NamedTuple):
         unmeasured: The behaviour in this state has not been measured.
     """
 
-    console: str
+    etcd_leader: str
     leader: DatabaseNode
-    copy: DatabaseNode | None = None
+    sync_standby: DatabaseNode | None = None
     complete: frozenset[DatabaseNode] = frozenset()
-    leads: bool = True
+    has_primary: bool = True
     took_over: bool = False
     waited: bool = False
     stuck: bool = False
-    doubtful: bool = False
+    unmeasured: bool = False
 
 
 def count_etcd_voters(servers: int) -> int:
@@ -70,68 +70,68 @@ def count_etcd_voters(servers: int) -> int:
     return servers if servers % 2 else max(servers - 1, 0)
 
 
-def list_healthy_states(database: DatabaseModel, damage: FailureState) -> frozenset[DatabaseModelState]:
+def list_healthy_states(database: DatabaseModel, failures: FailureState) -> frozenset[DatabaseModelState]:
     """Return the possible states without failures: every choice of primary and synchronous standby."""
     found: set[DatabaseModelState] = set()
-    for console in database.store.list_leader_sites(damage):
-        connected = database.store.list_connected_sites(damage, console)
+    for console in database.store.list_leader_sites(failures):
+        connected = database.store.list_connected_sites(failures, console)
         for node in database.nodes:
             if node[0] in connected:
-                states = _choose_sync_standby(database, DatabaseModelState(console, node), database.nodes, damage)
+                states = _choose_sync_standby(database, DatabaseModelState(console, node), database.nodes, failures)
                 found |= {state._replace(waited=False) for state in states}
     return frozenset(found)
 
 
 def settle_states(
-    database: DatabaseModel, states: Iterable[DatabaseModelState], damage: FailureState
+    database: DatabaseModel, states: Iterable[DatabaseModelState], failures: FailureState
 ) -> frozenset[DatabaseModelState]:
     """Return the states that the cluster can reach by itself from `states` after further failures."""
-    return frozenset(after for state in states for after in _settle_state(database, state, damage))
+    return frozenset(after for state in states for after in _settle_state(database, state, failures))
 
 
 def _settle_state(
-    database: DatabaseModel, state: DatabaseModelState, damage: FailureState
+    database: DatabaseModel, state: DatabaseModelState, failures: FailureState
 ) -> Iterator[DatabaseModelState]:
-    if not state.leads or state.doubtful:
+    if not state.has_primary or state.unmeasured:
         yield state
         return
-    for console in database.store.list_leader_sites(damage, state.console) or ("",):
-        connected = database.store.list_connected_sites(damage, console)
-        yield from _elect_primary(database, state._replace(console=console), connected, damage)
+    for console in database.store.list_leader_sites(failures, state.etcd_leader) or ("",):
+        connected = database.store.list_connected_sites(failures, console)
+        yield from _elect_primary(database, state._replace(etcd_leader=console), connected, failures)
 
 
 def _elect_primary(
-    database: DatabaseModel, state: DatabaseModelState, connected: frozenset[str], damage: FailureState
+    database: DatabaseModel, state: DatabaseModelState, connected: frozenset[str], failures: FailureState
 ) -> Iterator[DatabaseModelState]:
-    up = tuple(node for node in database.nodes if is_node_up(node, damage))
+    up = tuple(node for node in database.nodes if is_node_up(node, failures))
     if state.leader in up:
         if state.leader[0] in connected:
-            yield from _choose_sync_standby(database, state, up, damage)
+            yield from _choose_sync_standby(database, state, up, failures)
             return
-        if all(node in up and damage.ground.are_connected(node[0], state.leader[0]) for node in database.nodes):
+        if all(node in up and failures.connectivity.are_connected(node[0], state.leader[0]) for node in database.nodes):
             # Without etcd, the primary stays up while it reaches all other nodes. Measured only if none reaches etcd.
-            yield state._replace(doubtful=any(site in connected for site, _ in database.nodes))
+            yield state._replace(unmeasured=any(site in connected for site, _ in database.nodes))
             return
     candidates = [
         n for n in up if n != state.leader and n[0] in connected and (n in state.complete or not database.sync)
     ]
     for candidate in candidates:
         yield from _choose_sync_standby(
-            database, state._replace(leader=candidate, copy=None, took_over=True), up, damage
+            database, state._replace(leader=candidate, sync_standby=None, took_over=True), up, failures
         )
     if not candidates:
-        yield state._replace(leads=False)
+        yield state._replace(has_primary=False)
 
 
 def _choose_sync_standby(
-    database: DatabaseModel, state: DatabaseModelState, up: tuple[DatabaseNode, ...], damage: FailureState
+    database: DatabaseModel, state: DatabaseModelState, up: tuple[DatabaseNode, ...], failures: FailureState
 ) -> Iterator[DatabaseModelState]:
     """Yield one state for each reachable node that the primary could choose as its synchronous standby."""
     leader = state.leader
-    near = [node for node in up if node != leader and damage.ground.are_connected(node[0], leader[0])]
+    near = [node for node in up if node != leader and failures.connectivity.are_connected(node[0], leader[0])]
     if not database.sync:
         yield state._replace(complete=frozenset({leader}))
-    elif state.copy in near:
+    elif state.sync_standby in near:
         yield state
     elif near:
         yield from (_set_sync_standby(state, node) for node in near)
@@ -139,8 +139,8 @@ def _choose_sync_standby(
         # A standby at a DR site becomes synchronous if no other standby is left.
         remote = [
             (site, 0)
-            for site in database.list_promotable_dr_sites(damage)
-            if damage.ground.are_connected(site, leader[0])
+            for site in database.list_promotable_dr_sites(failures)
+            if failures.connectivity.are_connected(site, leader[0])
         ]
         yield from (_set_sync_standby(state, node) for node in remote)
         if not remote:
@@ -151,10 +151,10 @@ def _choose_sync_standby(
 
 def _set_sync_standby(state: DatabaseModelState, copy: DatabaseNode | None) -> DatabaseModelState:
     complete = frozenset({state.leader} if copy is None else {state.leader, copy})
-    return state._replace(copy=copy, complete=complete, waited=state.waited or copy != state.copy)
+    return state._replace(sync_standby=copy, complete=complete, waited=state.waited or copy != state.sync_standby)
 
 
-def is_node_up(node: DatabaseNode, damage: FailureState) -> bool:
+def is_node_up(node: DatabaseNode, failures: FailureState) -> bool:
     """Return whether a server is up."""
     site, number = node
-    return site in damage.ground.near and number >= damage.hits.count(ServerSlot("database", site))
+    return site in failures.connectivity.near and number >= failures.failed_hosts.count(ServerSlot("database", site))

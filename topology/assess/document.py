@@ -46,10 +46,10 @@ def serialize_counts(numbers: GradeCounts) -> JSON:
 
 def serialize_subject(one: AssessedSubject) -> JSON:
     sites: dict[str, int] = {}
-    for post, hosts in one.rests_on.items():
+    for slot, hosts in one.host_groups.items():
         if hosts.service in {"", one.name}:
-            sites[post.site] = sites.get(post.site, 0) + hosts.size
-    fields = {"name": one.name, "kind": one.kind, "tier": one.tier, "judged": one.judged}
+            sites[slot.site] = sites.get(slot.site, 0) + hosts.size
+    fields = {"name": one.name, "kind": one.kind, "tier": one.tier, "judged": one.is_graded}
     return {**fields, "members": list(one.members), "sites": sites}
 
 
@@ -62,25 +62,25 @@ def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
 
     `seconds` is the predicted outage without operator decision time; `usual_seconds` is the outage seen in drills.
     """
-    one, judged = pair
-    fate, learned = judged.fate, assessment.learned
+    one, graded = pair
+    prediction, measured = graded.prediction, assessment.measured
     tier = assessment.cloud.tiers[one.tier] if one.tier else None
-    terms = [
-        {"id": term.id, "seconds": round(term.seconds, 1), "usual_seconds": round(term.usual, 1)}
-        for term in apply_measured_durations(fate.terms, learned)
+    phases = [
+        {"id": phase.id, "seconds": round(phase.seconds, 1), "usual_seconds": round(phase.usual, 1)}
+        for phase in apply_measured_durations(prediction.phases, measured)
     ]
     return {
         "subject": one.name,
-        "grade": judged.grade.name.lower(),
-        "survival": fate.survival.name.lower(),
-        "serves": list(fate.serves),
-        "leaders": list(judged.leaders),
-        "quorum": fate.quorum,
-        "loss": str(fate.loss),
-        "seconds": None if judged.seconds is None else round(judged.seconds, 1),
-        "usual_seconds": None if judged.usual is None else round(judged.usual, 1),
-        "terms": terms,
-        "why": explain_outcome(one, judged, tier)._asdict(),
+        "grade": graded.grade.name.lower(),
+        "survival": prediction.survival.name.lower(),
+        "serves": list(prediction.serves),
+        "leaders": list(graded.leaders),
+        "quorum": prediction.quorum,
+        "loss": str(prediction.loss),
+        "seconds": None if graded.seconds is None else round(graded.seconds, 1),
+        "usual_seconds": None if graded.usual is None else round(graded.usual, 1),
+        "terms": phases,
+        "why": explain_outcome(one, graded, tier)._asdict(),
     }
 
 
@@ -97,19 +97,19 @@ def serialize_components(assessment: Assessment, key: FailureKey, found: Subject
 
 def _serialize_failures(assessment: Assessment) -> Iterator[JSON]:
     for key in assessment.shared_failures:
-        touched = [pair for pair in assessment.outcomes(key) if pair[1].fate.survival is not Survival.UNTOUCHED]
-        room = assessment.rooms.get(key) if isinstance(key, int) else None
+        touched = [pair for pair in assessment.outcomes(key) if pair[1].prediction.survival is not Survival.UNTOUCHED]
+        spare = assessment.spare_capacity.get(key) if isinstance(key, int) else None
         yield {
             "parts": serialize_components(assessment, key),
-            "grade": max((judged.grade for one, judged in touched if one.judged), default=Grade.KEPT).name.lower(),
-            "room": _serialize_capacity(room),
+            "grade": max((graded.grade for one, graded in touched if one.is_graded), default=Grade.KEPT).name.lower(),
+            "room": _serialize_capacity(spare),
             "outcomes": [serialize_outcome(assessment, pair) for pair in touched],
         }
     for found in assessment.findings:
-        for key, judged in found.singles.items():
+        for key, graded in found.singles.items():
             if not isinstance(key, int) and not key.service:
-                outcomes = [serialize_outcome(assessment, (found.subject, judged))]
-                grade = judged.grade.name.lower()
+                outcomes = [serialize_outcome(assessment, (found.subject, graded))]
+                grade = graded.grade.name.lower()
                 yield {
                     "parts": serialize_components(assessment, key, found),
                     "grade": grade,
@@ -119,10 +119,10 @@ def _serialize_failures(assessment: Assessment) -> Iterator[JSON]:
 
 
 def _serialize_pairs(assessment: Assessment, found: SubjectResults) -> Iterator[JSON]:
-    for keys, judged in found.doubles.items():
+    for keys, graded in found.doubles.items():
         yield {
             "parts": [serialize_components(assessment, key, found) for key in keys],
-            **serialize_outcome(assessment, (found.subject, judged)),
+            **serialize_outcome(assessment, (found.subject, graded)),
         }
 
 
@@ -134,9 +134,12 @@ def _serialize_capacity(room: SpareCapacity | None) -> JSON | None:
 
 def _serialize_phases(assessment: Assessment) -> JSON:
     """Return the description of each outage phase and the source of its duration."""
-    learned = assessment.learned
-    judged = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
-    judged += [one for _, one in assessment.city_lost]
-    used = {term.id: term for one in judged for term in apply_measured_durations(one.fate.terms, learned)}
-    rows = {id_: describe_phase(term, learned) for id_, term in sorted(used.items())}
-    return {id_: {"what": row.what._asdict(), "source": row.source._asdict()} for id_, row in rows.items()}
+    measured = assessment.measured
+    graded = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
+    graded += [one for _, one in assessment.city_lost]
+    used = {phase.id: phase for one in graded for phase in apply_measured_durations(one.prediction.phases, measured)}
+    descriptions = {id_: describe_phase(phase, measured) for id_, phase in sorted(used.items())}
+    return {
+        id_: {"what": description.what._asdict(), "source": description.source._asdict()}
+        for id_, description in descriptions.items()
+    }

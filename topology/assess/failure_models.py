@@ -18,7 +18,7 @@ class AppModel(NamedTuple):
     dr: Placement
     entrance: Placement
     database: DatabaseModel
-    names_s: int
+    dns_delay_s: int
 
 
 class ServerPoolModel(NamedTuple):

@@ -22,12 +22,12 @@ class ServerSlot(NamedTuple):
 class FailureState(NamedTuple):
     """A failure state: the remaining site connectivity, and one entry per additional failed host."""
 
-    ground: Connectivity
-    hits: tuple[ServerSlot, ...] = ()
+    connectivity: Connectivity
+    failed_hosts: tuple[ServerSlot, ...] = ()
 
     def count_up(self, slot: ServerSlot, count: int) -> int:
         """Return how many of the `count` servers with this role and site are up."""
-        return count - self.hits.count(slot) if slot.site in self.ground.near else 0
+        return count - self.failed_hosts.count(slot) if slot.site in self.connectivity.near else 0
 
     def list_sites_up(self, role: str, placed: Placement) -> tuple[str, ...]:
         """Return the sites at which a server with this role is up."""
@@ -39,21 +39,21 @@ class EtcdModel(NamedTuple):
 
     members: Placement
 
-    def list_leader_sites(self, damage: FailureState, before: str = "") -> tuple[str, ...]:
+    def list_leader_sites(self, failures: FailureState, before: str = "") -> tuple[str, ...]:
         """Return the sites that can host the etcd leader; only the previous leader's site if it still has a quorum."""
-        up = {site: damage.count_up(ServerSlot("store", site), count) for site, count in self.members}
+        up = {site: failures.count_up(ServerSlot("store", site), count) for site, count in self.members}
         most = sum(count for _, count in self.members)
         able = tuple(
             site
             for site, count in up.items()
-            if count > 0 and 2 * sum(up.get(other, 0) for other in damage.ground.near[site]) > most
+            if count > 0 and 2 * sum(up.get(other, 0) for other in failures.connectivity.near[site]) > most
         )
         return (before,) if before in able else able
 
-    def list_connected_sites(self, damage: FailureState, leader: str) -> frozenset[str]:
+    def list_connected_sites(self, failures: FailureState, leader: str) -> frozenset[str]:
         """Return the sites that reach an etcd member connected to this leader; none if there is no leader."""
-        return frozenset(self._iter_connected_sites(damage, leader)) if leader else frozenset()
+        return frozenset(self._iter_connected_sites(failures, leader)) if leader else frozenset()
 
-    def _iter_connected_sites(self, damage: FailureState, leader: str) -> Iterator[str]:
-        followers = damage.ground.near[leader].intersection(damage.list_sites_up("store", self.members))
-        return (site for site, near in damage.ground.near.items() if near & followers)
+    def _iter_connected_sites(self, failures: FailureState, leader: str) -> Iterator[str]:
+        followers = failures.connectivity.near[leader].intersection(failures.list_sites_up("store", self.members))
+        return (site for site, near in failures.connectivity.near.items() if near & followers)

@@ -76,11 +76,11 @@ def list_failure_findings(
             )
         yield FailureFindings(tuple(map(label_component, parts)), tuple(finder.findings(outcomes, parts, failure)))
     for found in assessment.findings:
-        for key, judged in found.singles.items():
+        for key, graded in found.singles.items():
             if not isinstance(key, int) and not key.service:
                 failure = label_hosts(key, found.subject)
                 yield FailureFindings(
-                    (failure,), tuple(finder.findings([(found.subject, judged)], (ANY_OWN_SERVER,), failure))
+                    (failure,), tuple(finder.findings([(found.subject, graded)], (ANY_OWN_SERVER,), failure))
                 )
 
 
@@ -96,23 +96,23 @@ class _FindingBuilder:
         self, outcomes: Iterable[SubjectOutcome], parts: Sequence[FailureComponent], failure: Text
     ) -> Iterator[Finding]:
         """Yield the findings that a failure causes, one for each group of identically placed subjects."""
-        for subject, judged in outcomes:
+        for subject, graded in outcomes:
             names = [name for name in subject.members if self._should_report(name, parts)]
-            if names and subject.judged and judged.grade is not Grade.KEPT:
-                rule = _BY_GRADE[judged.grade] if subject.tier else NO_OBJECTIVE
-                yield self._finding(rule, (subject, judged), failure, names)
+            if names and subject.is_graded and graded.grade is not Grade.KEPT:
+                rule = _BY_GRADE[graded.grade] if subject.tier else NO_OBJECTIVE
+                yield self._finding(rule, (subject, graded), failure, names)
 
     def list_inoperable(self) -> Iterator[Finding]:
         """Yield findings for subjects that do not work even without a failure."""
-        for subject, judged in self.assessment.inoperable:
+        for subject, graded in self.assessment.inoperable:
             names = [name for name in subject.members if self.since is None or name in self.since.newly_inoperable]
-            if names and subject.judged:
+            if names and subject.is_graded:
                 rule = INOPERABLE if subject.tier or self.since else NO_OBJECTIVE
-                yield self._finding(rule, (subject, judged), NOTHING_FAILED, names)
+                yield self._finding(rule, (subject, graded), NOTHING_FAILED, names)
 
     def _finding(self, rule: ValidationRule, outcome: SubjectOutcome, failure: Text, names: Sequence[str]) -> Finding:
-        subject, judged = outcome
-        reason = explain_outcome(subject, judged, self.assessment.cloud.tiers[subject.tier] if subject.tier else None)
+        subject, graded = outcome
+        reason = explain_outcome(subject, graded, self.assessment.cloud.tiers[subject.tier] if subject.tier else None)
         message = Text(f"{failure.en}: {reason.en}", f"{failure.zh}：{reason.zh}")
         if len(names) > 1:
             also = abbreviate_names(names[1:])
@@ -134,8 +134,8 @@ class _FindingBuilder:
         """The topology path of each service and application, by name."""
         cloud = self.assessment.cloud
         applications: dict[str, Path] = {
-            f"{name}-{own}": ("departments", name, "applications", own)
+            f"{name}-{application}": ("departments", name, "applications", application)
             for name, department in cloud.departments.items()
-            for own in department.applications
+            for application in department.applications
         }
         return applications | {name: ("services", name) for name in cloud.services}

@@ -38,7 +38,7 @@ class GradedOutcome(NamedTuple):
     """
 
     grade: Grade
-    fate: FailureOutcome
+    prediction: FailureOutcome
     seconds: float | None = None
     late: Tristate = Tristate.NO
     lossy: bool = False
@@ -61,25 +61,28 @@ OUTAGE_MARGIN = SAFE_RTO / AWAIT_LEASE.predicted_s
 
 
 def grade_worst_outcome(
-    fates: Collection[FailureOutcome], tier: Tier | None, learned: MeasuredDurations
+    predictions: Collection[FailureOutcome], tier: Tier | None, measured: MeasuredDurations
 ) -> GradedOutcome:
     """Grade the possible outcomes and return the worst."""
-    judged = max(
-        (grade_outcome(fate, tier, learned) for fate in fates), key=lambda one: (one.grade, one.seconds or 0.0)
+    graded = max(
+        (grade_outcome(prediction, tier, measured) for prediction in predictions),
+        key=lambda one: (one.grade, one.seconds or 0.0),
     )
-    return judged._replace(leaders=tuple(sorted({fate.leader for fate in fates} - {""})))
+    return graded._replace(leaders=tuple(sorted({prediction.leader for prediction in predictions} - {""})))
 
 
-def grade_outcome(fate: FailureOutcome, tier: Tier | None, learned: MeasuredDurations) -> GradedOutcome:
+def grade_outcome(prediction: FailureOutcome, tier: Tier | None, measured: MeasuredDurations) -> GradedOutcome:
     """Grade one outcome. Without a tier there is no RTO or RPO, and only survival counts."""
-    terms = apply_measured_durations(fate.terms, learned)
-    seconds, usual = sum(term.seconds for term in terms), sum(term.usual for term in terms)
-    grade = _BY_SURVIVAL[fate.survival]
-    if tier is None or fate.survival >= Survival.UNKNOWN:
-        recovers = fate.survival < Survival.UNKNOWN
-        return GradedOutcome(grade, fate, seconds if recovers else None, usual=usual if recovers else None)
-    late, loss = _exceeds_rto(seconds, usual, tier), _grade_data_loss(fate.loss, tier)
-    return GradedOutcome(max(grade, _BY_DELAY[late], loss), fate, seconds, late, loss is Grade.BROKEN, usual=usual)
+    phases = apply_measured_durations(prediction.phases, measured)
+    seconds, usual = sum(phase.seconds for phase in phases), sum(phase.usual for phase in phases)
+    grade = _BY_SURVIVAL[prediction.survival]
+    if tier is None or prediction.survival >= Survival.UNKNOWN:
+        recovers = prediction.survival < Survival.UNKNOWN
+        return GradedOutcome(grade, prediction, seconds if recovers else None, usual=usual if recovers else None)
+    late, loss = _exceeds_rto(seconds, usual, tier), _grade_data_loss(prediction.loss, tier)
+    return GradedOutcome(
+        max(grade, _BY_DELAY[late], loss), prediction, seconds, late, loss is Grade.BROKEN, usual=usual
+    )
 
 
 def _exceeds_rto(seconds: float, usual: float, tier: Tier) -> Tristate:

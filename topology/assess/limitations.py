@@ -24,7 +24,10 @@ def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
             f"whether the data that {storing} applications keep on their own volumes is replicated to another site",
             f"{storing} 个应用自有卷上的数据在其他中心是否有副本",
         )
-    if any(one.judged and isinstance(one.shape, ObjectStoreModel) and one.shape.copies == 2 for one in placed):
+    if any(
+        one.is_graded and isinstance(one.failure_model, ObjectStoreModel) and one.failure_model.copies == 2
+        for one in placed
+    ):
         yield Text(
             "objects written to a two-replica object store while one replica is down: they have only one replica",
             "两副本对象存储在一份副本失联期间确认的对象：此时仅有一份副本",

@@ -55,11 +55,11 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     ),
     TAKE_OVER: PhaseDescription(
         Text("the standby acquires the lease and is promoted", "备库取得租约并提升为主库"),
-        Text("measured (docs/drills.md, n=20)", "实测（docs/drills.md，20 次）"),
+        Text("measured (docs/benchmarks.md, n=20)", "实测（docs/drills.md，20 次）"),
     ),
     STANDBY_LOSS: PhaseDescription(
         Text("commits wait until the failed synchronous standby is dropped", "提交等待，直至剔除失效的同步备库"),
-        Text("measured (docs/drills.md, city-partition, n=3)", "实测（docs/drills.md，city-partition，3 次）"),
+        Text("measured (docs/benchmarks.md, city-partition, n=3)", "实测（docs/drills.md，city-partition，3 次）"),
     ),
     DNS_UPDATE: PhaseDescription(
         Text(
@@ -69,7 +69,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
         Text("the DNS TTL plus the 1 s health check interval", "DNS 的 TTL，加上 1 秒的健康检查间隔"),
     ),
 }
-_STEP_SOURCE = Text("the planner's step durations (docs/drills.md)", "规划器的步骤时长（docs/drills.md）")
+_STEP_SOURCE = Text("the planner's step durations (docs/benchmarks.md)", "规划器的步骤时长（docs/drills.md）")
 _RULES = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
 
 
@@ -84,17 +84,19 @@ def list_plan_phases(plan: Plan) -> tuple[OutagePhase, ...]:
     return tuple(OutagePhase(rule.id, rule.predicted_s, rule.usual_s) for rule in steps)
 
 
-def apply_measured_durations(terms: tuple[OutagePhase, ...], learned: MeasuredDurations) -> tuple[OutagePhase, ...]:
+def apply_measured_durations(phases: tuple[OutagePhase, ...], measured: MeasuredDurations) -> tuple[OutagePhase, ...]:
     """Return the phases with the durations measured in this cloud's drills, where available."""
-    if [term.id for term in terms] == [LEASE, TAKE_OVER] and AWAIT_LEASE.id in learned:
-        return (OutagePhase(AWAIT_LEASE.id, learned[AWAIT_LEASE.id].seconds),)
-    return tuple(OutagePhase(term.id, learned[term.id].seconds) if term.id in learned else term for term in terms)
+    if [phase.id for phase in phases] == [LEASE, TAKE_OVER] and AWAIT_LEASE.id in measured:
+        return (OutagePhase(AWAIT_LEASE.id, measured[AWAIT_LEASE.id].seconds),)
+    return tuple(
+        OutagePhase(phase.id, measured[phase.id].seconds) if phase.id in measured else phase for phase in phases
+    )
 
 
-def describe_phase(term: OutagePhase, learned: MeasuredDurations) -> PhaseDescription:
+def describe_phase(phase: OutagePhase, measured: MeasuredDurations) -> PhaseDescription:
     """Return the description of a phase and the source of its duration."""
-    row = OUTAGE_PHASES.get(term.id) or PhaseDescription(_RULES[term.id].reason, _STEP_SOURCE)
-    if term.id not in learned:
-        return row
-    n = learned[term.id].n
-    return PhaseDescription(row.what, Text(f"drills of this cloud (n={n})", f"本云演练（{n} 次）"))
+    description = OUTAGE_PHASES.get(phase.id) or PhaseDescription(_RULES[phase.id].reason, _STEP_SOURCE)
+    if phase.id not in measured:
+        return description
+    n = measured[phase.id].n
+    return PhaseDescription(description.what, Text(f"drills of this cloud (n={n})", f"本云演练（{n} 次）"))

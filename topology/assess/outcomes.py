@@ -28,7 +28,7 @@ class FailureOutcome(NamedTuple):
     serves: tuple[str, ...] = ()
     leader: str = ""
     loss: DataLoss = DataLoss.NONE
-    terms: tuple[OutagePhase, ...] = ()
+    phases: tuple[OutagePhase, ...] = ()
     quorum: bool | None = None
 
 
@@ -41,31 +41,38 @@ class OutcomePredictor:
         self._courses: dict[tuple[DatabaseModel, FailureSequence], frozenset[DatabaseOutcome]] = {}
         self._known: dict[tuple[type, FailureModel, FailureSequence], frozenset[FailureOutcome]] = {}
 
-    def predict(self, shape: FailureModel, path: FailureSequence) -> frozenset[FailureOutcome]:
+    def predict(self, model: FailureModel, path: FailureSequence) -> frozenset[FailureOutcome]:
         """Return the possible outcomes; there are several if they depend on where the primary was."""
         # Models of different types can be equal as tuples, so the type is part of the cache key.
-        cache_key = type(shape), shape, path
+        cache_key = type(model), model, path
         if cache_key not in self._known:
             # A database that cannot elect a primary even without failures has no outcomes, and counts as down.
-            self._known[cache_key] = frozenset(self._compute_outcomes(shape, path)) or frozenset(
+            self._known[cache_key] = frozenset(self._compute_outcomes(model, path)) or frozenset(
                 {FailureOutcome(Survival.NOT)}
             )
         return self._known[cache_key]
 
-    def _compute_outcomes(self, shape: FailureModel, path: FailureSequence) -> Iterator[FailureOutcome]:
-        if isinstance(shape, ServerPoolModel):
-            yield _predict_for_servers(shape, path[-1])
-        elif isinstance(shape, ObjectStoreModel):
-            yield _predict_for_object_store(shape, path[-1])
-        elif isinstance(shape, EtcdModel):
-            yield _predict_for_etcd(shape, path[-1])
-        elif isinstance(shape, DatabaseModel):
-            for course in self._predict_database_outcomes(shape, path):
-                serves = (course.leader,) if course.survival < Survival.UNKNOWN else ()
-                yield FailureOutcome(course.survival, serves, course.leader, course.loss, course.terms, course.quorum)
+    def _compute_outcomes(self, model: FailureModel, path: FailureSequence) -> Iterator[FailureOutcome]:
+        if isinstance(model, ServerPoolModel):
+            yield _predict_for_servers(model, path[-1])
+        elif isinstance(model, ObjectStoreModel):
+            yield _predict_for_object_store(model, path[-1])
+        elif isinstance(model, EtcdModel):
+            yield _predict_for_etcd(model, path[-1])
+        elif isinstance(model, DatabaseModel):
+            for database_outcome in self._predict_database_outcomes(model, path):
+                serves = (database_outcome.leader,) if database_outcome.survival < Survival.UNKNOWN else ()
+                yield FailureOutcome(
+                    database_outcome.survival,
+                    serves,
+                    database_outcome.leader,
+                    database_outcome.loss,
+                    database_outcome.phases,
+                    database_outcome.quorum,
+                )
         else:
-            for course in self._predict_database_outcomes(shape.database, _filter_database_failures(path)):
-                yield _predict_for_app(shape, course, path[-1])
+            for database_outcome in self._predict_database_outcomes(model.database, _filter_database_failures(path)):
+                yield _predict_for_app(model, database_outcome, path[-1])
 
     def _predict_database_outcomes(self, database: DatabaseModel, path: FailureSequence) -> frozenset[DatabaseOutcome]:
         if (database, path) not in self._courses:
@@ -85,29 +92,31 @@ class OutcomePredictor:
 
 def _filter_database_failures(path: FailureSequence) -> FailureSequence:
     """Return the failure sequence without the host failures that cannot affect a database."""
-    return tuple(FailureState(d.ground, tuple(h for h in d.hits if h.role in {"database", "store"})) for d in path)
+    return tuple(
+        FailureState(d.connectivity, tuple(h for h in d.failed_hosts if h.role in {"database", "store"})) for d in path
+    )
 
 
-def _predict_for_servers(shape: ServerPoolModel, damage: FailureState) -> FailureOutcome:
-    active, dr = damage.list_sites_up("server", shape.active), damage.list_sites_up("server", shape.dr)
+def _predict_for_servers(model: ServerPoolModel, failures: FailureState) -> FailureOutcome:
+    active, dr = failures.list_sites_up("server", model.active), failures.list_sites_up("server", model.dr)
     if not active:
         return FailureOutcome(Survival.PERSON if dr else Survival.NOT, dr)
-    return FailureOutcome(Survival.ITSELF if _has_failed_server(shape.active, damage) else Survival.UNTOUCHED, active)
+    return FailureOutcome(Survival.ITSELF if _has_failed_server(model.active, failures) else Survival.UNTOUCHED, active)
 
 
-def _has_failed_server(placed: Placement, damage: FailureState) -> bool:
-    return any(damage.count_up(ServerSlot("server", site), count) < count for site, count in placed)
+def _has_failed_server(placed: Placement, failures: FailureState) -> bool:
+    return any(failures.count_up(ServerSlot("server", site), count) < count for site, count in placed)
 
 
-def _predict_for_object_store(shape: ObjectStoreModel, damage: FailureState) -> FailureOutcome:
+def _predict_for_object_store(model: ObjectStoreModel, failures: FailureState) -> FailureOutcome:
     """Predict the outcome for the worst-placed object, whose replicas are on exactly the failed servers."""
-    down = {site: count - damage.count_up(ServerSlot("server", site), count) for site, count in shape.servers}
-    each = shape.copies // len(down)
+    down = {site: count - failures.count_up(ServerSlot("server", site), count) for site, count in model.servers}
+    each = model.copies // len(down)
     copies = {site: max(0, each - gone) for site, gone in down.items()}
     serves = tuple(
         site
-        for site in damage.list_sites_up("server", shape.servers)
-        if sum(copies.get(other, 0) for other in damage.ground.near[site]) >= shape.quorum
+        for site in failures.list_sites_up("server", model.servers)
+        if sum(copies.get(other, 0) for other in failures.connectivity.near[site]) >= model.quorum
     )
     if serves:
         untouched = len(serves) == len(down) and not any(down.values())
@@ -116,38 +125,42 @@ def _predict_for_object_store(shape: ObjectStoreModel, damage: FailureState) -> 
     if not whole:
         return FailureOutcome(Survival.NOT)
     # A site with a complete replica still serves reads, and an operator can allow it to accept writes alone.
-    unsent = shape.copies - len(whole) >= shape.quorum
+    unsent = model.copies - len(whole) >= model.quorum
     return FailureOutcome(Survival.PERSON, whole, whole[0], DataLoss.UNSENT if unsent else DataLoss.NONE)
 
 
-def _predict_for_etcd(shape: EtcdModel, damage: FailureState) -> FailureOutcome:
-    leaders = shape.list_leader_sites(damage)
+def _predict_for_etcd(model: EtcdModel, failures: FailureState) -> FailureOutcome:
+    leaders = model.list_leader_sites(failures)
     if not leaders:
         return FailureOutcome(Survival.NOT, quorum=False)
-    serves = sorted({site for leader in leaders for site in shape.list_connected_sites(damage, leader)})
-    gone = any(damage.count_up(ServerSlot("store", site), count) < count for site, count in shape.members)
+    serves = sorted({site for leader in leaders for site in model.list_connected_sites(failures, leader)})
+    gone = any(failures.count_up(ServerSlot("store", site), count) < count for site, count in model.members)
     return FailureOutcome(Survival.ITSELF if gone else Survival.UNTOUCHED, tuple(serves), quorum=True)
 
 
-def _predict_for_app(shape: AppModel, course: DatabaseOutcome, damage: FailureState) -> FailureOutcome:
-    if course.survival >= Survival.UNKNOWN:
-        return FailureOutcome(course.survival, loss=course.loss)
-    ready = tuple(_iter_ready_sites(shape, course, damage))
-    active = tuple(site for site, _ in shape.active if site in ready)
+def _predict_for_app(model: AppModel, database_outcome: DatabaseOutcome, failures: FailureState) -> FailureOutcome:
+    if database_outcome.survival >= Survival.UNKNOWN:
+        return FailureOutcome(database_outcome.survival, loss=database_outcome.loss)
+    ready = tuple(_iter_ready_sites(model, database_outcome, failures))
+    active = tuple(site for site, _ in model.active if site in ready)
     if not ready:
         return FailureOutcome(Survival.NOT)
-    less = len(active) < len(shape.active) or _has_failed_server(shape.active, damage)
-    names = (OutagePhase(outage_phases.DNS_UPDATE, shape.names_s),) if less else ()
-    longer = max(course.terms, names, key=lambda chain: sum(term.seconds for term in chain))
-    survival = max(course.survival, Survival.ITSELF if less else Survival.UNTOUCHED)
-    return FailureOutcome(survival, active or ready, course.leader, course.loss, longer)
+    less = len(active) < len(model.active) or _has_failed_server(model.active, failures)
+    names = (OutagePhase(outage_phases.DNS_UPDATE, model.dns_delay_s),) if less else ()
+    longer = max(database_outcome.phases, names, key=lambda chain: sum(phase.seconds for phase in chain))
+    survival = max(database_outcome.survival, Survival.ITSELF if less else Survival.UNTOUCHED)
+    return FailureOutcome(survival, active or ready, database_outcome.leader, database_outcome.loss, longer)
 
 
-def _iter_ready_sites(shape: AppModel, course: DatabaseOutcome, damage: FailureState) -> Iterator[str]:
+def _iter_ready_sites(model: AppModel, database_outcome: DatabaseOutcome, failures: FailureState) -> Iterator[str]:
     """Yield the sites where the application reaches a proxy that can discover and reach the primary."""
-    joined = damage.ground.are_connected
-    proxies = [site for site in damage.list_sites_up("entrance", shape.entrance) if site in course.knows]
-    proxies = [site for site in proxies if joined(site, course.leader)]
-    for site in damage.list_sites_up("server", (*shape.active, *shape.dr)):
-        if site not in course.given_up and any(joined(site, proxy) for proxy in proxies):
+    joined = failures.connectivity.are_connected
+    proxies = [
+        site
+        for site in failures.list_sites_up("entrance", model.entrance)
+        if site in database_outcome.discoverable_from
+    ]
+    proxies = [site for site in proxies if joined(site, database_outcome.leader)]
+    for site in failures.list_sites_up("server", (*model.active, *model.dr)):
+        if site not in database_outcome.fenced and any(joined(site, proxy) for proxy in proxies):
             yield site

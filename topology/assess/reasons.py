@@ -24,18 +24,18 @@ _UNMEASURED = Text(
 )
 
 
-def explain_outcome(subject: AssessedSubject, judged: GradedOutcome, tier: Tier | None) -> Text:
+def explain_outcome(subject: AssessedSubject, graded: GradedOutcome, tier: Tier | None) -> Text:
     """Return the explanation of a subject's outcome; empty if the subject is unaffected."""
-    fate = judged.fate
-    if fate.survival is Survival.NOT:
-        return _WRITES_BLOCKED if fate.leader else _explain_outage(subject)
-    if fate.survival is Survival.UNKNOWN:
+    prediction = graded.prediction
+    if prediction.survival is Survival.NOT:
+        return _WRITES_BLOCKED if prediction.leader else _explain_outage(subject)
+    if prediction.survival is Survival.UNKNOWN:
         return _UNMEASURED
     parts = [
-        _explain_recovery(subject, judged),
-        *([_explain_data_loss(fate, tier)] if fate.loss is not DataLoss.NONE else []),
+        _explain_recovery(subject, graded),
+        *([_explain_data_loss(prediction, tier)] if prediction.loss is not DataLoss.NONE else []),
     ]
-    if judged.late is not Tristate.NO and tier:
+    if graded.late is not Tristate.NO and tier:
         parts.append(Text(f"its tier's RTO is {duration(tier.rto)}", f"等级的 RTO 为 {duration(tier.rto)}"))
     sentences = [part for part in parts if part != NOTHING]
     return Text("; ".join(part.en for part in sentences), "；".join(part.zh for part in sentences))
@@ -45,23 +45,23 @@ def _explain_outage(subject: AssessedSubject) -> Text:
     return (ServiceKindSpec() if subject.kind == APPLICATION else get_kind_spec(subject.kind)).down
 
 
-def _explain_recovery(subject: AssessedSubject, judged: GradedOutcome) -> Text:
-    fate, seconds = judged.fate, round(judged.seconds or 0)
-    if fate.survival is Survival.UNTOUCHED:
+def _explain_recovery(subject: AssessedSubject, graded: GradedOutcome) -> Text:
+    prediction, seconds = graded.prediction, round(graded.seconds or 0)
+    if prediction.survival is Survival.UNTOUCHED:
         return NOTHING
-    sites = " or ".join(judged.leaders or fate.serves), "或".join(judged.leaders or fate.serves)
-    if fate.survival is Survival.PERSON and subject.kind == APPLICATION:
+    sites = " or ".join(graded.leaders or prediction.serves), "或".join(graded.leaders or prediction.serves)
+    if prediction.survival is Survival.PERSON and subject.kind == APPLICATION:
         return Text(
             f"only servers at {sites[0]} are left: an operator must redirect users there",
             f"仅剩 {sites[1]} 的服务器：须由人决定将用户引导至该处",
         )
-    if fate.survival is Survival.PERSON and isinstance(subject.shape, ObjectStoreModel):
+    if prediction.survival is Survival.PERSON and isinstance(subject.failure_model, ObjectStoreModel):
         return Text(
             f"{sites[0]} still serves reads; writes stop until an operator allows it to write alone",
             f"{sites[1]} 仍可读取；写入停止，直到有人允许其单独写入",
         )
-    if fate.survival is Survival.PERSON:
-        usual = round(judged.usual or 0)
+    if prediction.survival is Survival.PERSON:
+        usual = round(graded.usual or 0)
         by_hand = Text(
             f", or {seconds} s if someone must check that the lost sites are off",
             f"；若须有人查看失效中心是否已停止，则约 {seconds} 秒",
@@ -75,8 +75,11 @@ def _explain_recovery(subject: AssessedSubject, judged: GradedOutcome) -> Text:
     return Text(f"service continues automatically at {sites[0]}{after.en}", f"由 {sites[1]} 自动继续服务{after.zh}")
 
 
-def _explain_data_loss(fate: FailureOutcome, tier: Tier | None) -> Text:
-    en, zh = f"writes that {fate.leader} has not received yet are lost", f"尚未送达 {fate.leader} 的写入会丢失"
+def _explain_data_loss(prediction: FailureOutcome, tier: Tier | None) -> Text:
+    en, zh = (
+        f"writes that {prediction.leader} has not received yet are lost",
+        f"尚未送达 {prediction.leader} 的写入会丢失",
+    )
     if tier is None:
         return Text(en, zh)
     allowed = duration(tier.rpo) if tier.rpo else "none"

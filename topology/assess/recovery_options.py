@@ -16,7 +16,7 @@ class RecoveryOption(NamedTuple):
     """A plan that promotes a site. `has_all_writes` is true if that site has every acknowledged write."""
 
     plan: Plan
-    whole: bool
+    has_all_writes: bool
 
     @property
     def to(self) -> str:
@@ -24,35 +24,35 @@ class RecoveryOption(NamedTuple):
 
 
 def list_recovery_options(
-    database: DatabaseModel, state: DatabaseModelState, damage: FailureState
+    database: DatabaseModel, state: DatabaseModelState, failures: FailureState
 ) -> Iterator[RecoveryOption]:
     """Yield every recovery plan that the planner accepts."""
-    members = damage.list_sites_up("store", database.store.members)
-    for site in damage.list_sites_up("database", database.city):
+    members = failures.list_sites_up("store", database.store.members)
+    for site in failures.list_sites_up("database", database.city):
         if site in members:  # A takeover restarts etcd from the surviving site's own member.
-            world = _simulate_cluster_state(database, state, damage)
+            world = _simulate_cluster_state(database, state, failures)
             yield from _try_plan(
                 PlanKind.TAKEOVER, world, PlanContext(tuple(s for s in world.sites if s != site), site), whole=True
             )
-    for site in database.list_promotable_dr_sites(damage):
-        world = _simulate_cluster_state(database, state, damage, site)
+    for site in database.list_promotable_dr_sites(failures):
+        world = _simulate_cluster_state(database, state, failures, site)
         yield from _try_plan(
             PlanKind.CITY_FAILOVER, world, PlanContext(world.city, site), whole=(site, 0) in state.complete
         )
 
 
-def _try_plan(kind: PlanKind, world: ClusterState, case: PlanContext, *, whole: bool) -> Iterator[RecoveryOption]:
-    made = build_plan(kind, world, case)
-    if isinstance(made, Plan):
-        yield RecoveryOption(made, whole)
+def _try_plan(kind: PlanKind, state: ClusterState, context: PlanContext, *, whole: bool) -> Iterator[RecoveryOption]:
+    plan = build_plan(kind, state, context)
+    if isinstance(plan, Plan):
+        yield RecoveryOption(plan, whole)
 
 
 def _simulate_cluster_state(
-    database: DatabaseModel, state: DatabaseModelState, damage: FailureState, dr: str = NO_SITE
+    database: DatabaseModel, state: DatabaseModelState, failures: FailureState, dr: str = NO_SITE
 ) -> ClusterState:
     """Return the cluster state as seen by an observer who reaches every site that is up."""
-    up = damage.ground.near
-    complete = frozenset(site for site, number in state.complete if is_node_up((site, number), damage))
+    up = failures.connectivity.near
+    complete = frozenset(site for site, number in state.complete if is_node_up((site, number), failures))
     placed = (*database.city, *((dr, 1),) * bool(dr), *database.store.members)
     sites = tuple(dict.fromkeys(site for site, count in placed if count))
     leader = state.leader[0]
@@ -63,5 +63,5 @@ def _simulate_cluster_state(
         dr=dr,
         holder=leader if leader in complete or leader not in up else NO_SITE,
         copies=complete,
-        quorum=to_tristate(bool(state.console)),
+        quorum=to_tristate(bool(state.etcd_leader)),
     )

@@ -49,7 +49,7 @@ class AssessmentReport:
     @property
     def has_inoperable(self) -> bool:
         """Whether a service or application with a tier does not work even without a failure."""
-        return any(subject.judged and subject.tier for subject, _ in self.assessment.inoperable)
+        return any(subject.is_graded and subject.tier for subject, _ in self.assessment.inoperable)
 
     @property
     def exit_code(self) -> int:
@@ -120,9 +120,14 @@ def _serialize_results(standings: Sequence[RequirementResult]) -> list[dict[str,
 
 
 def _serialize_result(one: RequirementResult) -> dict[str, Any]:
-    row = one.requirement
-    fields = {"id": row.id, "level": row.level, "text": row.text._asdict(), "edition": row.edition}
-    return {**fields, "source": _serialize_source(row.source), "met": str(one.met), "by": list(one.by)}
+    requirement = one.requirement
+    fields = {
+        "id": requirement.id,
+        "level": requirement.level,
+        "text": requirement.text._asdict(),
+        "edition": requirement.edition,
+    }
+    return {**fields, "source": _serialize_source(requirement.source), "met": str(one.met), "by": list(one.by)}
 
 
 def _serialize_source(source: StandardSource) -> dict[str, Any]:

@@ -26,7 +26,7 @@ FailurePair = tuple[FailureKey, FailureKey]
 class _Failure(NamedTuple):
     key: FailureKey
     effect: FailureEffect | None = None
-    post: ServerSlot | None = None
+    slot: ServerSlot | None = None
 
 
 @dataclass(frozen=True)
@@ -41,11 +41,11 @@ class SubjectResults:
 class FailureSearch:
     """Enumerates and grades the failures of one cloud's subjects."""
 
-    def __init__(self, cloud: Cloud, effects: Sequence[FailureEffect], learned: MeasuredDurations) -> None:
-        self._cloud, self._effects, self._learned = cloud, effects, learned
+    def __init__(self, cloud: Cloud, effects: Sequence[FailureEffect], measured: MeasuredDurations) -> None:
+        self._cloud, self._effects, self._learned = cloud, effects, measured
         self._grounds = ConnectivityCache(cloud)
         self._whole = FailureState(self._grounds.compute_after())
-        self._fates = OutcomePredictor(self._whole.ground)
+        self._fates = OutcomePredictor(self._whole.connectivity)
 
     def grade_baseline(self, subject: AssessedSubject) -> GradedOutcome:
         """Grade a subject with no failure."""
@@ -55,36 +55,38 @@ class FailureSearch:
         """Grade every single and double failure for a subject."""
         units = [_Failure(number, effect=effect) for number, effect in enumerate(self._effects)]
         # Use the same order for every subject, so that each pair has a single key.
-        units += [_Failure(hosts, post=post) for hosts, post in sorted((h, p) for p, h in subject.rests_on.items())]
+        units += [_Failure(hosts, slot=slot) for hosts, slot in sorted((h, p) for p, h in subject.host_groups.items())]
         singles = {unit.key: self._grade_failures(subject, (unit,)) for unit in units}
         doubles: dict[FailurePair, GradedOutcome] = {}
         twice = [(unit, unit) for unit in units if isinstance(unit.key, HostGroup) and unit.key.size > 1]
         for one, other in (*combinations(units, 2), *twice):
-            judged = self._grade_failures(subject, (one, other))
-            if judged.grade > max(singles[one.key].grade, singles[other.key].grade):
-                doubles[one.key, other.key] = judged
+            graded = self._grade_failures(subject, (one, other))
+            if graded.grade > max(singles[one.key].grade, singles[other.key].grade):
+                doubles[one.key, other.key] = graded
         return SubjectResults(subject, singles, doubles)
 
     def grade_failure(
-        self, subject: AssessedSubject, effect: FailureEffect, hits: Iterable[ServerSlot] = ()
+        self, subject: AssessedSubject, effect: FailureEffect, failed_hosts: Iterable[ServerSlot] = ()
     ) -> GradedOutcome:
         """Grade an arbitrary failure, which need not be a single one. Hosts may fail in addition."""
-        return self._grade_failures(subject, (_Failure(0, effect=effect), *(_Failure(0, post=post) for post in hits)))
+        return self._grade_failures(
+            subject, (_Failure(0, effect=effect), *(_Failure(0, slot=slot) for slot in failed_hosts))
+        )
 
     def _grade_failures(self, subject: AssessedSubject, units: Sequence[_Failure]) -> GradedOutcome:
         """Grade the worst outcome of the failures, over every order and every location of the primary."""
         tier = self._cloud.tiers[subject.tier] if subject.tier else None
-        fates = {
-            fate
-            for path in self._list_sequences(subject.shape, units)
-            for fate in self._fates.predict(subject.shape, path)
+        predictions = {
+            prediction
+            for path in self._list_sequences(subject.failure_model, units)
+            for prediction in self._fates.predict(subject.failure_model, path)
         }
-        return grade_worst_outcome(fates, tier, self._learned)
+        return grade_worst_outcome(predictions, tier, self._learned)
 
-    def _list_sequences(self, shape: FailureModel, units: Sequence[_Failure]) -> Iterator[FailureSequence]:
+    def _list_sequences(self, model: FailureModel, units: Sequence[_Failure]) -> Iterator[FailureSequence]:
         end = self._build_failure_state(units)
         yield (end,)
-        if len(units) > 1 and not isinstance(shape, ServerPoolModel | EtcdModel | ObjectStoreModel):
+        if len(units) > 1 and not isinstance(model, ServerPoolModel | EtcdModel | ObjectStoreModel):
             # Also try the failures in sequence: a synchronous standby that was dropped in between cannot be promoted.
             yield from (
                 (first, end)
@@ -93,5 +95,5 @@ class FailureSearch:
             )
 
     def _build_failure_state(self, units: Sequence[_Failure]) -> FailureState:
-        ground = self._grounds.compute_after(*(unit.effect for unit in units if unit.effect))
-        return FailureState(ground, tuple(sorted(unit.post for unit in units if unit.post)))
+        connectivity = self._grounds.compute_after(*(unit.effect for unit in units if unit.effect))
+        return FailureState(connectivity, tuple(sorted(unit.slot for unit in units if unit.slot)))

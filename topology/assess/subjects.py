@@ -27,10 +27,10 @@ class AssessedSubject:
     kind: str
     members: tuple[str, ...]
     tier: str | None
-    shape: FailureModel
-    rests_on: Mapping[ServerSlot, HostGroup]
+    failure_model: FailureModel
+    host_groups: Mapping[ServerSlot, HostGroup]
     has_volumes: bool = False
-    judged: bool = True
+    is_graded: bool = True
 
     @property
     def name(self) -> str:
@@ -45,9 +45,9 @@ def list_subjects(cloud: Cloud) -> tuple[AssessedSubject, ...]:
 
 def _build_service_subject(cloud: Cloud, name: str) -> AssessedSubject:
     service = cloud.services[name]
-    shape, rests_on = (get_kind_spec(service.kind).shape or build_default_model)(cloud, name)
+    model, host_groups = (get_kind_spec(service.kind).shape or build_default_model)(cloud, name)
     return AssessedSubject(
-        service.kind, (name,), service.tier, shape, rests_on, judged=not _is_database_dependency(cloud, name)
+        service.kind, (name,), service.tier, model, host_groups, is_graded=not _is_database_dependency(cloud, name)
     )
 
 
@@ -63,16 +63,16 @@ def _group_applications(cloud: Cloud) -> Iterator[AssessedSubject]:
     groups: dict[tuple[str, ServerPoolModel, bool], list[str]] = {}
     for name, department in cloud.departments.items():
         sites = cloud.sites_of(name)
-        for application, own in department.applications.items():
-            counts = [(site, cloud.servers_of(own, site)) for site in sites]
+        for application, spec in department.applications.items():
+            counts = [(site, cloud.servers_of(spec, site)) for site in sites]
             active = tuple((s, n) for s, n in counts if n and cloud.sites[s].role is SiteRole.ACTIVE)
             dr = tuple((s, n) for s, n in counts if n and cloud.sites[s].role is SiteRole.DR)
             if not active and not dr:
                 continue
             # An application that is placed only at DR sites serves its users from there.
-            shape = ServerPoolModel(active, dr) if active else ServerPoolModel(dr)
-            kept = cloud.templates[own.template].volume_gb > 0
-            groups.setdefault((own.tier, shape, kept), []).append(f"{name}-{application}")
-    for (tier, shape, kept), members in groups.items():
-        rests_on = group_hosts("server", "", (*shape.active, *shape.dr))
-        yield AssessedSubject(APPLICATION, tuple(members), tier, shape, rests_on, has_volumes=kept)
+            model = ServerPoolModel(active, dr) if active else ServerPoolModel(dr)
+            has_volumes = cloud.templates[spec.template].volume_gb > 0
+            groups.setdefault((spec.tier, model, has_volumes), []).append(f"{name}-{application}")
+    for (tier, model, has_volumes), members in groups.items():
+        host_groups = group_hosts("server", "", (*model.active, *model.dr))
+        yield AssessedSubject(APPLICATION, tuple(members), tier, model, host_groups, has_volumes=has_volumes)

@@ -27,12 +27,12 @@ class UnsurvivedFailure(NamedTuple):
 def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
     """Yield the lines of the summary."""
     yield _summarize_singles(assessment)
-    if idle := tuple(one for one in assessment.inoperable if one[0].judged):
+    if idle := tuple(one for one in assessment.inoperable if one[0].is_graded):
         yield Text("not working even without a failure:", "没有任何故障时也无法工作：")
         yield from _explain_outcomes(assessment, idle)
     ended = tuple(_list_unsurvived(assessment))
     for one in islice(ended, MAX_EXPLAINED):
-        known = any(judged.grade is not Grade.UNKNOWN for _, judged in one.outcomes)
+        known = any(graded.grade is not Grade.UNKNOWN for _, graded in one.outcomes)
         heading = Text("not survived", "不能承受") if known else Text("outcome unknown", "能否承受未知")
         yield Text(f"{heading.en}: {one.failure.en}", f"{heading.zh}：{one.failure.zh}")
         yield from _explain_outcomes(assessment, one.outcomes)
@@ -65,24 +65,24 @@ def _summarize_doubles(counts: GradeCounts) -> Text:
 
 def _list_unsurvived(assessment: Assessment) -> Iterator[UnsurvivedFailure]:
     for key in assessment.shared_failures:
-        outcomes = tuple(one for one in assessment.outcomes(key) if one[0].judged and one[1].grade >= Grade.UNKNOWN)
+        outcomes = tuple(one for one in assessment.outcomes(key) if one[0].is_graded and one[1].grade >= Grade.UNKNOWN)
         if outcomes:
             if isinstance(key, int):
                 yield UnsurvivedFailure(labels.label_effect(assessment.effects[key]), outcomes)
             else:
                 yield UnsurvivedFailure(labels.label_hosts(key, outcomes[0][0]), outcomes)
     for found in assessment.findings:
-        for key, judged in found.singles.items():
-            if not isinstance(key, int) and not key.service and judged.grade >= Grade.UNKNOWN:
-                yield UnsurvivedFailure(labels.label_hosts(key, found.subject), ((found.subject, judged),))
+        for key, graded in found.singles.items():
+            if not isinstance(key, int) and not key.service and graded.grade >= Grade.UNKNOWN:
+                yield UnsurvivedFailure(labels.label_hosts(key, found.subject), ((found.subject, graded),))
 
 
 def _explain_outcomes(assessment: Assessment, outcomes: tuple[SubjectOutcome, ...]) -> Iterator[Text]:
     """Yield one line per explanation, naming all subjects that it applies to."""
     alike: dict[Text, list[str]] = {}
-    for subject, judged in outcomes:
+    for subject, graded in outcomes:
         tier = assessment.cloud.tiers[subject.tier] if subject.tier else None
-        alike.setdefault(explain_outcome(subject, judged, tier), []).extend(subject.members)
+        alike.setdefault(explain_outcome(subject, graded, tier), []).extend(subject.members)
     for reason, names in alike.items():
         who = labels.abbreviate_names(names)
         yield Text(f"  {who.en}: {reason.en}", f"  {who.zh}：{reason.zh}")

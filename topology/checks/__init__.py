@@ -41,7 +41,7 @@ def run_checks(cloud: Cloud | None, data: dict[str, Any], places: Places, *, who
     """
     findings = find_dangling_references(data, places)
     if cloud is not None:
-        rows = [row for row in CHECKS if whole or not row.needs_all]
-        problems = ((row.rule, problem) for row in rows for problem in islice(row.run(cloud), MAX_FINDINGS))
+        applicable = [check for check in CHECKS if whole or not check.needs_all]
+        problems = ((check.rule, problem) for check in applicable for problem in islice(check.run(cloud), MAX_FINDINGS))
         findings += [rule.make_finding(places.value(f.path), f.path, f.message, f.fix) for rule, f in problems]
     return findings

@@ -25,8 +25,8 @@ def _find_duplicate_sites(cloud: Cloud) -> Iterator[Problem]:
 
 def _list_server_prefixes(cloud: Cloud) -> Iterator[tuple[str, Path]]:
     """Yield the server name prefix and the topology path of each service and application."""
-    for service, held in cloud.services.items():
-        yield from ((f"{service}-{site}", ("services", service)) for site, count in held.placement.items() if count)
+    for service, spec in cloud.services.items():
+        yield from ((f"{service}-{site}", ("services", service)) for site, count in spec.placement.items() if count)
     for name, department in cloud.departments.items():
         for application in department.applications:
             yield f"{name}-{application}", ("departments", name, "applications", application)

@@ -37,11 +37,11 @@ def _find_invalid_parameters(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_unknown_carriers(cloud: Cloud) -> Iterator[Problem]:
-    there = list(dict.fromkeys(link.carrier for link in cloud.links))
+    carriers = list(dict.fromkeys(link.carrier for link in cloud.links))
     for name, drill in cloud.drills.items():
-        if drill.carrier is not None and drill.carrier not in there:
+        if drill.carrier is not None and drill.carrier not in carriers:
             message = Text(f"no link uses the carrier {drill.carrier}", f"没有线路属于运营商 {drill.carrier}")
-            yield Problem(("drills", name, "carrier"), message, suggest_value(drill.carrier, there))
+            yield Problem(("drills", name, "carrier"), message, suggest_value(drill.carrier, carriers))
 
 
 def _find_unknown_time_zone(cloud: Cloud) -> Iterator[Problem]:

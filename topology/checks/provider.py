@@ -101,9 +101,9 @@ def _find_overlapping_pools(cloud: Cloud) -> Iterator[Problem]:
     """Yield overlapping pools, from which two sites could allocate the same floating IP."""
     seen: list[tuple[str, str, AddressRange]] = []
     for zone, site, pool in list_floating_pools(cloud):
-        for other, there, taken in seen:
+        for other, other_site, taken in seen:
             if zone == other and pool.first <= taken.last and taken.first <= pool.last:
-                message = Text(f"this pool overlaps the pool of {there}", f"{there} 也会分配相同的地址")
+                message = Text(f"this pool overlaps the pool of {other_site}", f"{other_site} 也会分配相同的地址")
                 fix = Text("give each site a pool of its own", "请为每个中心指定各自的地址池")
                 yield Problem(("sites", site, "external", zone), message, fix)
                 break
@@ -112,7 +112,7 @@ def _find_overlapping_pools(cloud: Cloud) -> Iterator[Problem]:
 
 def _find_unknown_sources(cloud: Cloud) -> Iterator[Problem]:
     """Yield ingress rules whose source is an edge zone with an undeclared range at some site."""
-    edges = [row for row in list_external_networks(cloud) if cloud.zones[row[1]].kind == "edge"]
+    edges = [network for network in list_external_networks(cloud) if cloud.zones[network[1]].kind == "edge"]
     unknown = {zone: path for path, zone, external in edges if external.network and not external.cidr}
     owners = [(("templates", name), one.openings) for name, one in cloud.templates.items()]
     owners += [(("services", name), one.openings) for name, one in cloud.services.items()]

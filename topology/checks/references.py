@@ -41,10 +41,10 @@ _SINGULAR = {
 def _build_reference_rule(
     number: str, at: str, to: str, also: tuple[str, ...] = (), *, keys: bool = False
 ) -> ReferenceRule:
-    word, zh = _SINGULAR[to]
+    noun, zh = _SINGULAR[to]
     rest = f", or is one of {', '.join(also)}" if also else ""
     rest_zh = f"，或为 {'、'.join(also)} 之一" if also else ""
-    reason = Text(f"`{at}` names an existing {word} from `{to}`{rest}.", f"`{at}` 引用 `{to}` 中的{zh}{rest_zh}。")
+    reason = Text(f"`{at}` names an existing {noun} from `{to}`{rest}.", f"`{at}` 引用 `{to}` 中的{zh}{rest_zh}。")
     return ReferenceRule(ValidationRule(number, reason), at, to, also, keys)
 
 
@@ -75,28 +75,28 @@ def find_dangling_references(data: dict[str, Any], places: Places) -> list[Findi
     """Return a finding for each undefined name. Parts of the data that have the wrong type are skipped."""
     found = (
         finding
-        for row in REFERENCES
-        if _is_section_readable(data, row.to)
-        for finding in _find_undefined_names(row, data, places)
+        for reference in REFERENCES
+        if _is_section_readable(data, reference.to)
+        for finding in _find_undefined_names(reference, data, places)
     )
     return list(islice(found, MAX_FINDINGS))
 
 
-def _find_undefined_names(row: ReferenceRule, data: dict[str, Any], places: Places) -> Iterator[Finding]:
-    known = [*data.get(row.to, {}), *row.also]
+def _find_undefined_names(reference: ReferenceRule, data: dict[str, Any], places: Places) -> Iterator[Finding]:
+    known = [*data.get(reference.to, {}), *reference.also]
     seen = frozenset(known)
-    for path, value in _iter_matching_values(data, tuple(row.at.split("."))):
-        name = path[-1] if row.keys else value
+    for path, value in _iter_matching_values(data, tuple(reference.at.split("."))):
+        name = path[-1] if reference.keys else value
         if isinstance(name, str) and name not in seen:
-            yield _build_finding(row, path, name, known, places)
+            yield _build_finding(reference, path, name, known, places)
 
 
-def _build_finding(row: ReferenceRule, path: Path, name: str, known: Collection[str], places: Places) -> Finding:
-    word, zh = _SINGULAR[row.to]
-    message = Text(f"there is no {word} {format_value(name)}", f"没有名为 {format_value(name)} 的{zh}")
+def _build_finding(reference: ReferenceRule, path: Path, name: str, known: Collection[str], places: Places) -> Finding:
+    noun, zh = _SINGULAR[reference.to]
+    message = Text(f"there is no {noun} {format_value(name)}", f"没有名为 {format_value(name)} 的{zh}")
     advice = suggest_value(name, known)
-    fix = Text(f"{advice.en}; or define it under {row.to}", f"{advice.zh}；或在 {row.to} 下定义")
-    return row.rule.make_finding(places.key(path) if row.keys else places.value(path), path, message, fix)
+    fix = Text(f"{advice.en}; or define it under {reference.to}", f"{advice.zh}；或在 {reference.to} 下定义")
+    return reference.rule.make_finding(places.key(path) if reference.keys else places.value(path), path, message, fix)
 
 
 def _is_section_readable(data: dict[str, Any], section: str) -> bool:

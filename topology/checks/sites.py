@@ -57,22 +57,22 @@ def _find_invalid_power_commands(cloud: Cloud) -> Iterator[Problem]:
     for name, site in cloud.sites.items():
         if site.power_off is None:
             continue
-        own, path = site.power_off, ("sites", name, "power_off")
-        for key, argv in (("command", own.command), ("query", own.query)):
+        power_off, path = site.power_off, ("sites", name, "power_off")
+        for key, argv in (("command", power_off.command), ("query", power_off.query)):
             if not argv[0].startswith("/"):
                 message = Text(
                     f"{argv[0]} is not an absolute path, so it may run a different program on another machine",
                     f"{argv[0]} 不是绝对路径，在其他机器上可能是另一个程序",
                 )
                 yield Problem((*path, key, 0), message, Text("use an absolute path: /...", "请写绝对路径：/..."))
-        if own.command == own.query:
+        if power_off.command == power_off.query:
             message = Text(
                 "query is the same as command, so checking a server would power it off",
                 "query 与 command 相同：查询是否断电会直接断电",
             )
             fix = Text("use a command that only reports the power state", "请填写只查询电源状态的命令")
             yield Problem((*path, "query"), message, fix)
-        if not 0 < own.limit <= MAX_POWER_OFF_TIMEOUT_S:
+        if not 0 < power_off.limit <= MAX_POWER_OFF_TIMEOUT_S:
             message = Text(
                 "this power-off timeout is outside the range that a takeover allows", "该断电超时超出接管所允许的范围"
             )

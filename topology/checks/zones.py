@@ -89,11 +89,11 @@ def _find_management_overlaps(cloud: Cloud) -> Iterator[Problem]:
                 message = Text(f"{management} overlaps {en} ({net})", f"{management} 与{zh}（{net}）重叠")
                 fix = Text("use a separate network for management", "请为运维使用独立的网段")
                 yield Problem(path, message, fix)
-        for zone, there, pool in list_floating_pools(cloud):
+        for zone, pool_site, pool in list_floating_pools(cloud):
             if pool.first <= management.broadcast_address and management.network_address <= pool.last:
                 message = Text(
-                    f"the floating IP pool of {there} in {zone} overlaps {management}",
-                    f"{there} 在 {zone} 中分配 {management} 内的地址",
+                    f"the floating IP pool of {pool_site} in {zone} overlaps {management}",
+                    f"{pool_site} 在 {zone} 中分配 {management} 内的地址",
                 )
                 yield Problem(
                     path, message, Text("restrict it to the operators' own network", "请只填写运维人员所在的网段")

@@ -22,9 +22,12 @@ def find_backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]
     least, here = _min_backup_km(cloud, database), cloud.sites[site]
     return tuple(
         name
-        for name, there in cloud.sites.items()
-        if there.city != here.city
-        and (not least or (here.location and there.location and distance_km(here.location, there.location) >= least))
+        for name, other_site in cloud.sites.items()
+        if other_site.city != here.city
+        and (
+            not least
+            or (here.location and other_site.location and distance_km(here.location, other_site.location) >= least)
+        )
     )
 
 
@@ -47,7 +50,7 @@ def explain_no_backup_site(cloud: Cloud, database: str, site: str, store: str) -
             "give each site `location: {latitude: 24.9, longitude: 118.7}`",
             "请为各中心填写 `location: {latitude: 24.9, longitude: 118.7}`",
         )
-    farthest = int(max(distance_km(here.location, there) for there in away.values() if there))
+    farthest = int(max(distance_km(here.location, location) for location in away.values() if location))
     return Text(
         f"its backups must be {least} km from {site}, but the farthest server of {store} is {farthest} km away",
         f"备份须距 {site} {least} 公里，而 {store} 最远只有 {farthest} 公里",

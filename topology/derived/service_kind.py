@@ -78,7 +78,7 @@ class ServiceKindSpec:
 def list_ingress_rules(cloud: Cloud, service: str) -> tuple[KindIngressRule, ...]:
     """Return a service's ingress rules: those of its own kind, and those needed by services that connect to it."""
     kind = get_kind_spec(cloud.services[service].kind)
-    others = (row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).ingress_at(cloud, service))
+    others = (rule for name in SERVICE_KIND_NAMES for rule in get_kind_spec(name).ingress_at(cloud, service))
     return (*kind.ingress, *kind.ingress_of(cloud, service), *others)
 
 

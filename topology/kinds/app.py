@@ -55,8 +55,8 @@ def _build_failure_model(cloud: Cloud, name: str) -> tuple[AppModel, Mapping[Ser
     active, dr = get_placement(cloud, service, SiteRole.ACTIVE), get_placement(cloud, service, SiteRole.DR)
     proxies = get_full_placement(cloud, entrance)
     names_s = cloud.services[entrance].ttl + DNS_CHECK_SECONDS
-    own = {**group_hosts("server", name, (*active, *dr)), **group_hosts("entrance", entrance, proxies)}
-    return AppModel(active, dr, proxies, database, names_s), {**rests_on, **own}
+    host_groups = {**group_hosts("server", name, (*active, *dr)), **group_hosts("entrance", entrance, proxies)}
+    return AppModel(active, dr, proxies, database, names_s), {**rests_on, **host_groups}
 
 
 KIND = ServiceKindSpec(

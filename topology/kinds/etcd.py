@@ -35,13 +35,13 @@ def _find_even_clusters(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_single_site_majorities(context: ReviewContext) -> Iterator[Problem]:
-    homes: dict[str, set[tuple[str, ...]]] = {}
+    majorities: dict[str, set[tuple[str, ...]]] = {}
     for user, _, store in context.needs:
-        homes.setdefault(store, set()).add(context.sites_of(context.cloud.services[user]))
+        majorities.setdefault(store, set()).add(context.sites_of(context.cloud.services[user]))
     for name, service, members in _list_clusters(context):
         for site, count in service.placement.items():
             # Exempt if all its databases are at that site only: they fail with the site anyway.
-            if count > members // 2 and len(context.cloud.sites) > 1 and homes.get(name) != {(site,)}:
+            if count > members // 2 and len(context.cloud.sites) > 1 and majorities.get(name) != {(site,)}:
                 message = Text(
                     f"{count} of {members} members are at {site}: losing that site loses the quorum",
                     f"{members} 个成员中有 {count} 个在 {site}：失去该中心即失去多数",

@@ -25,8 +25,8 @@ POOLER_PORT = 6432
 
 def _find_sync_without_standby(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.of_kind("postgresql").items():
-        homes = [cloud.sites[s] for s, count in service.placement.items() if count and s in cloud.sites]
-        cities = Counter(site.city for site in homes if site.role is SiteRole.ACTIVE)
+        database_sites = [cloud.sites[s] for s, count in service.placement.items() if count and s in cloud.sites]
+        cities = Counter(site.city for site in database_sites if site.role is SiteRole.ACTIVE)
         if service.sync == "city" and max(cities.values(), default=0) < 2:
             message = Text(
                 "sync: city needs replicas at two active sites in the same city, but it has fewer",
@@ -93,8 +93,8 @@ def _find_strict_without_spare(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_sync_across_cities(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.of_kind("postgresql").items():
-        homes = tuple(site for site in context.sites_of(service) if site in context.active_sites)
-        cities = context.cities(homes)
+        database_sites = tuple(site for site in context.sites_of(service) if site in context.active_sites)
+        cities = context.cities(database_sites)
         if service.sync == "city" and len(cities) > 1:
             message = Text(
                 f"its active sites are in {' and '.join(cities)}, so commits may wait for another city",

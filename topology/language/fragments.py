@@ -41,20 +41,22 @@ def is_fragment(data: Collection[str]) -> bool:
 
 def fragment_finding(path: Path, data: Collection[str]) -> Finding:
     """Return the finding for a topology fragment, naming the enclosing topology folder if one is found."""
-    held = ", ".join(data)
+    sections = ", ".join(data)
     message = Text(
-        f"this is only part of a topology: it has {held} but lacks {', '.join(sorted(REQUIRED_SECTIONS))}",
-        f"这是拓扑的一部分：只含 {held}，缺少 {'、'.join(sorted(REQUIRED_SECTIONS))}",
+        f"this is only part of a topology: it has {sections} but lacks {', '.join(sorted(REQUIRED_SECTIONS))}",
+        f"这是拓扑的一部分：只含 {sections}，缺少 {'、'.join(sorted(REQUIRED_SECTIONS))}",
     )
-    home = next((folder for folder in islice(path.absolute().parents, MAX_PARENT_FOLDERS) if _has_cloud(folder)), None)
-    where = f": {printable_path(home)}" if home else ""
+    topology_folder = next(
+        (folder for folder in islice(path.absolute().parents, MAX_PARENT_FOLDERS) if _has_cloud(folder)), None
+    )
+    where = f": {printable_path(topology_folder)}" if topology_folder else ""
     fix = Text(f"pass the folder that it belongs to{where}", f"请指定其所属的文件夹{where}")
     return FRAGMENT.make_finding(Place(printable_path(path), 1, 1), (), message, fix)
 
 
 def suggest_folder(path: Path, data: Collection[str], findings: Sequence[Finding]) -> list[Finding]:
     """Replace errors about a missing section with a hint to pass the folder, if a nearby file has that section."""
-    away = {row.rule.id: row.to for row in REFERENCES if row.to not in data}
+    away = {reference.rule.id: reference.to for reference in REFERENCES if reference.to not in data}
     missing = [finding for finding in findings if finding.id in away]
     if not missing or not path.is_file():
         return list(findings)

@@ -28,10 +28,10 @@ def empty_value_at(path: Path) -> dict[str, Any] | list[Any] | None:
     info = owner.model_fields.get(str(path[-1])) if owner else None
     if info is None or info.is_required():
         return None
-    kind, held = split_container_type(info.annotation)
+    kind, item_type = split_container_type(info.annotation)
     if kind == "list":
         return []
-    return {} if kind or _is_object(held) else None
+    return {} if kind or _is_object(item_type) else None
 
 
 def unwrap_type(annotation: Any) -> Any:
@@ -62,17 +62,17 @@ def walk_object_types(start: type[Strict] = Cloud, path: tuple[str, ...] = ()) -
     """Yield each path pattern where an object may occur, such as `departments.*.applications.*`, with its class."""
     yield ".".join(path), start
     for name, info in start.model_fields.items():
-        kind, held = split_container_type(info.annotation)
-        if _is_object(unwrap_type(held)):
-            yield from walk_object_types(unwrap_type(held), (*path, name, "*") if kind else (*path, name))
+        kind, item_type = split_container_type(info.annotation)
+        if _is_object(unwrap_type(item_type)):
+            yield from walk_object_types(unwrap_type(item_type), (*path, name, "*") if kind else (*path, name))
 
 
 def _child_type(here: Any, part: str | int) -> Any:
     if _is_object(here):
         info = here.model_fields.get(part)
         return info.annotation if info else None
-    kind, held = split_container_type(here)
-    return held if kind else None
+    kind, item_type = split_container_type(here)
+    return item_type if kind else None
 
 
 def _is_object(annotation: Any) -> bool:

@@ -86,12 +86,12 @@ def _format_default(info: FieldInfo) -> str:
 
 
 def _format_type(info: FieldInfo, schema: dict[str, Any]) -> str:
-    kind, held = split_container_type(info.annotation)
-    held = unwrap_type(held)
+    kind, item_type = split_container_type(info.annotation)
+    item_type = unwrap_type(item_type)
     if kind:
-        held_name = _format_scalar_type(held, _item_schema(schema))
+        held_name = _format_scalar_type(item_type, _item_schema(schema))
         return f"list 列表：{held_name}" if kind == "list" else f"mapping 映射：name → {held_name}"
-    return _format_scalar_type(held, next(iter(schema.get("anyOf", [])), schema))
+    return _format_scalar_type(item_type, next(iter(schema.get("anyOf", [])), schema))
 
 
 def _format_scalar_type(kind: Any, schema: dict[str, Any]) -> str:
@@ -121,7 +121,7 @@ def _item_schema(schema: dict[str, Any]) -> dict[str, Any]:
 
 
 def _format_choices(choices: Any) -> str:
-    return " or ".join(f"`{word}`" for word in choices)
+    return " or ".join(f"`{choice}`" for choice in choices)
 
 
 def _escape_cell(text: str) -> str:

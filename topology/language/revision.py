@@ -48,8 +48,8 @@ def checkout_revision(path: Path, revision: str) -> Iterator[Path]:
     if len(blobs) > MAX_FILES or sum(blob.size for blob in blobs) > MAX_TOTAL_BYTES:
         what = Text(f"the topology's files at {revision} are too large", f"{revision} 时的内容过大")
         raise InputInvalid(what, code="topology-too-large", where=str(path), fix=_FIX)
-    with TemporaryDirectory(prefix="govcloud-") as made:
-        root = Path(made) / folder.resolve().name
+    with TemporaryDirectory(prefix="govcloud-") as temporary:
+        root = Path(temporary) / folder.resolve().name
         root.mkdir()
         _write_blobs(root, folder, blobs)
         yield root if path.is_dir() else root / path.name

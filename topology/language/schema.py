@@ -24,14 +24,14 @@ def json_schema() -> dict[str, Any]:
 
     It cannot express the semantic checks: references between sections, overlapping ranges and address capacity.
     """
-    made = Cloud.model_json_schema(mode="validation", schema_generator=GenerateJsonSchema)
-    definitions = made.pop("$defs")
+    schema = Cloud.model_json_schema(mode="validation", schema_generator=GenerateJsonSchema)
+    definitions = schema.pop("$defs")
     for name, kind in _list_object_types():
-        _add_descriptions(made if name == "Cloud" else definitions[name], name, kind.model_fields)
-    for part in (made, *definitions.values()):
+        _add_descriptions(schema if name == "Cloud" else definitions[name], name, kind.model_fields)
+    for part in (schema, *definitions.values()):
         _forbid_invalid_keys(part)
     head = {"$schema": DIALECT, "$id": SCHEMA_ID, "title": "govcloud topology"}
-    return {**head, **made, **head, "$defs": definitions}
+    return {**head, **schema, **head, "$defs": definitions}
 
 
 def schema_text() -> str:

@@ -88,10 +88,10 @@ def _known_keys(path: Path) -> list[str]:
 def _expected_message(en: str, zh: str) -> Callable[[FieldError], Text]:
     """Return a builder of "expected X, got Y" messages."""
 
-    def message(p: FieldError) -> Text:
-        if p.value is None:
+    def message(error: FieldError) -> Text:
+        if error.value is None:
             return Text(f"expected {en}, but the value is empty", f"应为{zh}，而此处为空")
-        return Text(f"expected {en}, got {format_value(p.value)}", f"应为{zh}，而非 {format_value(p.value)}")
+        return Text(f"expected {en}, got {format_value(error.value)}", f"应为{zh}，而非 {format_value(error.value)}")
 
     return message
 
@@ -101,32 +101,33 @@ def _fixed_text(en: str, zh: str) -> Callable[[FieldError], Text]:
 
 
 def _limit_message(en: str, zh: str, key: str) -> Callable[[FieldError], Text]:
-    return lambda p: Text(
-        f"{format_value(p.value)} is {en} {p.context[key]}", f"{format_value(p.value)} {zh} {p.context[key]}"
+    return lambda error: Text(
+        f"{format_value(error.value)} is {en} {error.context[key]}",
+        f"{format_value(error.value)} {zh} {error.context[key]}",
     )
 
 
-def _pattern_message(p: FieldError) -> Text:
-    if p.context["pattern"] == NAME_PATTERN:
-        return Text(f"{format_value(p.value)} is not a valid name", f"{format_value(p.value)} 不是合法的名称")
+def _pattern_message(error: FieldError) -> Text:
+    if error.context["pattern"] == NAME_PATTERN:
+        return Text(f"{format_value(error.value)} is not a valid name", f"{format_value(error.value)} 不是合法的名称")
     return Text(
-        f"{format_value(p.value)} has characters that are not allowed in {p.name}",
-        f"{format_value(p.value)} 含有 {p.name} 不允许的字符",
+        f"{format_value(error.value)} has characters that are not allowed in {error.name}",
+        f"{format_value(error.value)} 含有 {error.name} 不允许的字符",
     )
 
 
-def _pattern_fix(p: FieldError) -> Text:
-    if p.context["pattern"] == NAME_PATTERN:
+def _pattern_fix(error: FieldError) -> Text:
+    if error.context["pattern"] == NAME_PATTERN:
         return Text(
             "a name starts with a-z, continues with a-z, 0-9 and -, and has at most 31 characters",
             "名称以 a-z 开头，后接 a-z、0-9 和 -，最长 31 个字符",
         )
-    return Text(f"it must match {p.context['pattern']}", f"须匹配 {p.context['pattern']}")
+    return Text(f"it must match {error.context['pattern']}", f"须匹配 {error.context['pattern']}")
 
 
-def _map_fix(p: FieldError) -> Text:
-    keys = _known_keys(p.path)
-    if p.name == "title":
+def _map_fix(error: FieldError) -> Text:
+    keys = _known_keys(error.path)
+    if error.name == "title":
         return Text("write {zh: 标题, en: title}", "请写成 {zh: 标题, en: title}")
     if keys:
         listed = ", ".join(keys[:8])
@@ -134,8 +135,8 @@ def _map_fix(p: FieldError) -> Text:
     return Text("write `name: ...` entries below the key", "请在该键下写 `名称: ...` 条目")
 
 
-def _choices(p: FieldError) -> list[str]:
-    return [word.strip("'") for word in str(p.context["expected"]).replace(" or ", ", ").split(", ")]
+def _choices(error: FieldError) -> list[str]:
+    return [word.strip("'") for word in str(error.context["expected"]).replace(" or ", ", ").split(", ")]
 
 
 def _error_spec(
@@ -165,16 +166,16 @@ SCHEMA_ERROR_SPECS = (
             "Unknown keys are errors, so that a typo is not silently ignored.",
             "未知的键视为错误，以免拼写错误被静默忽略。",
         ),
-        lambda p: Text(f"unknown key {format_value(p.name)}", f"此处没有名为 {format_value(p.name)} 的键"),
-        lambda p: suggest_value(p.name, _known_keys(p.path[:-1])),
+        lambda error: Text(f"unknown key {format_value(error.name)}", f"此处没有名为 {format_value(error.name)} 的键"),
+        lambda error: suggest_value(error.name, _known_keys(error.path[:-1])),
         "key",
     ),
     _error_spec(
         "missing",
         "T102",
         Text("A key without a safe default is required.", "没有安全默认值的键必须填写。"),
-        lambda p: Text(f"{p.name} is missing", f"缺少 {p.name}"),
-        lambda p: Text(f"add `{p.name}: ...` here", f"请在此处添加 `{p.name}: ...`"),
+        lambda error: Text(f"{error.name} is missing", f"缺少 {error.name}"),
+        lambda error: Text(f"add `{error.name}: ...` here", f"请在此处添加 `{error.name}: ...`"),
         "key",
     ),
     _error_spec("int_type", "T103", _TYPES, _expected_message("a whole number", "整数"), _fixed_text(*_QUOTES)),
@@ -217,48 +218,48 @@ SCHEMA_ERROR_SPECS = (
         "T110",
         _LIMITS,
         _limit_message("less than", "小于", "ge"),
-        lambda p: Text(f"at least {p.context['ge']}", f"至少 {p.context['ge']}"),
+        lambda error: Text(f"at least {error.context['ge']}", f"至少 {error.context['ge']}"),
     ),
     _error_spec(
         "less_than_equal",
         "T111",
         _LIMITS,
         _limit_message("more than", "大于", "le"),
-        lambda p: Text(f"at most {p.context['le']}", f"至多 {p.context['le']}"),
+        lambda error: Text(f"at most {error.context['le']}", f"至多 {error.context['le']}"),
     ),
     _error_spec(
         "literal_error",
         "T112",
         Text("Some keys accept only a fixed set of values.", "有些键只接受固定的几个值。"),
-        lambda p: Text(
-            f"{format_value(p.value)} is not a valid value for {p.name}",
-            f"{format_value(p.value)} 不是 {p.name} 的可选值",
+        lambda error: Text(
+            f"{format_value(error.value)} is not a valid value for {error.name}",
+            f"{format_value(error.value)} 不是 {error.name} 的可选值",
         ),
-        lambda p: suggest_value(p.value, _choices(p)),
+        lambda error: suggest_value(error.value, _choices(error)),
     ),
     _error_spec(
         "enum",
         "T112",
         Text("Some keys accept only a fixed set of values.", "有些键只接受固定的几个值。"),
-        lambda p: Text(
-            f"{format_value(p.value)} is not a valid value for {p.name}",
-            f"{format_value(p.value)} 不是 {p.name} 的可选值",
+        lambda error: Text(
+            f"{format_value(error.value)} is not a valid value for {error.name}",
+            f"{format_value(error.value)} 不是 {error.name} 的可选值",
         ),
-        lambda p: suggest_value(p.value, _choices(p)),
+        lambda error: suggest_value(error.value, _choices(error)),
     ),
     _error_spec(
         "too_short",
         "T113",
         _LENGTHS,
-        lambda p: Text(f"{p.name} has too few entries", f"{p.name} 的条目太少"),
-        lambda p: Text(f"at least {p.context['min_length']}", f"至少 {p.context['min_length']} 个"),
+        lambda error: Text(f"{error.name} has too few entries", f"{error.name} 的条目太少"),
+        lambda error: Text(f"at least {error.context['min_length']}", f"至少 {error.context['min_length']} 个"),
     ),
     _error_spec(
         "too_long",
         "T114",
         _LENGTHS,
-        lambda p: Text(f"{p.name} has too many entries", f"{p.name} 的条目太多"),
-        lambda p: Text(f"at most {p.context['max_length']}", f"至多 {p.context['max_length']} 个"),
+        lambda error: Text(f"{error.name} has too many entries", f"{error.name} 的条目太多"),
+        lambda error: Text(f"at most {error.context['max_length']}", f"至多 {error.context['max_length']} 个"),
     ),
     _error_spec(
         "string_too_short",
@@ -271,8 +272,8 @@ SCHEMA_ERROR_SPECS = (
         "string_too_long",
         "T116",
         _TITLES,
-        lambda p: Text(f"the text has {len(p.value)} characters", f"文本有 {len(p.value)} 个字符"),
-        lambda p: Text(f"at most {p.context['max_length']}", f"至多 {p.context['max_length']} 个"),
+        lambda error: Text(f"the text has {len(error.value)} characters", f"文本有 {len(error.value)} 个字符"),
+        lambda error: Text(f"at most {error.context['max_length']}", f"至多 {error.context['max_length']} 个"),
     ),
     _error_spec(
         "duration",
@@ -308,8 +309,9 @@ SCHEMA_ERROR_SPECS = (
         "value_error",
         "T119",
         Text("Any other value that the model rejects.", "模型不接受的其他值。"),
-        lambda p: Text(
-            f"{format_value(p.value)} is invalid: {p.message}", f"{format_value(p.value)} 不被接受：{p.message}"
+        lambda error: Text(
+            f"{format_value(error.value)} is invalid: {error.message}",
+            f"{format_value(error.value)} 不被接受：{error.message}",
         ),
         _fixed_text("see the language reference", "请参阅语言参考"),
     ),

@@ -100,9 +100,9 @@ class _DocumentBuilder:
 
     def handle_event(self, event: yaml.Event) -> None:
         """Process one parser event."""
-        taker = self.handlers.get(type(event))
-        if taker:
-            taker(event)
+        handler = self.handlers.get(type(event))
+        if handler:
+            handler(event)
 
     def finish(self) -> None:
         """Check that the finished document is not empty and is a mapping."""
@@ -123,9 +123,9 @@ class _DocumentBuilder:
         """Record a syntax error: the common typo in `text` that caused it, or else the parser's own message."""
         mark = getattr(error, "problem_mark", None)
         place = _to_place(self.file, mark) if mark else Place(self.file, 1, 1)
-        slip = typos.find_typo(text, place.line, place.column)
-        if slip:
-            line, column, (_, what, fix, _) = slip
+        typo = typos.find_typo(text, place.line, place.column)
+        if typo:
+            line, column, (_, what, fix, _) = typo
             self.findings.append(text_rules.SYNTAX.make_finding(Place(self.file, line, column), (), what, fix))
             return
         problem = str(getattr(error, "problem", None) or getattr(error, "reason", None) or error)
@@ -220,7 +220,7 @@ class _DocumentBuilder:
         if tag == "str":
             return text
         try:
-            kind, value, doubt = scalars.resolve_scalar(text)
+            kind, value, ambiguity = scalars.resolve_scalar(text)
         except OverflowError:
             what = Text(f"the number is too long ({len(text)} characters)", f"数字过长（{len(text)} 个字符）")
             self._add(text_rules.NUMBER, place, what, Text("use a shorter number", "请写较短的数字"))
@@ -236,8 +236,8 @@ class _DocumentBuilder:
         if merges:
             what = Text("merge keys (<<) are not supported", "不支持合并键（<<）")
             self._add(text_rules.MERGE, place, what, Text("write the keys out", "请把各键直接写出"))
-        elif doubt:
-            self._add(text_rules.AMBIGUOUS_SCALAR, place, *_describe_ambiguity(text, doubt))
+        elif ambiguity:
+            self._add(text_rules.AMBIGUOUS_SCALAR, place, *_describe_ambiguity(text, ambiguity))
         return value
 
     def _reject_tag(self, place: Place, tag: str) -> None:
@@ -326,8 +326,8 @@ class _DocumentBuilder:
         """Resolve an entry without a value: either a `key:value` typo or an empty optional section."""
         merged = typos.split_merged_key(key)
         if merged:
-            frame.key, text, slip = merged
-            self._add(text_rules.SYNTAX, place, slip.message, slip.fix)
+            frame.key, text, typo = merged
+            self._add(text_rules.SYNTAX, place, typo.message, typo.fix)
             return frame.key, self._resolve_plain_scalar(text, None, place)
         return key, empty_value_at(self._path())
 

@@ -88,12 +88,12 @@ AWAIT_LEASE = StepRule(
 )
 
 
-def expect_etcd_forced(world: ClusterState, case: PlanContext, _target: str) -> ClusterState:
+def expect_etcd_forced(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
     """Return the state in which the surviving site is etcd's only member and the lost primary still has the lease."""
-    alone = replace(world, quorum=Tristate.YES, forced=case.to)
-    for site in case.lost:
+    alone = replace(state, quorum=Tristate.YES, forced=context.to)
+    for site in context.lost:
         alone = alone.with_member(site, EtcdMemberState.OLD)
-    return alone.with_member(case.to, EtcdMemberState.IN)
+    return alone.with_member(context.to, EtcdMemberState.IN)
 
 
 FORCE_ETCD = StepRule(
@@ -147,7 +147,7 @@ WIPE_MEMBER = StepRule(
     targets=target_lost_sites,
     guard=predicates.all_of(predicates.is_off, predicates.etcd_was_forced),
     done=predicates.has_no_old_etcd_data,
-    expect=lambda world, _case, target: world.with_member(target, EtcdMemberState.WIPED),
+    expect=lambda state, _case, target: state.with_member(target, EtcdMemberState.WIPED),
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.START,
     predicted_s=2.0,
@@ -174,7 +174,7 @@ ADD_MEMBER = StepRule(
     targets=target_lost_sites,
     guard=predicates.all_of(predicates.etcd_has_quorum, predicates.new_primary_is_promoted, predicates.is_not_fenced),
     done=predicates.is_etcd_member,
-    expect=lambda world, _case, target: world.with_member(target, EtcdMemberState.IN),
+    expect=lambda state, _case, target: state.with_member(target, EtcdMemberState.IN),
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.START,
     predicted_s=5.0,
@@ -190,7 +190,7 @@ START = StepRule(
     targets=target_lost_sites,
     guard=predicates.all_of(predicates.new_primary_is_promoted, predicates.is_etcd_member, predicates.is_not_fenced),
     done=predicates.negate(predicates.is_off),
-    expect=lambda world, _case, target: world.with_site(target, off=Tristate.NO),
+    expect=lambda state, _case, target: state.with_site(target, off=Tristate.NO),
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.START,
     predicted_s=5.0,
@@ -199,9 +199,9 @@ START = StepRule(
 )
 
 
-def expect_etcd_reconnected(world: ClusterState, case: PlanContext, target: str) -> ClusterState:
+def expect_etcd_reconnected(state: ClusterState, context: PlanContext, target: str) -> ClusterState:
     """Return the state in which the etcd members have reconnected and the lease determines the primary again."""
-    met = expect_unfenced(world, case, target).with_follows(ClusterSide.CITY, Tristate.NO)
+    met = expect_unfenced(state, context, target).with_follows(ClusterSide.CITY, Tristate.NO)
     return replace(met, one_store=Tristate.YES)
 
 

@@ -48,9 +48,11 @@ def split_guard(guard: Condition) -> tuple[Condition, ...]:
     return guard.conditions if isinstance(guard, predicates.AllOf) else (guard,)
 
 
-def describe_unmet_conditions(step: PlanStep, world: ClusterState, case: PlanContext) -> Text:
-    answers = ((look, look(world, case, step.target)) for look in split_guard(step.rule.guard))
-    found = [(CONDITION_TEXTS[look], _ANSWERS[answer]) for look, answer in answers if answer is not Tristate.YES]
+def describe_unmet_conditions(step: PlanStep, state: ClusterState, context: PlanContext) -> Text:
+    answers = ((predicate, predicate(state, context, step.target)) for predicate in split_guard(step.rule.guard))
+    found = [
+        (CONDITION_TEXTS[predicate], _ANSWERS[answer]) for predicate, answer in answers if answer is not Tristate.YES
+    ]
     en = "; ".join(f'"{condition.en}" is {answer.en}' for condition, answer in found)
     zh = "；".join(f"“{condition.zh}”{answer.zh}" for condition, answer in found)
-    return Text(*(text.format(target=step.target, to=case.to) for text in (en, zh)))
+    return Text(*(text.format(target=step.target, to=context.to) for text in (en, zh)))

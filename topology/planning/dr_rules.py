@@ -25,9 +25,9 @@ FAILBACK_UNDER_WAY = predicates.any_of(predicates.city_follows, predicates.dr_fo
 """Holds once a failback has restarted the city as a standby, or got further. Earlier steps must not be repeated."""
 
 
-def expect_dr_promoted(world: ClusterState, _case: PlanContext, _target: str) -> ClusterState:
+def expect_dr_promoted(state: ClusterState, _context: PlanContext, _target: str) -> ClusterState:
     """Return the state after the DR cluster is promoted. The city's timeline may have diverged from it."""
-    alone = world.with_follows(ClusterSide.DR, Tristate.NO).with_nodes({world.dr: NodeRole.PRIMARY})
+    alone = state.with_follows(ClusterSide.DR, Tristate.NO).with_nodes({state.dr: NodeRole.PRIMARY})
     return replace(alone, writes=Tristate.UNKNOWN, forked=Tristate.UNKNOWN, saved=Tristate.UNKNOWN)
 
 
@@ -53,8 +53,8 @@ STOP_CITY = replace(
     targets=target_city_sites,
     guard=predicates.dr_has_primary,
     done=predicates.any_of(predicates.is_stopped, FAILBACK_UNDER_WAY),
-    expect=lambda world, _case, target: replace(
-        world.with_site(target, off=Tristate.YES).with_nodes({target: NodeRole.STOPPED}, Tristate.NO), holder=NO_SITE
+    expect=lambda state, _context, target: replace(
+        state.with_site(target, off=Tristate.YES).with_nodes({target: NodeRole.STOPPED}, Tristate.NO), holder=NO_SITE
     ),
     consent=RequiredApproval.START,
     timeout_s=120.0,
@@ -87,7 +87,7 @@ COMPARE_FORKS = StepRule(
     targets=target_dr_site,
     guard=predicates.all_of(predicates.city_is_stopped, predicates.dr_has_primary),
     done=predicates.any_of(predicates.divergence_is_known, FAILBACK_UNDER_WAY),
-    expect=lambda world, _case, _target: replace(world, forked=Tristate.NO),
+    expect=lambda state, _context, _target: replace(state, forked=Tristate.NO),
     undo=UndoPolicy.NONE,
     consent=RequiredApproval.START,
     predicted_s=1.0,
@@ -104,7 +104,7 @@ SAVE_DIVERGED = StepRule(
     targets=target_new_primary,
     guard=predicates.all_of(predicates.city_is_stopped, predicates.dr_has_primary),
     done=predicates.any_of(predicates.diverged_writes_are_saved, FAILBACK_UNDER_WAY),
-    expect=lambda world, _case, _target: replace(world, saved=Tristate.YES),
+    expect=lambda state, _context, _target: replace(state, saved=Tristate.YES),
     undo=UndoPolicy.NONE,
     consent=RequiredApproval.START,
     predicted_s=3.0,
@@ -126,7 +126,7 @@ REBUILD_CITY = StepRule(
         predicates.diverged_writes_are_saved,
     ),
     done=predicates.any_of(predicates.histories_agree, FAILBACK_UNDER_WAY),
-    expect=lambda world, _case, _target: replace(world, forked=Tristate.NO),
+    expect=lambda state, _context, _target: replace(state, forked=Tristate.NO),
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.SECOND_PERSON,
     predicted_s=60.0,
@@ -139,13 +139,13 @@ REBUILD_CITY = StepRule(
 )
 
 
-def expect_city_attached(world: ClusterState, _case: PlanContext, _target: str) -> ClusterState:
+def expect_city_attached(state: ClusterState, _context: PlanContext, _target: str) -> ClusterState:
     """Return the state in which the city cluster runs as a standby of the DR primary."""
-    back = world
-    for site in world.city:
+    back = state
+    for site in state.city:
         back = back.with_site(site, off=Tristate.NO)
-    roles = {site: NodeRole.STANDBY_LEADER if n == 0 else NodeRole.STANDBY for n, site in enumerate(world.city)}
-    return replace(back.with_follows(ClusterSide.CITY, Tristate.YES).with_nodes(roles), holder=world.city[0])
+    roles = {site: NodeRole.STANDBY_LEADER if n == 0 else NodeRole.STANDBY for n, site in enumerate(state.city)}
+    return replace(back.with_follows(ClusterSide.CITY, Tristate.YES).with_nodes(roles), holder=state.city[0])
 
 
 ATTACH_CITY = StepRule(
@@ -177,10 +177,10 @@ DEMOTE_DR = StepRule(
     targets=target_dr_site,
     guard=predicates.city_streams,
     done=predicates.dr_follows,
-    expect=lambda world, _case, _target: replace(
-        world.with_follows(ClusterSide.DR, Tristate.YES)
-        .with_nodes({world.dr: NodeRole.STANDBY_LEADER})
-        .with_complete(*world.city),
+    expect=lambda state, _context, _target: replace(
+        state.with_follows(ClusterSide.DR, Tristate.YES)
+        .with_nodes({state.dr: NodeRole.STANDBY_LEADER})
+        .with_complete(*state.city),
         writes=Tristate.NO,
     ),
     undo=UndoPolicy.PERSON,
@@ -194,11 +194,14 @@ DEMOTE_DR = StepRule(
 )
 
 
-def expect_city_promoted(world: ClusterState, case: PlanContext, _target: str) -> ClusterState:
-    led = replace(
-        world.with_follows(ClusterSide.CITY, Tristate.NO), holder=case.to, copies=frozenset(), writes=Tristate.UNKNOWN
+def expect_city_promoted(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
+    promoted = replace(
+        state.with_follows(ClusterSide.CITY, Tristate.NO),
+        holder=context.to,
+        copies=frozenset(),
+        writes=Tristate.UNKNOWN,
     )
-    return led.with_nodes(dict.fromkeys(world.city, NodeRole.STANDBY)).with_nodes({case.to: NodeRole.PRIMARY})
+    return promoted.with_nodes(dict.fromkeys(state.city, NodeRole.STANDBY)).with_nodes({context.to: NodeRole.PRIMARY})
 
 
 PROMOTE_CITY = StepRule(
@@ -220,15 +223,15 @@ PROMOTE_CITY = StepRule(
 CITY_STEPS_DOWN = StepRule(
     id="city-steps-down",
     action=StepAction.ATTACH_CITY,
-    targets=lambda world, _case: (world.city[0],),
+    targets=lambda state, _context: (state.city[0],),
     guard=predicates.all_of(predicates.city_has_primary, predicates.dr_streams, predicates.etcd_has_quorum),
     done=predicates.city_follows,
-    expect=lambda world, _case, _target: replace(
-        world.with_follows(ClusterSide.CITY, Tristate.YES)
+    expect=lambda state, _context, _target: replace(
+        state.with_follows(ClusterSide.CITY, Tristate.YES)
         .with_nodes(
-            {site: NodeRole.STANDBY_LEADER if site == world.holder else NodeRole.STANDBY for site in world.city}
+            {site: NodeRole.STANDBY_LEADER if site == state.holder else NodeRole.STANDBY for site in state.city}
         )
-        .with_complete(world.dr),
+        .with_complete(state.dr),
         writes=Tristate.NO,
     ),
     undo=UndoPolicy.PERSON,
@@ -243,8 +246,8 @@ DR_TAKES_OVER = replace(
     PROMOTE_DR,
     id="dr-takes-over",
     guard=predicates.all_of(predicates.is_reachable, predicates.city_follows, predicates.dr_has_all_writes),
-    expect=lambda world, case, target: replace(
-        expect_dr_promoted(world, case, target), forked=Tristate.NO, saved=Tristate.YES
+    expect=lambda state, context, target: replace(
+        expect_dr_promoted(state, context, target), forked=Tristate.NO, saved=Tristate.YES
     ),
     consent=RequiredApproval.START,
     predicted_s=3.9,

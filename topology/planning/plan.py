@@ -23,7 +23,7 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
 }
 
 
-def build_plan(kind: PlanKind, world: ClusterState, case: PlanContext) -> Plan | PlanRefusal:
+def build_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> Plan | PlanRefusal:
     """Return the remaining steps, or a refusal for the first step whose precondition does not hold.
 
     Every plan keeps these invariants:
@@ -36,15 +36,15 @@ def build_plan(kind: PlanKind, world: ClusterState, case: PlanContext) -> Plan |
     evaluates it again against the observed state. Planning again after an interruption yields the rest of the plan.
     """
     steps: list[PlanStep] = []
-    for step in _expand_steps(RULES_BY_PLAN_KIND[kind], world, case):
-        if step.rule.done(world, case, step.target) is Tristate.YES:
+    for step in _expand_steps(RULES_BY_PLAN_KIND[kind], state, context):
+        if step.rule.done(state, context, step.target) is Tristate.YES:
             continue
-        answer = step.rule.guard(world, case, step.target)
+        answer = step.rule.guard(state, context, step.target)
         if answer is not Tristate.YES:
-            return PlanRefusal(step, answer, describe_unmet_conditions(step, world, case))
+            return PlanRefusal(step, answer, describe_unmet_conditions(step, state, context))
         steps.append(step)
-        world = step.rule.expect(world, case, step.target)
-    return Plan(kind, case, tuple(steps))
+        state = step.rule.expect(state, context, step.target)
+    return Plan(kind, context, tuple(steps))
 
 
 def find_rule_index(kind: PlanKind, step: PlanStep) -> int:
@@ -52,5 +52,5 @@ def find_rule_index(kind: PlanKind, step: PlanStep) -> int:
     return [rule.id for rule in RULES_BY_PLAN_KIND[kind]].index(step.rule.id)
 
 
-def _expand_steps(rules: tuple[StepRule, ...], world: ClusterState, case: PlanContext) -> Iterator[PlanStep]:
-    return (PlanStep(rule, target) for rule in rules for target in rule.targets(world, case))
+def _expand_steps(rules: tuple[StepRule, ...], state: ClusterState, context: PlanContext) -> Iterator[PlanStep]:
+    return (PlanStep(rule, target) for rule in rules for target in rule.targets(state, context))

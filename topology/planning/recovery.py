@@ -59,125 +59,125 @@ class ServiceDiagnosis:
         return self.situation == HEALTHY
 
 
-def diagnose_service(world: ClusterState, to: str = "") -> ServiceDiagnosis:
+def diagnose_service(state: ClusterState, to: str = "") -> ServiceDiagnosis:
     """Diagnose a service and choose its recovery plan. `to` is the preferred site of the primary, given a choice."""
-    found = next(row for row in DIAGNOSIS_RULES if row.holds(world))
+    found = next(rule for rule in DIAGNOSIS_RULES if rule.holds(state))
     refused: list[PlanRefusal] = []
     for kind, cases in found.candidate_plans:
-        for case in sorted(cases(world), key=lambda case: case.to != to):
-            made = build_plan(kind, world, case)
-            if isinstance(made, PlanRefusal):
-                refused.append(made)
-            elif made.steps:
+        for context in sorted(cases(state), key=lambda context: context.to != to):
+            plan = build_plan(kind, state, context)
+            if isinstance(plan, PlanRefusal):
+                refused.append(plan)
+            elif plan.steps:
                 return ServiceDiagnosis(
-                    found.id, _fill_site_names(found.problem, world), found.impact, find_primary_site(world), made
+                    found.id, _fill_site_names(found.problem, state), found.impact, find_primary_site(state), plan
                 )
-    fix = found.fix and _fill_site_names(found.fix, world)
+    fix = found.fix and _fill_site_names(found.fix, state)
     return ServiceDiagnosis(
         found.id,
-        _fill_site_names(found.problem, world),
+        _fill_site_names(found.problem, state),
         found.impact,
-        find_primary_site(world),
+        find_primary_site(state),
         None,
         tuple(refused),
         fix,
     )
 
 
-def choose_planned_move(world: ClusterState, to: str) -> tuple[PlanKind, PlanContext] | None:
+def choose_planned_move(state: ClusterState, to: str) -> tuple[PlanKind, PlanContext] | None:
     """Return the kind and context of the planned move of the primary to site `to`, or None if there is no primary."""
-    if _dr_has_primary(world):
-        return PlanKind.FAILBACK, PlanContext(world.city, to)
-    if not _city_has_primary(world):
+    if _dr_has_primary(state):
+        return PlanKind.FAILBACK, PlanContext(state.city, to)
+    if not _city_has_primary(state):
         return None
-    return (PlanKind.CITY_SWITCHOVER if to == world.dr else PlanKind.SWITCHOVER), PlanContext((), to)
+    return (PlanKind.CITY_SWITCHOVER if to == state.dr else PlanKind.SWITCHOVER), PlanContext((), to)
 
 
-def find_primary_site(world: ClusterState) -> str:
+def find_primary_site(state: ClusterState) -> str:
     """Return the site of the primary, or NO_SITE if no primary is known."""
-    return world.dr if _dr_has_primary(world) else world.holder if _city_has_primary(world) else NO_SITE
+    return state.dr if _dr_has_primary(state) else state.holder if _city_has_primary(state) else NO_SITE
 
 
-def _fill_site_names(template: Text, world: ClusterState) -> Text:
-    unreachable = [name for name, site in world.sites.items() if site.reached is not Tristate.YES]
-    names = {"leader": world.holder, "forced": world.forced, "dr": world.dr or "-"}
+def _fill_site_names(template: Text, state: ClusterState) -> Text:
+    unreachable = [name for name, site in state.sites.items() if site.reached is not Tristate.YES]
+    names = {"leader": state.holder, "forced": state.forced, "dr": state.dr or "-"}
     return Text(
         template.en.format(dark=" and ".join(unreachable) or "-", **names),
         template.zh.format(dark="、".join(unreachable) or "-", **names),
     )
 
 
-def _holds(look: Condition, world: ClusterState, target: str = "") -> bool:
-    return look(world, _EMPTY_CONTEXT, target) is Tristate.YES
+def _holds(look: Condition, state: ClusterState, target: str = "") -> bool:
+    return look(state, _EMPTY_CONTEXT, target) is Tristate.YES
 
 
-def _are_reachable(world: ClusterState, *sites: str) -> bool:
-    return all(world.sites[site].reached is Tristate.YES for site in sites)
+def _are_reachable(state: ClusterState, *sites: str) -> bool:
+    return all(state.sites[site].reached is Tristate.YES for site in sites)
 
 
-def _city_has_primary(world: ClusterState) -> bool:
-    return _holds(predicates.city_has_primary, world)
+def _city_has_primary(state: ClusterState) -> bool:
+    return _holds(predicates.city_has_primary, state)
 
 
-def _dr_has_primary(world: ClusterState) -> bool:
-    return bool(world.dr) and _holds(predicates.dr_has_primary, world)
+def _dr_has_primary(state: ClusterState) -> bool:
+    return bool(state.dr) and _holds(predicates.dr_has_primary, state)
 
 
-def _is_replication_blocked(world: ClusterState) -> bool:
+def _is_replication_blocked(state: ClusterState) -> bool:
     """Return whether replication is blocked because a city database is stopped or the primary's site is fenced."""
-    stopped = any(_holds(predicates.is_stopped, world, site) for site in world.city)
-    return stopped or world.sites[world.holder].fenced is not Tristate.NO
+    stopped = any(_holds(predicates.is_stopped, state, site) for site in state.city)
+    return stopped or state.sites[state.holder].fenced is not Tristate.NO
 
 
-def _lacks_sync_standby(world: ClusterState) -> bool:
+def _lacks_sync_standby(state: ClusterState) -> bool:
     """Return whether a city site other than the primary's is fenced or is not a synchronous standby."""
     return any(
-        world.sites[site].fenced is Tristate.YES or not _holds(predicates.is_sync_standby, world, site)
-        for site in _other_city_sites(world, world.holder)
+        state.sites[site].fenced is Tristate.YES or not _holds(predicates.is_sync_standby, state, site)
+        for site in _other_city_sites(state, state.holder)
     )
 
 
-def _waits_for_dr(world: ClusterState) -> bool:
+def _waits_for_dr(state: ClusterState) -> bool:
     """Return whether the city's databases restarted and are waiting to learn whether the DR site took over."""
-    silent = all(world.nodes[site].role is NodeRole.UNKNOWN for site in world.city)
-    return bool(world.dr) and silent and _are_reachable(world, *world.city) and not _are_reachable(world, world.dr)
+    unreachable = all(state.nodes[site].role is NodeRole.UNKNOWN for site in state.city)
+    return bool(state.dr) and unreachable and _are_reachable(state, *state.city) and not _are_reachable(state, state.dr)
 
 
-def _dr_follows(world: ClusterState) -> bool:
-    return not world.dr or (
-        world.nodes[world.dr].role is NodeRole.STANDBY_LEADER and _holds(predicates.dr_follows, world)
+def _dr_follows(state: ClusterState) -> bool:
+    return not state.dr or (
+        state.nodes[state.dr].role is NodeRole.STANDBY_LEADER and _holds(predicates.dr_follows, state)
     )
 
 
-def _other_city_sites(world: ClusterState, to: str) -> tuple[str, ...]:
-    return tuple(site for site in world.city if site != to)
+def _other_city_sites(state: ClusterState, to: str) -> tuple[str, ...]:
+    return tuple(site for site in state.city if site != to)
 
 
-def _city_failover_contexts(world: ClusterState) -> Iterator[PlanContext]:
-    yield from (PlanContext(_other_city_sites(world, to), to) for to in world.city if _are_reachable(world, to))
+def _city_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    yield from (PlanContext(_other_city_sites(state, to), to) for to in state.city if _are_reachable(state, to))
 
 
-def _takeover_contexts(world: ClusterState) -> Iterator[PlanContext]:
-    if world.dr:
-        yield from (PlanContext((*_other_city_sites(world, to), world.dr), to) for to in world.city)
+def _takeover_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    if state.dr:
+        yield from (PlanContext((*_other_city_sites(state, to), state.dr), to) for to in state.city)
 
 
-def _dr_failover_contexts(world: ClusterState) -> Iterator[PlanContext]:
-    if world.dr:
-        yield PlanContext(world.city, world.dr)
+def _dr_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    if state.dr:
+        yield PlanContext(state.city, state.dr)
 
 
-def _dr_switchover_contexts(world: ClusterState) -> Iterator[PlanContext]:
-    if world.dr:
-        yield PlanContext((), world.dr)
+def _dr_switchover_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    if state.dr:
+        yield PlanContext((), state.dr)
 
 
-def _failback_contexts(world: ClusterState) -> Iterator[PlanContext]:
-    yield from (PlanContext(world.city, to) for to in world.city)
+def _failback_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    yield from (PlanContext(state.city, to) for to in state.city)
 
 
-def _restart_contexts(world: ClusterState) -> Iterator[PlanContext]:
-    yield from (PlanContext((*world.city, *filter(None, [world.dr])), to) for to in world.city)
+def _restart_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    yield from (PlanContext((*state.city, *filter(None, [state.dr])), to) for to in state.city)
 
 
 _SERVED = ServiceImpact(Tristate.YES, Text("the service is available", "业务正常"))
@@ -191,20 +191,20 @@ HEALTHY = "well"
 DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "nobody-answers",
-        lambda world: not any(_are_reachable(world, site) for site in world.sites),
+        lambda state: not any(_are_reachable(state, site) for site in state.sites),
         Text("no site is reachable from this machine", "从本机无法连接任何数据中心"),
         _NOT_KNOWN,
     ),
     DiagnosisRule(
         "dr-leads",
-        lambda world: _dr_has_primary(world) and _are_reachable(world, *world.city),
+        lambda state: _dr_has_primary(state) and _are_reachable(state, *state.city),
         Text("the primary is at {dr}, and the city sites are reachable again", "主库位于 {dr}，同城中心已恢复"),
         _BY_DR,
         ((PlanKind.FAILBACK, _failback_contexts),),
     ),
     DiagnosisRule(
         "dr-without-entrance",
-        lambda world: _dr_has_primary(world) and world.route is not ClusterSide.DR,
+        lambda state: _dr_has_primary(state) and state.route is not ClusterSide.DR,
         Text(
             "the primary is at {dr}, but clients are not routed there yet", "主库位于 {dr}，但业务流量尚未路由到该中心"
         ),
@@ -219,7 +219,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "survivor-stopped-half-way",
-        lambda world: world.forced != NO_SITE and not _city_has_primary(world),
+        lambda state: state.forced != NO_SITE and not _city_has_primary(state),
         Text(
             "the takeover by {forced} is incomplete: its database is not promoted yet",
             "{forced} 正在独自接管，尚未成为主库",
@@ -229,7 +229,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "survivor-leads",
-        lambda world: world.forced != NO_SITE and _are_reachable(world, *world.sites),
+        lambda state: state.forced != NO_SITE and _are_reachable(state, *state.sites),
         Text(
             "{forced} took over alone, and the other sites are reachable again", "{forced} 已独自接管，其他中心已恢复"
         ),
@@ -238,14 +238,14 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "survivor-alone",
-        lambda world: world.forced != NO_SITE,
+        lambda state: state.forced != NO_SITE,
         Text("{forced} took over alone; {dark} cannot be reached", "{forced} 已独自接管；无法连接 {dark}"),
         _NO_REDUNDANCY,
     ),
     DiagnosisRule(
         "take-over-left",
-        lambda world: (
-            _city_has_primary(world) and _are_reachable(world, *world.city) and _is_replication_blocked(world)
+        lambda state: (
+            _city_has_primary(state) and _are_reachable(state, *state.city) and _is_replication_blocked(state)
         ),
         Text(
             "the primary is at {leader}; databases are still stopped or fenced for a takeover that did not happen",
@@ -256,7 +256,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "without-copy",
-        lambda world: _city_has_primary(world) and _are_reachable(world, *world.city) and _lacks_sync_standby(world),
+        lambda state: _city_has_primary(state) and _are_reachable(state, *state.city) and _lacks_sync_standby(state),
         Text(
             "the primary is at {leader}; the other city site is fenced or is not yet a synchronous standby",
             "主库位于 {leader}；同城另一中心已隔离或尚未成为同步备库",
@@ -266,13 +266,13 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "site-lost",
-        lambda world: _city_has_primary(world) and not _are_reachable(world, *world.city),
+        lambda state: _city_has_primary(state) and not _are_reachable(state, *state.city),
         Text("the primary is at {leader}; {dark} cannot be reached", "主库位于 {leader}；无法连接 {dark}"),
         _NO_REDUNDANCY,
     ),
     DiagnosisRule(
         "dr-lost",
-        lambda world: _city_has_primary(world) and not _dr_follows(world),
+        lambda state: _city_has_primary(state) and not _dr_follows(state),
         Text(
             "the city cluster is healthy; replication to {dr} cannot be confirmed",
             "同城集群健康；无法确认 {dr} 正在复制",
@@ -288,7 +288,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "nobody-leads",
-        lambda world: _are_reachable(world, *world.sites),
+        lambda state: _are_reachable(state, *state.sites),
         Text("all sites are reachable, but there is no primary", "各中心均可连接，但没有主库"),
         _INTERRUPTED,
         (
@@ -299,14 +299,14 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "city-lost",
-        lambda world: not any(_are_reachable(world, site) for site in world.city),
+        lambda state: not any(_are_reachable(state, site) for site in state.city),
         Text("all city sites are unreachable: {dark}", "无法连接同城所有中心：{dark}"),
         _INTERRUPTED,
         ((PlanKind.CITY_FAILOVER, _dr_failover_contexts),),
     ),
     DiagnosisRule(
         "city-waits",
-        lambda world: world.quorum is Tristate.YES and _waits_for_dr(world),
+        lambda state: state.quorum is Tristate.YES and _waits_for_dr(state),
         Text(
             "the city's databases restarted and are waiting, because {dr} is unreachable and may have taken over",
             "同城数据库曾停止运行，正等待 {dr} 答复其是否已接管；目前无法连接该中心",
@@ -319,7 +319,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     ),
     DiagnosisRule(
         "primary-lost",
-        lambda world: world.quorum is Tristate.YES,
+        lambda state: state.quorum is Tristate.YES,
         Text("there is no primary; {dark} cannot be reached", "没有主库；无法连接 {dark}"),
         _INTERRUPTED,
         ((PlanKind.FAILOVER, _city_failover_contexts), (PlanKind.RESTART, _restart_contexts)),

@@ -10,38 +10,38 @@ from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole,
 from topology.planning.steps import Condition, PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
 
-def target_lost_sites(_world: ClusterState, case: PlanContext) -> tuple[str, ...]:
-    return case.lost
+def target_lost_sites(_state: ClusterState, context: PlanContext) -> tuple[str, ...]:
+    return context.lost
 
 
-def target_new_primary(_world: ClusterState, case: PlanContext) -> tuple[str, ...]:
-    return (case.to,)
+def target_new_primary(_state: ClusterState, context: PlanContext) -> tuple[str, ...]:
+    return (context.to,)
 
 
-def target_dr_site(world: ClusterState, _case: PlanContext) -> tuple[str, ...]:
-    return (world.dr,)
+def target_dr_site(state: ClusterState, _context: PlanContext) -> tuple[str, ...]:
+    return (state.dr,)
 
 
-def target_other_city_sites(world: ClusterState, case: PlanContext) -> tuple[str, ...]:
-    return tuple(site for site in world.city if site != case.to)
+def target_other_city_sites(state: ClusterState, context: PlanContext) -> tuple[str, ...]:
+    return tuple(site for site in state.city if site != context.to)
 
 
-def target_city_sites(world: ClusterState, _case: PlanContext) -> tuple[str, ...]:
-    return world.city
+def target_city_sites(state: ClusterState, _context: PlanContext) -> tuple[str, ...]:
+    return state.city
 
 
-def expect_new_primary(world: ClusterState, case: PlanContext, _target: str) -> ClusterState:
+def expect_new_primary(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
     """Return the state after the new primary is promoted. No standby counts as synchronous until observed again."""
-    led = replace(world, holder=case.to, copies=frozenset(), writes=Tristate.UNKNOWN)
-    return led.with_nodes({case.to: NodeRole.PRIMARY})
+    promoted = replace(state, holder=context.to, copies=frozenset(), writes=Tristate.UNKNOWN)
+    return promoted.with_nodes({context.to: NodeRole.PRIMARY})
 
 
-def expect_fenced(world: ClusterState, _case: PlanContext, target: str) -> ClusterState:
-    return world.with_site(target, fenced=Tristate.YES)
+def expect_fenced(state: ClusterState, _context: PlanContext, target: str) -> ClusterState:
+    return state.with_site(target, fenced=Tristate.YES)
 
 
-def expect_unfenced(world: ClusterState, _case: PlanContext, target: str) -> ClusterState:
-    return replace(world.with_site(target, fenced=Tristate.NO, reached=Tristate.YES), quorum=Tristate.YES)
+def expect_unfenced(state: ClusterState, _context: PlanContext, target: str) -> ClusterState:
+    return replace(state.with_site(target, fenced=Tristate.NO, reached=Tristate.YES), quorum=Tristate.YES)
 
 
 def build_route_rule(side: ClusterSide) -> StepRule:
@@ -49,10 +49,10 @@ def build_route_rule(side: ClusterSide) -> StepRule:
     return StepRule(
         id=f"route-{side}",
         action=StepAction.ROUTE,
-        targets=lambda _world, case: (case.to,),
+        targets=lambda _state, context: (context.to,),
         guard=predicates.dr_has_primary if side is ClusterSide.DR else predicates.city_has_primary,
         done=predicates.routed_to(side),
-        expect=lambda world, _case, _target: replace(world, route=side),
+        expect=lambda state, _context, _target: replace(state, route=side),
         undo=UndoPolicy.PERSON,
         consent=RequiredApproval.START,
         predicted_s=1.0,
@@ -64,12 +64,12 @@ def build_route_rule(side: ClusterSide) -> StepRule:
     )
 
 
-def expect_prepared(world: ClusterState, case: PlanContext, _target: str) -> ClusterState:
+def expect_prepared(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
     """Return the state in which the running standbys of the target cluster have caught up."""
-    successors = world.city if case.to in world.city else (case.to,)
-    roles = {site: world.nodes[site].role for site in successors}
+    successors = state.city if context.to in state.city else (context.to,)
+    roles = {site: state.nodes[site].role for site in successors}
     standbys = {site: role for site, role in roles.items() if role in {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}}
-    return replace(world.with_nodes(standbys), prepared=case.to)
+    return replace(state.with_nodes(standbys), prepared=context.to)
 
 
 def build_preparation(has_moved: Condition) -> StepRule:
@@ -115,7 +115,7 @@ PROVE_OFF = StepRule(
     targets=target_lost_sites,
     guard=predicates.always,
     done=predicates.is_off,
-    expect=lambda world, _case, target: world.with_site(target, off=Tristate.YES).with_nodes(
+    expect=lambda state, _context, target: state.with_site(target, off=Tristate.YES).with_nodes(
         {target: NodeRole.STOPPED}, Tristate.NO
     ),
     undo=UndoPolicy.PERSON,
@@ -134,7 +134,7 @@ VERIFY_WRITE = StepRule(
     targets=target_new_primary,
     guard=predicates.always,
     done=predicates.writes_succeed,
-    expect=lambda world, _case, _target: replace(world, writes=Tristate.YES),
+    expect=lambda state, _context, _target: replace(state, writes=Tristate.YES),
     undo=UndoPolicy.NONE,
     consent=RequiredApproval.START,
     predicted_s=1.0,
@@ -166,8 +166,8 @@ AWAIT_SYNC_STANDBY = StepRule(
     targets=target_other_city_sites,
     guard=predicates.all_of(predicates.new_primary_is_promoted, predicates.is_not_fenced),
     done=predicates.is_sync_standby,
-    expect=lambda world, _case, target: replace(
-        world.with_nodes({target: NodeRole.STANDBY}), copies=(world.copies or frozenset()) | {target}
+    expect=lambda state, _context, target: replace(
+        state.with_nodes({target: NodeRole.STANDBY}), copies=(state.copies or frozenset()) | {target}
     ),
     undo=UndoPolicy.NONE,
     consent=RequiredApproval.START,

@@ -47,16 +47,16 @@ def apply_acceptances(
     `unseen` holds the IDs of rules skipped in this run; their acceptances are not reported as unused.
     """
     valid = {(one.finding, one.at): one for one in accepted if one.until >= today and _get_reason(one)}
-    taken = {
+    matched = {
         (finding.id, finding.path): Acceptance(finding, valid[finding.id, finding.path])
         for finding in findings
         if finding.severity is Severity.WARNING and (finding.id, finding.path) in valid
     }
-    kept = [finding for finding in findings if (finding.id, finding.path) not in taken]
+    kept = [finding for finding in findings if (finding.id, finding.path) not in matched]
     kept += _find_invalid_acceptances(
         accepted, {(finding.id, finding.path): finding for finding in findings}, places, today, unseen
     )
-    return tuple(kept), tuple(taken.values())
+    return tuple(kept), tuple(matched.values())
 
 
 def _get_reason(one: Accepted) -> str:

@@ -45,14 +45,14 @@ def evaluate_schedules(
     except (OSError, subprocess.SubprocessError):
         return None
     refused = set(_REFUSED.findall(done.stderr))
-    taken = [expression for expression in asked if expression not in refused]
+    accepted = [expression for expression in asked if expression not in refused]
     answers = done.stdout.split("Normalized form: ")[1:]
-    if len(answers) != len(taken):
+    if len(answers) != len(accepted):
         return None
     found = {expression: CalendarSchedule(valid=False) for expression in refused}
     return found | {
         one: CalendarSchedule(valid=True, times=_parse_times(answer))
-        for one, answer in zip(taken, answers, strict=True)
+        for one, answer in zip(accepted, answers, strict=True)
     }
 
 

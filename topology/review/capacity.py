@@ -35,10 +35,10 @@ def _find_exceeded_quotas(context: ReviewContext) -> Iterator[Problem]:
     largest = {key: max(getattr(quota, key) for quota in quotas.values()) for key in _SIZES} if quotas else {}
     reported: set[Path] = set()
     for (department, site), sets in by_place.items():
-        taken = sum_resources(sets)
-        taken["networks"] = len({one.zone for one in sets})
-        taken["security_group_rules"] = _count_security_group_rules(context.cloud, sets)
-        for key, needed in taken.items():
+        usage = sum_resources(sets)
+        usage["networks"] = len({one.zone for one in sets})
+        usage["security_group_rules"] = _count_security_group_rules(context.cloud, sets)
+        for key, needed in usage.items():
             allowed = getattr(quotas[department], key)
             if needed <= allowed:
                 continue
@@ -99,21 +99,21 @@ def _count_security_group_rules(cloud: Cloud, sets: Iterable[ServerSet]) -> int:
     return total
 
 
-def _list_shortfalls(cloud: Cloud, sites: Iterable[str], taken: Mapping[str, int]) -> Iterator[tuple[str, int, int]]:
+def _list_shortfalls(cloud: Cloud, sites: Iterable[str], usage: Mapping[str, int]) -> Iterator[tuple[str, int, int]]:
     """Yield (key, needed, available) for each `capacity` key of which the sites together have too little."""
-    held = [cloud.sites[site].capacity for site in sites]
+    capacities = [cloud.sites[site].capacity for site in sites]
     for key, unit in _CAPACITY_UNITS.items():
-        needed, there = -(-taken[_QUOTA_KEY_BY_CAPACITY[key]] // unit), sum(getattr(one, key) for one in held)
-        if needed > there:
-            yield key, needed, there
+        needed, available = -(-usage[_QUOTA_KEY_BY_CAPACITY[key]] // unit), sum(getattr(one, key) for one in capacities)
+        if needed > available:
+            yield key, needed, available
 
 
 def _find_overcommitted_sites(context: ReviewContext) -> Iterator[Problem]:
-    for site, taken in context.demand.items():
-        for key, needed, there in _list_shortfalls(context.cloud, (site,), taken):
+    for site, usage in context.demand.items():
+        for key, needed, available in _list_shortfalls(context.cloud, (site,), usage):
             message = Text(
-                f"the servers declared at this site need {needed:,}, but its capacity is {there:,}",
-                f"此处声明的内容需要 {needed:,}，而可提供 {there:,}",
+                f"the servers declared at this site need {needed:,}, but its capacity is {available:,}",
+                f"此处声明的内容需要 {needed:,}，而可提供 {available:,}",
             )
             yield Problem(("sites", site, "capacity", key), message, _ADD_CAPACITY_FIX)
 
@@ -122,25 +122,25 @@ def _list_overcommitted(context: ReviewContext) -> set[tuple[str, str]]:
     """Return the (site, capacity key) pairs that are insufficient even without a failure."""
     return {
         (site, key)
-        for site, taken in context.demand.items()
-        for key, _, _ in _list_shortfalls(context.cloud, (site,), taken)
+        for site, usage in context.demand.items()
+        for key, _, _ in _list_shortfalls(context.cloud, (site,), usage)
     }
 
 
 def _find_shortfall_after_site_loss(context: ReviewContext) -> Iterator[Problem]:
     """Yield the capacity that the remaining active sites lack to take over the servers of a lost one."""
-    taken, full = context.demand, _list_overcommitted(context)
-    needed_by_all = sum((taken[site] for site in context.active_sites), Counter[str]())
+    usage, full = context.demand, _list_overcommitted(context)
+    needed_by_all = sum((usage[site] for site in context.active_sites), Counter[str]())
     for lost in context.active_sites if len(context.active_sites) > 1 else ():
         rest = [site for site in context.active_sites if site != lost]
-        for key, needed, there in _list_shortfalls(context.cloud, rest, needed_by_all):
+        for key, needed, available in _list_shortfalls(context.cloud, rest, needed_by_all):
             if (rest[0], key) in full:
                 continue
             full.add((rest[0], key))
             names = ", ".join(rest)
             message = Text(
-                f"if {lost} is lost, the servers need {needed:,} at {names}, but the capacity is {there:,}",
-                f"失去 {lost} 后，{names} 共需承担 {needed:,}，而可提供 {there:,}",
+                f"if {lost} is lost, the servers need {needed:,} at {names}, but the capacity is {available:,}",
+                f"失去 {lost} 后，{names} 共需承担 {needed:,}，而可提供 {available:,}",
             )
             yield Problem(("sites", rest[0], "capacity", key), message, _ADD_CAPACITY_FIX)
 
@@ -148,20 +148,20 @@ def _find_shortfall_after_site_loss(context: ReviewContext) -> Iterator[Problem]
 def _find_shortfall_after_city_loss(context: ReviewContext) -> Iterator[Problem]:
     """Yield the capacity that the DR sites lack to run the load of the largest active site if all are lost."""
     full = _list_overcommitted(context)
-    taken = {
+    usage = {
         site: sum_resources(one for one in context.server_sets if one.site == site and _needs_dr_capacity(context, one))
         for site in context.active_sites
     }
     waiting = [site for site in context.cloud.sites if site not in context.active_sites]
     largest: Counter[str] = Counter()
     for site in context.active_sites:
-        largest |= taken[site]
-    for key, needed, there in _list_shortfalls(context.cloud, waiting, largest) if waiting else ():
+        largest |= usage[site]
+    for key, needed, available in _list_shortfalls(context.cloud, waiting, largest) if waiting else ():
         if (waiting[0], key) in full:
             continue
         message = Text(
-            f"if the active sites are lost, the servers need {needed:,} here, but the capacity is {there:,}",
-            f"生产中心全部失效后，此处须启动 {needed:,}，而可提供 {there:,}",
+            f"if the active sites are lost, the servers need {needed:,} here, but the capacity is {available:,}",
+            f"生产中心全部失效后，此处须启动 {needed:,}，而可提供 {available:,}",
         )
         yield Problem(("sites", waiting[0], "capacity", key), message, _ADD_CAPACITY_FIX)
 
@@ -179,12 +179,12 @@ _ADD_CAPACITY_FIX = Text(
 def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
     for name, department in context.cloud.departments.items():
         for key, unit in _CAPACITY_UNITS.items():
-            mine = getattr(department.quota, _QUOTA_KEY_BY_CAPACITY[key])
+            quota = getattr(department.quota, _QUOTA_KEY_BY_CAPACITY[key])
             most = max(getattr(context.cloud.sites[site].capacity, key) for site in context.cloud.sites_of(name))
-            if mine > most * unit:
+            if quota > most * unit:
                 message = Text(
-                    f"the quota of {mine:,} exceeds the capacity of the department's largest site ({most * unit:,})",
-                    f"{mine:,} 超过其任一中心的总量（{most * unit:,}）",
+                    f"the quota of {quota:,} exceeds the capacity of the department's largest site ({most * unit:,})",
+                    f"{quota:,} 超过其任一中心的总量（{most * unit:,}）",
                 )
                 path = ("departments", name, "quota", _QUOTA_KEY_BY_CAPACITY[key])
                 yield Problem(path, message, Text("correct the value or its unit", "请更正数值或单位"))
@@ -192,20 +192,20 @@ def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
     """Yield subnets with too few addresses. Service servers use the fixed range, and other servers the pool."""
-    held: Counter[tuple[str, str, str, bool]] = Counter()
+    address_counts: Counter[tuple[str, str, str, bool]] = Counter()
     for one in context.server_sets:
-        held[one.department, one.site, one.zone, one.path[0] == "services"] += one.servers
+        address_counts[one.department, one.site, one.zone, one.path[0] == "services"] += one.servers
     reported = set()
-    for (department, site, zone, planned), count in held.items():
+    for (department, site, zone, planned), count in address_counts.items():
         prefix = context.cloud.zones[zone].subnet_prefix
         subnet = IPv4Network((0, prefix))
-        room = len(fixed_range(subnet) if planned else allocation_pool(subnet))
-        if count > room and (department, zone, planned) not in reported:
+        available = len(fixed_range(subnet) if planned else allocation_pool(subnet))
+        if count > available and (department, zone, planned) not in reported:
             reported.add((department, zone, planned))
             kind, zh = ("service servers", "服务的服务器") if planned else ("servers", "服务器")
             message = Text(
-                f"{department} has {count} {kind} at {site}, but a /{prefix} has only {room} addresses for them",
-                f"{department} 在 {site} 有 {count} 台{zh}，而 /{prefix} 只能容纳 {room} 台",
+                f"{department} has {count} {kind} at {site}, but a /{prefix} has only {available} addresses for them",
+                f"{department} 在 {site} 有 {count} 台{zh}，而 /{prefix} 只能容纳 {available} 台",
             )
             yield Problem(("zones", zone, "subnet_prefix"), message, _SPREAD if planned else _WIDER)
 
@@ -220,15 +220,15 @@ def _find_undersized_edge_pools(context: ReviewContext) -> Iterator[Problem]:
     """Yield sites whose first edge zone has too few addresses for the routers and floating IPs."""
     zone = next((name for name, one in context.cloud.zones.items() if one.kind == "edge"), None)
     for site in context.cloud.sites if zone else ():
-        room = _count_edge_addresses(context.cloud, str(zone), site)
+        available = _count_edge_addresses(context.cloud, str(zone), site)
         here = [one for one in context.server_sets if one.site == site]
         routers = len({(one.department, one.zone) for one in here})
         entered = context.cloud.sites[site].access.floating
         needed = routers + sum(one.servers for one in here if one.floating or (entered and one.path[0] == "services"))
-        if room is not None and needed > room:
+        if available is not None and needed > available:
             message = Text(
-                f"{site} needs {needed} external addresses ({routers} for routers), but only {room} are available",
-                f"{site} 需要 {needed} 个地址（其中路由器 {routers} 个），而可分配 {room} 个",
+                f"{site} needs {needed} external addresses ({routers} for routers), but only {available} are available",
+                f"{site} 需要 {needed} 个地址（其中路由器 {routers} 个），而可分配 {available} 个",
             )
             fix = Text("request a larger range, or use fewer floating IPs", "请申请更大的网段，或减少浮动地址")
             yield Problem(("sites", site, "external", str(zone)), message, fix)

@@ -100,10 +100,10 @@ class ReviewContext:
 
     @cached_property
     def _links_by_pair(self) -> dict[frozenset[str], list[int]]:
-        held: dict[frozenset[str], list[int]] = {}
+        indexes_by_pair: dict[frozenset[str], list[int]] = {}
         for index, link in enumerate(self.cloud.links):
-            held.setdefault(frozenset(link.between), []).append(index)
-        return held
+            indexes_by_pair.setdefault(frozenset(link.between), []).append(index)
+        return indexes_by_pair
 
     def links_between(self, one: str, other: str) -> list[int]:
         """Return the indexes of the links between two sites."""
@@ -154,9 +154,9 @@ def _list_tiered_workloads(context: ReviewContext) -> Iterator[TieredWorkload]:
             path: Path = ("services", name, "placement")
             yield TieredWorkload(path, service.tier, cloud.tiers[service.tier], context.sites_of(service))
     for name, department in cloud.departments.items():
-        there = cloud.sites_of(name)
+        department_sites = cloud.sites_of(name)
         for title, application in department.applications.items():
-            sites = tuple(site for site in there if cloud.servers_of(application, site))
+            sites = tuple(site for site in department_sites if cloud.servers_of(application, site))
             path = ("departments", name, "applications", title)
             yield TieredWorkload(path, application.tier, cloud.tiers[application.tier], sites)
 

@@ -88,8 +88,8 @@ def _find_overlapping_drills(context: ReviewContext) -> Iterator[Problem]:
 
 def format_local_time(cloud: Cloud, time: datetime) -> str:
     """Format a time in the cloud's time zone, including the zone's name."""
-    there = to_local_time(cloud, time)
-    return f"{there:%Y-%m-%d %H:%M} {cloud.time_zone or there.tzname()}"
+    local_time = to_local_time(cloud, time)
+    return f"{local_time:%Y-%m-%d %H:%M} {cloud.time_zone or local_time.tzname()}"
 
 
 def _find_office_hour_drills(context: ReviewContext) -> Iterator[Problem]:

@@ -18,7 +18,7 @@ class ImageFile:
     `is_readable` is whether it can be opened. `outside` is its resolved path if outside the topology's directory.
     """
 
-    there: bool
+    is_readable: bool
     outside: Path | None = None
     qcow2: bool = False
 
@@ -34,8 +34,8 @@ def _inspect_file(path: Path, folder: Path) -> ImageFile:
         real = path.resolve(strict=True)
         outside = None if real.is_relative_to(folder.resolve()) else real
         if not real.is_file():
-            return ImageFile(there=False, outside=outside)
+            return ImageFile(is_readable=False, outside=outside)
         with real.open("rb") as stream:
-            return ImageFile(there=True, outside=outside, qcow2=stream.read(len(QCOW2_MAGIC)) == QCOW2_MAGIC)
+            return ImageFile(is_readable=True, outside=outside, qcow2=stream.read(len(QCOW2_MAGIC)) == QCOW2_MAGIC)
     except (OSError, RuntimeError):
-        return ImageFile(there=False)
+        return ImageFile(is_readable=False)

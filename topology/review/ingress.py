@@ -156,16 +156,17 @@ def _find_redundant_rules(context: ReviewContext) -> Iterator[Problem]:
 def _find_unreachable_dependencies(context: ReviewContext) -> Iterator[Problem]:
     services, reported = context.cloud.services, set[str]()
     for name, need, other in context.needs:
-        mine, theirs = context.zone(services[name]), context.zone(services[other])
-        opened = any(opening.source in {mine, EVERYONE} for opening in services[other].openings)
-        if mine != theirs and not opened and name not in reported:
+        client_zone, server_zone = context.zone(services[name]), context.zone(services[other])
+        is_allowed = any(opening.source in {client_zone, EVERYONE} for opening in services[other].openings)
+        if client_zone != server_zone and not is_allowed and name not in reported:
             reported.add(name)
             message = Text(
-                f"it is in zone {mine}, but {other} ({need.kind}) accepts connections only from {theirs}",
-                f"它位于 {mine}，而 {other}（{need.kind}）只接受来自 {theirs} 的连接",
+                f"it is in zone {client_zone}, but {other} ({need.kind}) accepts connections only from {server_zone}",
+                f"它位于 {client_zone}，而 {other}（{need.kind}）只接受来自 {server_zone} 的连接",
             )
             fix = Text(
-                f"place both in one zone, or open {other} to {mine}", f"请放在同一网络区，或让 {other} 对 {mine} 开放"
+                f"place both in one zone, or open {other} to {client_zone}",
+                f"请放在同一网络区，或让 {other} 对 {client_zone} 开放",
             )
             yield Problem(("services", name, "zone"), message, fix)
 

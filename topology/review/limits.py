@@ -26,16 +26,16 @@ def _find_no_spare_site(context: ReviewContext) -> Iterator[Problem]:
 def _find_unusual_timeouts(context: ReviewContext) -> Iterator[Problem]:
     for name, site in context.cloud.sites.items():
         for key, (least, most) in TIMEOUT_RANGES.items():
-            mine = getattr(site.limits, key)
-            if not least <= mine <= most:
+            timeout = getattr(site.limits, key)
+            if not least <= timeout <= most:
                 message = Text(
-                    f"a timeout of {duration(mine)} is too short for a typical OpenStack",
-                    f"{duration(mine)} 对普通 OpenStack 而言过短",
+                    f"a timeout of {duration(timeout)} is too short for a typical OpenStack",
+                    f"{duration(timeout)} 对普通 OpenStack 而言过短",
                 )
-                if mine > most:
+                if timeout > most:
                     message = Text(
-                        f"an unresponsive site would go unnoticed for {duration(mine)}",
-                        f"{duration(mine)} 之内无法得知其没有应答",
+                        f"an unresponsive site would go unnoticed for {duration(timeout)}",
+                        f"{duration(timeout)} 之内无法得知其没有应答",
                     )
                 fix = Text(
                     f"set it between {duration(least)} and {duration(most)}",
@@ -76,7 +76,7 @@ _SEPARATE_HOST_FIX = Text("use a different host for at least one site", "请至�
 
 def _find_missing_images(context: ReviewContext) -> Iterator[Problem]:
     for name, file in context.images.items():
-        if not file.there:
+        if not file.is_readable:
             message = Text(
                 f"{context.cloud.images[name].file} does not exist or cannot be read",
                 f"{context.cloud.images[name].file} 不存在或无法读取",
@@ -102,7 +102,7 @@ def _find_external_images(context: ReviewContext) -> Iterator[Problem]:
 def _find_format_mismatches(context: ReviewContext) -> Iterator[Problem]:
     for name, file in context.images.items():
         declared = context.cloud.images[name].disk_format
-        if file.there and file.qcow2 != (declared == "qcow2"):
+        if file.is_readable and file.qcow2 != (declared == "qcow2"):
             real = "qcow2" if file.qcow2 else "raw"
             message = Text(f"the file is {real}, not {declared}", f"该文件是 {real} 格式，而非 {declared}")
             fix = Text(f"write disk_format: {real}", f"请写 disk_format: {real}")

@@ -44,10 +44,10 @@ def _find_shared_carriers(context: ReviewContext) -> Iterator[Problem]:
 
 def _group_links(context: ReviewContext, key: str) -> Iterator[tuple[str, list[int]]]:
     """Yield each duct or carrier that several links share, with the indexes of those links."""
-    held: dict[str, list[int]] = {}
+    groups: dict[str, list[int]] = {}
     for index, link in enumerate(context.cloud.links):
-        held.setdefault(getattr(link, key) or "", []).append(index)
-    yield from ((name, indexes) for name, indexes in held.items() if name and len(indexes) > 1)
+        groups.setdefault(getattr(link, key) or "", []).append(index)
+    yield from ((name, indexes) for name, indexes in groups.items() if name and len(indexes) > 1)
 
 
 def _describe_lost_links(context: ReviewContext, indexes: list[int]) -> Iterator[tuple[str, str]]:
@@ -138,9 +138,9 @@ def _list_unconnected_sites(context: ReviewContext, kinds: frozenset[str]) -> It
     """Yield (service, site, the service's earlier sites with no route to that site) for services of these kinds."""
     meeting = _list_connected_pairs(context.cloud)
     for name, service in context.cloud.services.items():
-        homes = context.sites_of(service) if service.kind in kinds else ()
-        for index, site in enumerate(homes):
-            others = [other for other in homes[:index] if frozenset({site, other}) not in meeting]
+        service_sites = context.sites_of(service) if service.kind in kinds else ()
+        for index, site in enumerate(service_sites):
+            others = [other for other in service_sites[:index] if frozenset({site, other}) not in meeting]
             if others:
                 yield name, site, others
 
@@ -279,12 +279,12 @@ def _find_low_bandwidth_links(context: ReviewContext) -> Iterator[Problem]:
             for pair in combinations(context.sites_of(service), 2):
                 copied[frozenset(pair)] += get_data_capacity_gb(service)
     for index, link in enumerate(context.cloud.links):
-        held = copied[frozenset(link.between)]
-        hours = held * GIB_TO_MBIT / link.bandwidth_mbps / 3600
+        replicated = copied[frozenset(link.between)]
+        hours = replicated * GIB_TO_MBIT / link.bandwidth_mbps / 3600
         if hours > MAX_REBUILD_HOURS:
             message = Text(
-                f"rebuilding {held:,} GiB of replicas at {link.bandwidth_mbps} Mbit/s takes {hours / 24:.0f} days",
-                f"{link.bandwidth_mbps} Mbit/s 重建 {held:,} GiB 副本约需 {hours / 24:.0f} 天",
+                f"rebuilding {replicated:,} GiB of replicas at {link.bandwidth_mbps} Mbit/s takes {hours / 24:.0f} days",
+                f"{link.bandwidth_mbps} Mbit/s 重建 {replicated:,} GiB 副本约需 {hours / 24:.0f} 天",
             )
             fix = Text("correct the value, or increase the link's bandwidth", "请更正数值，或扩容线路")
             yield Problem(("links", index, "bandwidth_mbps"), message, fix)

@@ -49,12 +49,12 @@ def _find_inverted_tiers(context: ReviewContext) -> Iterator[Problem]:
     tiers = sorted(context.cloud.tiers.items(), key=lambda entry: -entry[1].gbt20988)
     for (higher, high), (lower, low) in combinations(tiers[:_MAX_TIERS], 2):
         for key in ("rto", "rpo"):
-            mine, other = getattr(high, key), getattr(low, key)
-            if high.gbt20988 > low.gbt20988 and mine > other:
+            objective, other = getattr(high, key), getattr(low, key)
+            if high.gbt20988 > low.gbt20988 and objective > other:
                 message = Text(
-                    f"{higher} claims level {high.gbt20988} and allows {duration(mine)}; "
+                    f"{higher} claims level {high.gbt20988} and allows {duration(objective)}; "
                     f"{lower}, of level {low.gbt20988}, allows {duration(other)}",
-                    f"{higher} 声明 {high.gbt20988} 级却允许 {duration(mine)}；"
+                    f"{higher} 声明 {high.gbt20988} 级却允许 {duration(objective)}；"
                     f"{low.gbt20988} 级的 {lower} 只允许 {duration(other)}",
                 )
                 fix = Text("check the units and the levels of both tiers", "请核对两者的单位与等级")
@@ -81,17 +81,17 @@ def _find_weaker_dependencies(context: ReviewContext) -> Iterator[Problem]:
     reported = set()
     for name, other in _list_dependencies(context):
         user, dependency = context.cloud.services[name], context.cloud.services[other]
-        mine, theirs = context.tier(user.tier), context.tier(dependency.tier)
-        if mine is None or other in reported:
+        user_tier, dependency_tier = context.tier(user.tier), context.tier(dependency.tier)
+        if user_tier is None or other in reported:
             continue
-        if theirs is None and dependency.kind == "postgresql":
+        if dependency_tier is None and dependency.kind == "postgresql":
             message = Text(
                 f"it has no tier, but {name} depends on it and has tier {user.tier}",
                 f"它未设等级，而依赖它的 {name} 等级为 {user.tier}",
             )
             reported.add(other)
             yield Problem(("services", other), message, Text(f"add `tier: {user.tier}`", f"请添加 `tier: {user.tier}`"))
-        elif theirs and _is_weaker(mine, theirs, data=get_kind_spec(dependency.kind).keeps_data):
+        elif dependency_tier and _is_weaker(user_tier, dependency_tier, data=get_kind_spec(dependency.kind).keeps_data):
             message = Text(
                 f"{name} depends on it and has a stricter tier: {user.tier}, not {dependency.tier}",
                 f"{name} 依赖它，而等级更高：{user.tier}，而非 {dependency.tier}",

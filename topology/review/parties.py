@@ -57,11 +57,11 @@ def _find_duplicate_organisations(context: ReviewContext) -> Iterator[Problem]:
     for duty, parties in _list_duties(context):
         for name, party in parties.items():
             for title in filter(None, (party.title.zh, party.title.en)):
-                other, theirs = first.setdefault(title.casefold(), (duty, name))
-                if other != duty and theirs != name:
+                other, other_name = first.setdefault(title.casefold(), (duty, name))
+                if other != duty and other_name != name:
                     message = Text(
-                        f"{name} has the same title, {title}, as {theirs}, which holds the duty {other}",
-                        f"{name} 与承担 {other} 职责的 {theirs} 同名：{title}",
+                        f"{name} has the same title, {title}, as {other_name}, which holds the duty {other}",
+                        f"{name} 与承担 {other} 职责的 {other_name} 同名：{title}",
                     )
                     yield Problem(("duties", duty, name), message, _ONE_DUTY)
                     break
@@ -103,11 +103,11 @@ def _find_unassigned_duties(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_duplicate_titles(context: ReviewContext) -> Iterator[Problem]:
     """Yield sites or departments of which exactly two share a title. A title shared by more is taken as intended."""
-    held: dict[tuple[str, str], list[str]] = {}
+    names_by_title: dict[tuple[str, str], list[str]] = {}
     for section, named in (("sites", context.cloud.sites), ("departments", context.cloud.departments)):
         for name, one in named.items():
-            held.setdefault((section, one.title.zh or one.title.en or name), []).append(name)
-    for (section, title), names in held.items():
+            names_by_title.setdefault((section, one.title.zh or one.title.en or name), []).append(name)
+    for (section, title), names in names_by_title.items():
         if len(names) == 2:
             message = Text(f"{names[0]} also has the title {title}", f"{names[0]} 也叫 {title}")
             fix = Text("rename one of them; it was probably copied", "其中之一可能是复制后未改名，请修改")

@@ -50,14 +50,14 @@ def _find_missing_remote_replicas(context: ReviewContext) -> Iterator[Problem]:
 def _find_missing_remote_servers(context: ReviewContext) -> Iterator[Problem]:
     """Yield applications without servers in a second city. If that is all of a tier's, report the tier once."""
     alone: dict[str, list[Path]] = {}
-    held: Counter[str] = Counter()
+    counts: Counter[str] = Counter()
     for path, name, tier, sites in context.tiered_workloads:
         if path[0] == "departments" and tier.gbt20988 >= REMOTE_SERVERS and sites:
-            held[name] += 1
+            counts[name] += 1
             if len(context.cities(sites)) == 1:
                 alone.setdefault(name, []).append(path)
     for name, paths in alone.items():
-        all_of_them = len(paths) == held[name] > 1
+        all_of_them = len(paths) == counts[name] > 1
         for path in [("tiers", name, "gbt20988")] if all_of_them else paths:
             yield from _report_single_city(context, path, context.cloud.tiers[name], "", _ADD_DR_SERVER_FIX)
 
@@ -108,9 +108,9 @@ def _find_workloads_without_servers(context: ReviewContext) -> Iterator[Problem]
 
 def _find_services_outside_department(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.services.items():
-        there = context.cloud.sites_of(service.department)
+        department_sites = context.cloud.sites_of(service.department)
         for site in context.sites_of(service):
-            if site not in there:
+            if site not in department_sites:
                 message = Text(
                     f"its department {service.department} has no project at {site}",
                     f"所属部门 {service.department} 不在 {site}",
@@ -126,11 +126,14 @@ def _find_oversized_dr(context: ReviewContext) -> Iterator[Problem]:
     """Yield applications with more servers at one DR site than at all active sites together."""
     cloud = context.cloud
     for name, department in cloud.departments.items():
-        there = cloud.sites_of(name)
+        department_sites = cloud.sites_of(name)
         for title, application in department.applications.items():
-            running = sum(cloud.servers_of(application, site) for site in there if site in context.active_sites)
+            running = sum(
+                cloud.servers_of(application, site) for site in department_sites if site in context.active_sites
+            )
             waiting = max(
-                (cloud.servers_of(application, site) for site in there if site not in context.active_sites), default=0
+                (cloud.servers_of(application, site) for site in department_sites if site not in context.active_sites),
+                default=0,
             )
             if waiting > running > 0:
                 message = Text(
@@ -173,21 +176,26 @@ def _map_backup_stores(context: ReviewContext) -> dict[str, str | None]:
 def _find_site_without_backups(context: ReviewContext, database: str, store: str) -> str | None:
     """Return the first site of a database that has no server of the object store far enough away."""
     cloud = context.cloud
-    there, homes = set(context.sites_of(cloud.services[store])), context.sites_of(cloud.services[database])
-    return next((site for site in homes if there.isdisjoint(find_backup_sites(cloud, database, site))), None)
+    store_sites, database_sites = (
+        set(context.sites_of(cloud.services[store])),
+        context.sites_of(cloud.services[database]),
+    )
+    return next(
+        (site for site in database_sites if store_sites.isdisjoint(find_backup_sites(cloud, database, site))), None
+    )
 
 
 def _find_undersized_stores(context: ReviewContext) -> Iterator[Problem]:
-    held: dict[str, int] = {}
+    needed_by_store: dict[str, int] = {}
     for name, store in _map_backup_stores(context).items():
         if store:
-            held[store] = held.get(store, 0) + get_data_capacity_gb(context.cloud.services[name])
-    for store, taken in held.items():
-        room = get_data_capacity_gb(context.cloud.services[store])
-        if room < taken:
+            needed_by_store[store] = needed_by_store.get(store, 0) + get_data_capacity_gb(context.cloud.services[name])
+    for store, needed_gb in needed_by_store.items():
+        capacity_gb = get_data_capacity_gb(context.cloud.services[store])
+        if capacity_gb < needed_gb:
             message = Text(
-                f"it has {room:,} GiB for the backups of databases that total {taken:,} GiB",
-                f"{room:,} GiB 空间须保存共 {taken:,} GiB 数据库的备份",
+                f"it has {capacity_gb:,} GiB for the backups of databases that total {needed_gb:,} GiB",
+                f"{capacity_gb:,} GiB 空间须保存共 {needed_gb:,} GiB 数据库的备份",
             )
             yield Problem(("services", store), message, Text("raise volume_gb", "请增大 volume_gb"))
 

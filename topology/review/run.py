@@ -39,7 +39,7 @@ REVIEW_RULES = (
     *PARTY_REVIEWS,
     *LIMIT_REVIEWS,
     *DRILL_REVIEWS,
-    *(row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).reviews),
+    *(review for name in SERVICE_KIND_NAMES for review in get_kind_spec(name).reviews),
 )
 
 
@@ -64,7 +64,9 @@ def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | 
     expressions = (drill.schedule for drill in cloud.drills.values() if drill.schedule)
     times = evaluate_schedules(expressions, now or datetime.now(UTC), cloud.time_zone)
     context = ReviewContext(cloud, times, inspect_image_files(cloud, folder))
-    problems = ((row.rule, problem) for row in REVIEW_RULES for problem in islice(row.run(context), MAX_FINDINGS))
+    problems = (
+        (review.rule, problem) for review in REVIEW_RULES for problem in islice(review.run(context), MAX_FINDINGS)
+    )
     findings = tuple(rule.make_finding(places.value(f.path), f.path, f.message, f.fix) for rule, f in problems)
     return ReviewResult(findings, tuple(_list_skipped_checks(context)), tuple(_describe_next_drill(context)))
 
@@ -87,8 +89,8 @@ def _list_skipped_checks(context: ReviewContext) -> Iterator[SkippedCheck]:
         yield SkippedCheck(what, _collect_rule_ids(LIMIT_REVIEWS))
 
 
-def _collect_rule_ids(rows: Iterable[ReviewRule]) -> frozenset[str]:
-    return frozenset(row.rule.id for row in rows)
+def _collect_rule_ids(reviews: Iterable[ReviewRule]) -> frozenset[str]:
+    return frozenset(review.rule.id for review in reviews)
 
 
 def _describe_next_drill(context: ReviewContext) -> Iterator[Text]:

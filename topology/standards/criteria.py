@@ -9,41 +9,41 @@ from topology.assess.subjects import AssessedSubject
 from topology.planning.cluster_state import Tristate, to_tristate
 
 
-def has_standby_servers(_subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+def has_standby_servers(_subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether servers for the subject are ready at another site."""
-    survival = judged.fate.survival
+    survival = graded.prediction.survival
     return to_tristate(None if survival is Survival.UNKNOWN else survival is not Survival.NOT)
 
 
-def is_replicated(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether the subject's data is replicated to another site in real time. A stateless subject passes."""
     if subject.kind == "postgresql":
-        return has_standby_servers(subject, judged)
-    if isinstance(subject.shape, ObjectStoreModel):
+        return has_standby_servers(subject, graded)
+    if isinstance(subject.failure_model, ObjectStoreModel):
         # A store at one site has no remote replica, even if the loss under evaluation does not affect that site.
-        return has_standby_servers(subject, judged) if len(subject.shape.servers) > 1 else Tristate.NO
+        return has_standby_servers(subject, graded) if len(subject.failure_model.servers) > 1 else Tristate.NO
     return to_tristate(None if subject.has_volumes else True)
 
 
-def has_no_data_loss(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+def has_no_data_loss(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether every acknowledged write of the subject is on a replica that survives the loss."""
     holds_data = subject.kind in {"postgresql", "object-store"}
-    if holds_data and judged.fate.survival < Survival.UNKNOWN and judged.fate.loss is not DataLoss.NONE:
+    if holds_data and graded.prediction.survival < Survival.UNKNOWN and graded.prediction.loss is not DataLoss.NONE:
         return Tristate.NO
-    return is_replicated(subject, judged)
+    return is_replicated(subject, graded)
 
 
-def recovers_automatically(_subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+def recovers_automatically(_subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether service continues without an operator's decision."""
-    survival = judged.fate.survival
+    survival = graded.prediction.survival
     return to_tristate(None if survival is Survival.UNKNOWN else survival < Survival.PERSON)
 
 
-def fails_over_in_real_time(subject: AssessedSubject, judged: GradedOutcome) -> Tristate:
+def fails_over_in_real_time(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether another site takes over automatically; unknown if manually, which the assessor must judge."""
-    by_itself = recovers_automatically(subject, judged)
+    by_itself = recovers_automatically(subject, graded)
     return (
         to_tristate(None)
-        if by_itself is Tristate.NO and has_standby_servers(subject, judged) is Tristate.YES
+        if by_itself is Tristate.NO and has_standby_servers(subject, graded) is Tristate.YES
         else by_itself
     )

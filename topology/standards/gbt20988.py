@@ -17,9 +17,9 @@ from topology.standards.source import StandardSource
 
 
 def _build_requirement(
-    id_: str, level: int, text: Text, source: StandardSource, show: RequirementTest | None = None
+    id_: str, level: int, text: Text, source: StandardSource, evaluate: RequirementTest | None = None
 ) -> StandardRequirement:
-    return StandardRequirement(id_, level, text, EDITION, source, show)
+    return StandardRequirement(id_, level, text, EDITION, source, evaluate)
 
 
 REQUIREMENTS = (

@@ -57,8 +57,12 @@ def grade_tiers(assessment: Assessment) -> tuple[TierLevel, ...]:
 def evaluate_gbt22239(assessment: Assessment) -> tuple[tuple[LossScope, RequirementResult], ...]:
     """Evaluate the GB/T 22239 requirements for all subjects that have a tier."""
     after = group_outcomes_by_loss(assessment)
-    rows = ((LossScope.SITE, gbt22239.SITE_LOSS_REQUIREMENTS), (LossScope.CITY, gbt22239.CITY_LOSS_REQUIREMENTS))
-    return tuple((lost, _evaluate_requirement(row, after[lost])) for lost, requirements in rows for row in requirements)
+    scopes = ((LossScope.SITE, gbt22239.SITE_LOSS_REQUIREMENTS), (LossScope.CITY, gbt22239.CITY_LOSS_REQUIREMENTS))
+    return tuple(
+        (lost, _evaluate_requirement(requirement, after[lost]))
+        for lost, requirements in scopes
+        for requirement in requirements
+    )
 
 
 def group_outcomes_by_loss(assessment: Assessment) -> dict[LossScope, tuple[SubjectOutcome, ...]]:
@@ -74,20 +78,20 @@ def _filter_tiered(outcomes: Iterable[SubjectOutcome]) -> Iterator[SubjectOutcom
 
 
 def _grade_tier(tier: str, claimed: int, lost: LossScope, outcomes: Sequence[SubjectOutcome]) -> TierLevel:
-    standings = [_evaluate_requirement(row, outcomes) for row in gbt20988.REQUIREMENTS]
-    failed = [one for one in standings if one.met is Tristate.NO]
+    results = [_evaluate_requirement(requirement, outcomes) for requirement in gbt20988.REQUIREMENTS]
+    failed = [one for one in results if one.met is Tristate.NO]
     lowest = min((one.requirement.level for one in failed), default=max(LEVELS) + 1)
     missing = tuple(one for one in failed if one.requirement.level == lowest)
-    unknown = tuple(one for one in standings if one.met is Tristate.UNKNOWN and one.requirement.level < lowest)
+    unknown = tuple(one for one in results if one.met is Tristate.UNKNOWN and one.requirement.level < lowest)
     return TierLevel(tier, lost, claimed, lowest - 1, missing, unknown)
 
 
-def _evaluate_requirement(row: StandardRequirement, outcomes: Sequence[SubjectOutcome]) -> RequirementResult:
-    if row.show is None:
-        return RequirementResult(row, Tristate.UNKNOWN, ())
-    shown = [(subject, row.show(subject, judged)) for subject, judged in outcomes]
-    met = tristate_all(seen for _, seen in shown)
-    if row.any_will_do:
-        met = tristate_not(tristate_all(tristate_not(seen) for _, seen in shown))
-    names = (name for subject, seen in shown if seen is met for name in subject.members)
-    return RequirementResult(row, met, () if met is Tristate.YES else tuple(dict.fromkeys(names)))
+def _evaluate_requirement(requirement: StandardRequirement, outcomes: Sequence[SubjectOutcome]) -> RequirementResult:
+    if requirement.show is None:
+        return RequirementResult(requirement, Tristate.UNKNOWN, ())
+    shown = [(subject, requirement.show(subject, graded)) for subject, graded in outcomes]
+    met = tristate_all(verdict for _, verdict in shown)
+    if requirement.any_will_do:
+        met = tristate_not(tristate_all(tristate_not(verdict) for _, verdict in shown))
+    names = (name for subject, verdict in shown if verdict is met for name in subject.members)
+    return RequirementResult(requirement, met, () if met is Tristate.YES else tuple(dict.fromkeys(names)))

@@ -132,4 +132,4 @@ FAULTS: tuple[FaultSpec, ...] = (
         Text("the OpenStack API responds again", "OpenStack 恢复应答"),
     ),
 )
-FAULTS_BY_ID = {row.id: row for row in FAULTS}
+FAULTS_BY_ID = {spec.id: spec for spec in FAULTS}

@@ -92,8 +92,8 @@ def read_approval(path: Path) -> Approval:
     with path.open("rb") as file:
         raw = file.read(MAX_FILE_BYTES)
     try:
-        found = json.loads(raw.decode("utf-8"))
-        return Approval(str(found["statement"]), str(found["signature"]))
+        document = json.loads(raw.decode("utf-8"))
+        return Approval(str(document["statement"]), str(document["signature"]))
     except (ValueError, TypeError, KeyError, RecursionError) as error:
         raise InputInvalid(
             Text("the file is not a valid approval", "该文件不是有效的批准文件"),
@@ -107,18 +107,18 @@ def find_approval(path: Path, plan: str) -> Approval | None:
     """Read an approval file or, given a directory, return its newest approval of the plan (None if it has none)."""
     if not path.is_dir():
         return read_approval(path)
-    found = (_read_if_for_plan(file, plan) for file in path.iterdir() if file.is_file())
-    return max((one for one in found if one), key=lambda one: one.parsed_statement.signed_at, default=None)
+    approvals = (_read_if_for_plan(file, plan) for file in path.iterdir() if file.is_file())
+    return max((one for one in approvals if one), key=lambda one: one.parsed_statement.signed_at, default=None)
 
 
 def _read_if_for_plan(file: Path, plan: str) -> Approval | None:
     """Return the file's approval if it is for the plan, else None. Unrelated files in a directory are not errors."""
     try:
-        found = read_approval(file)
-        signed = found.parsed_statement.plan_sha256
+        approval = read_approval(file)
+        signed = approval.parsed_statement.plan_sha256
     except InputInvalid:
         return None
-    return found if signed == plan else None
+    return approval if signed == plan else None
 
 
 def verify_approval(approval: Approval, approvers: Approvers) -> VerifiedApproval:

@@ -69,14 +69,16 @@ class Approvers:
         names, keys, known = {who, strip_party(who)}, {key}, 0
         while len(names) + len(keys) > known:
             known = len(names) + len(keys)
-            mine = [one for one in self.entries if one.key in keys or names & set(map(strip_party, one.names))]
-            names |= {name for one in mine for whole in one.names for name in (whole, strip_party(whole))}
-            keys |= {one.key for one in mine}
+            related = [
+                entry for entry in self.entries if entry.key in keys or names & set(map(strip_party, entry.names))
+            ]
+            names |= {name for entry in related for whole in entry.names for name in (whole, strip_party(whole))}
+            keys |= {entry.key for entry in related}
         return frozenset(names), frozenset(keys)
 
     def require_valid_key(self, who: str, key: str, now: datetime) -> None:
         """Raise GateRefused if the key is not valid for the name. Overlaps OpenSSH's checks to give clearer errors."""
-        expiries = [one.until for one in self.entries if one.key == key and who in one.names]
+        expiries = [entry.until for entry in self.entries if entry.key == key and who in entry.names]
         last = max((end for end in expiries if end), default=None)
         expired_on = f"{last:%Y-%m-%d}" if last and last <= now and None not in expiries else ""
         signed = bool(self.party)
@@ -99,7 +101,7 @@ class Approvers:
             raise self.build_refusal(why)
 
     def build_refusal(self, why: Text) -> GateRefused:
-        names = ", ".join(dict.fromkeys(name for one in self.entries for name in one.names)) or "-"
+        names = ", ".join(dict.fromkeys(name for entry in self.entries for name in entry.names)) or "-"
         fix = Text(
             f"check the keys and expiry dates in the approvers file; it lists: {names}",
             f"有效密钥及其期限见批准人文件：{names}",
@@ -123,18 +125,18 @@ def strip_party(name: str) -> str:
 
 
 def _parse_entries(text: str) -> Iterator[ApproverEntry]:
-    for found in filter(None, map(ENTRY_PATTERN.match, text.splitlines())):
-        key, until = compute_fingerprint(found["key"]), VALID_BEFORE_PATTERN.search(found["options"] or "")
+    for match in filter(None, map(ENTRY_PATTERN.match, text.splitlines())):
+        key, until = compute_fingerprint(match["key"]), VALID_BEFORE_PATTERN.search(match["options"] or "")
         if key:
             yield ApproverEntry(
-                tuple(found["names"].strip('"').split(",")), key, _parse_expiry(*until.groups()) if until else None
+                tuple(match["names"].strip('"').split(",")), key, _parse_expiry(*until.groups()) if until else None
             )
 
 
 def _parse_expiry(digits: str, zone: str) -> datetime:
     """Parse a valid-before timestamp as OpenSSH does: local time unless it ends with Z."""
     try:
-        found = datetime.strptime(digits, TIME_FORMATS_BY_LENGTH[len(digits)])  # noqa: DTZ007 - the next line sets the time zone
-        return found.replace(tzinfo=UTC) if zone else found.astimezone()
+        expiry = datetime.strptime(digits, TIME_FORMATS_BY_LENGTH[len(digits)])  # noqa: DTZ007 - the next line sets the time zone
+        return expiry.replace(tzinfo=UTC) if zone else expiry.astimezone()
     except ValueError:
         return datetime.min.replace(tzinfo=UTC)

@@ -59,13 +59,15 @@ def find_approvers_file(topology: Path, home: Path) -> Path:
 
     Raises GateRefused if it is missing, or writable by group or others.
     """
-    own = topology / APPROVERS_FILE_NAME if topology.is_dir() else topology.with_suffix(APPROVERS_SUFFIX)
-    path = next((one for one in (own, home / APPROVERS_FILE_NAME) if one.is_file()), None)
+    next_to_topology = topology / APPROVERS_FILE_NAME if topology.is_dir() else topology.with_suffix(APPROVERS_SUFFIX)
+    path = next(
+        (candidate for candidate in (next_to_topology, home / APPROVERS_FILE_NAME) if candidate.is_file()), None
+    )
     if path is None:
         raise GateRefused(
             Text("there is no approvers file, so nobody can approve yet", "尚无批准人文件，因此无人可以批准"),
             code="approvers-file-missing",
-            where=str(own),
+            where=str(next_to_topology),
             fix=Text(
                 "write one line per person: NAME ssh-ed25519 AAAA... (see ssh-keygen, ALLOWED SIGNERS)",
                 "每人一行：姓名 ssh-ed25519 AAAA...（格式见 ssh-keygen 的 ALLOWED SIGNERS）",

@@ -47,7 +47,7 @@ def require_named_operator() -> None:
 
 def read_operator_fingerprints() -> frozenset[str]:
     """Return the fingerprints of the public keys in ~/.ssh of all the operator's accounts."""
-    return frozenset(found for line in _read_public_keys() if (found := compute_fingerprint(line)))
+    return frozenset(fingerprint for line in _read_public_keys() if (fingerprint := compute_fingerprint(line)))
 
 
 def _iter_account_names() -> Iterator[str]:

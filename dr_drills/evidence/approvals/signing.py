@@ -39,8 +39,8 @@ def find_signing_key(text: str, signature: str, namespace: str = NAMESPACE) -> s
     """Return the signing key's fingerprint, or None if the signature is invalid. Does not check who owns the key."""
     with _write_temp_files(signature) as (signed, _):
         result = _run_ssh_keygen(["-Y", "check-novalidate", "-n", namespace, "-s", str(signed)], text, VERIFY_TIMEOUT_S)
-    found = FINGERPRINT_PATTERN.search(result.stdout)
-    return found[1] if result.returncode == 0 and found else None
+    match = FINGERPRINT_PATTERN.search(result.stdout)
+    return match[1] if result.returncode == 0 and match else None
 
 
 def is_signed_by_approver(text: str, signature: str, who: str, approvers: bytes) -> bool:

@@ -62,15 +62,15 @@ class ApprovalStatement:
     def parse(cls, text: str) -> Self:
         """Parse a statement. Raises ValueError unless the text is a valid statement in canonical form."""
         try:
-            found = cls(**json.loads(text))
-            moment = found.at
+            statement = cls(**json.loads(text))
+            moment = statement.at
         except (TypeError, AttributeError) as error:
             raise ValueError("missing or unexpected fields") from error
         if (
-            found.text != text
-            or found.what != APPROVAL_PURPOSE
+            statement.text != text
+            or statement.what != APPROVAL_PURPOSE
             or moment.tzinfo is None
-            or not APPROVER_NAME_PATTERN.fullmatch(found.who)
+            or not APPROVER_NAME_PATTERN.fullmatch(statement.who)
         ):
             raise ValueError("the statement is not in the expected format")
-        return found
+        return statement

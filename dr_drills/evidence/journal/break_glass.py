@@ -55,16 +55,16 @@ class MemberJournal:
 
 def read_newest_member_journal(etcd: EtcdClient, run: str) -> MemberJournal:
     """Read a run from the most up-to-date reachable etcd member, without needing quorum. Raises NoAnswer."""
-    found = [
+    journals = [
         MemberJournal(
-            address, revision, parse_intact_events(join_event_lines(rows), f"{address}:{build_events_prefix(run)}")
+            address, revision, parse_intact_events(join_event_lines(entries), f"{address}:{build_events_prefix(run)}")
         )
-        for address, revision, rows in _read_each_member(etcd, build_events_prefix(run))
+        for address, revision, entries in _read_each_member(etcd, build_events_prefix(run))
     ]
-    if not found:
+    if not journals:
         what = Text(f"no member of etcd cluster {etcd.name} is reachable", f"etcd 集群 {etcd.name} 的所有成员均不可达")
         raise NoAnswer(what, code="journal-etcd-unavailable")
-    return max(found, key=lambda seen: seen.revision)
+    return max(journals, key=lambda journal: journal.revision)
 
 
 def list_unfinished_runs_without_quorum(etcd: EtcdClient) -> tuple[str, ...]:
@@ -147,9 +147,9 @@ def _require_two_signers(
         )
         raise GateRefused(what, code="break-glass-run-unknown", where=where)
     digest = digest_to_sign(run, joined.last)
-    valid = [one for one in signed if one.digest == digest and one.who]
-    names = tuple(dict.fromkeys(one.who for one in valid))
-    if min(len(names), len({one.key for one in valid})) < REQUIRED_SIGNATURES:
+    valid = [signature for signature in signed if signature.digest == digest and signature.who]
+    names = tuple(dict.fromkeys(signature.who for signature in valid))
+    if min(len(names), len({signature.key for signature in valid})) < REQUIRED_SIGNATURES:
         have = ", ".join(names) or "-"
         raise GateRefused(
             Text(

@@ -60,8 +60,8 @@ class EtcdClient:
         """Run `do` atomically if all comparisons hold, else `otherwise`. Raises NoAnswer if the outcome is unknown."""
         response = self.call("kv/txn", {"compare": compare, "success": do, "failure": otherwise or []})
         reads = [answer["response_range"] for answer in response.get("responses") or () if "response_range" in answer]
-        rows = tuple(row for read in reads for row in parse_range_response(read))
-        return EtcdTransactionResult(bool(response.get("succeeded")), int(response["header"]["revision"]), rows)
+        entries = tuple(entry for read in reads for entry in parse_range_response(read))
+        return EtcdTransactionResult(bool(response.get("succeeded")), int(response["header"]["revision"]), entries)
 
     def get_key(self, key: str) -> EtcdKeyValue | None:
         """Read one key with a linearizable read; return None if it does not exist. Raises NoAnswer."""
@@ -69,26 +69,26 @@ class EtcdClient:
 
     def get_prefix(self, prefix: str) -> tuple[EtcdKeyValue, ...]:
         """Read all keys under a prefix, sorted by key, at one revision. Needs quorum. Raises NoAnswer."""
-        found: list[EtcdKeyValue] = []
+        entries: list[EtcdKeyValue] = []
         revision = "0"
         while True:
             response = self.call(
-                "kv/range", build_range_request(prefix, found[-1].key + "\0" if found else prefix, revision)
+                "kv/range", build_range_request(prefix, entries[-1].key + "\0" if entries else prefix, revision)
             )
             revision = response["header"]["revision"] if revision == "0" else revision
-            found += parse_range_response(response)
+            entries += parse_range_response(response)
             if not response.get("more"):
-                return tuple(found)
+                return tuple(entries)
 
     def get_prefix_from_member(self, address: str, prefix: str) -> tuple[int, tuple[EtcdKeyValue, ...]]:
         """Return one member's revision and its keys under a prefix, with a serializable read that needs no quorum."""
-        found: list[EtcdKeyValue] = []
+        entries: list[EtcdKeyValue] = []
         while True:
-            request = build_range_request(prefix, found[-1].key + "\0" if found else prefix, "0")
+            request = build_range_request(prefix, entries[-1].key + "\0" if entries else prefix, "0")
             response = call_etcd(self._web, address, "kv/range", {**request, "serializable": True})
-            found += parse_range_response(response)
+            entries += parse_range_response(response)
             if not response.get("more"):
-                return int(response["header"]["revision"]), tuple(found)
+                return int(response["header"]["revision"]), tuple(entries)
 
     def document(self) -> dict[str, Any]:
         return {"name": self.name, "addresses": list(self.addresses)}
@@ -116,13 +116,13 @@ def build_range_request(prefix: str, start: str, revision: str) -> dict[str, Any
 
 def parse_range_response(response: Mapping[str, Any]) -> Iterator[EtcdKeyValue]:
     """Yield the key-value pairs of a range response."""
-    for row in response.get("kvs") or ():
+    for entry in response.get("kvs") or ():
         yield EtcdKeyValue(
-            b64decode(row["key"]).decode(),
-            b64decode(row.get("value", "")).decode(),
-            int(row.get("create_revision") or 0),
-            int(row.get("mod_revision") or 0),
-            str(row.get("lease") or ""),
+            b64decode(entry["key"]).decode(),
+            b64decode(entry.get("value", "")).decode(),
+            int(entry.get("create_revision") or 0),
+            int(entry.get("mod_revision") or 0),
+            str(entry.get("lease") or ""),
         )
 
 

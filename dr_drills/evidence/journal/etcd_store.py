@@ -122,9 +122,9 @@ class EtcdJournalStore:
     def _try_lock(self) -> EtcdKeyValue | None:
         """Try once to acquire the lock. Return None on success, else the existing lock key."""
         lease = str(self.quorum.call("lease/grant", {"TTL": str(self.ttl_s)})["ID"])
-        mine = build_put_op(DRILL_LOCK_KEY, self._me.text(), lease)
+        put_lock = build_put_op(DRILL_LOCK_KEY, self._me.text(), lease)
         answer = self.quorum.transact(
-            [compare_create_revision(DRILL_LOCK_KEY, 0)], [mine], [build_get_op(DRILL_LOCK_KEY)]
+            [compare_create_revision(DRILL_LOCK_KEY, 0)], [put_lock], [build_get_op(DRILL_LOCK_KEY)]
         )
         if answer.succeeded:
             self._lock_revision, self._lease = answer.revision, lease
@@ -165,13 +165,13 @@ def encode_head(run: str, last: Event) -> str:
 
 def read_etcd_head(etcd: EtcdClient, run: str) -> JournalHead | None:
     """Read a run's head from etcd; return None if there is none. Raises NoAnswer or InputInvalid."""
-    row = etcd.get_key(build_head_key(run))
-    return parse_head(row.text, f"{etcd.name}:{row.key}") if row else None
+    entry = etcd.get_key(build_head_key(run))
+    return parse_head(entry.text, f"{etcd.name}:{entry.key}") if entry else None
 
 
-def join_event_lines(rows: Iterable[EtcdKeyValue]) -> bytes:
+def join_event_lines(entries: Iterable[EtcdKeyValue]) -> bytes:
     """Join etcd values, one event each, into journal lines."""
-    return b"".join(row.text.encode() + b"\n" for row in rows)
+    return b"".join(entry.text.encode() + b"\n" for entry in entries)
 
 
 def parse_intact_events(raw: bytes, where: str) -> tuple[Event, ...]:

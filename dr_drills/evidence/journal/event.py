@@ -75,15 +75,15 @@ def find_outage_start_event(events: Iterable[Event]) -> Event | None:
     If no step is disruptive (all have `serves` set), use the first step; if there are no steps, the start of the hold
     phase. Return None if the run did not get that far.
     """
-    found: dict[int, Event] = {}
+    events_by_priority: dict[int, Event] = {}
     for event in events:
         if event.kind == EventKind.FAULT_INTENT:
             return event
         if event.kind == EventKind.STEP_INTENT:
-            found.setdefault(1 if event.data.get("serves") else 0, event)
+            events_by_priority.setdefault(1 if event.data.get("serves") else 0, event)
         elif event.kind == EventKind.PHASE_BEGAN and event.data.get("phase") == "hold":
-            found.setdefault(2, event)
-    return found[min(found)] if found else None
+            events_by_priority.setdefault(2, event)
+    return events_by_priority[min(events_by_priority)] if events_by_priority else None
 
 
 EVENT_FIELDS = tuple(field.name for field in fields(Event))
@@ -123,12 +123,12 @@ def build_next_event(last: Event | None, at: str, clock_s: float, kind: EventKin
 def parse_event(line: bytes) -> Event:
     """Parse an untrusted journal line without its newline. Raises ValueError if it is not an event."""
     try:
-        found = json.loads(line.decode("utf-8"))
-        encode_canonical_json(found)
+        document = json.loads(line.decode("utf-8"))
+        encode_canonical_json(document)
     except RecursionError as error:
         raise ValueError("the JSON is nested too deeply") from error
-    if not isinstance(found, dict) or set(found) != set(EVENT_FIELDS):
+    if not isinstance(document, dict) or set(document) != set(EVENT_FIELDS):
         raise ValueError("missing or unexpected event fields")
-    if any(type(found[name]) is not kind for name, kind in _TYPES.items()):
+    if any(type(document[name]) is not kind for name, kind in _TYPES.items()):
         raise ValueError("an event field has the wrong type")
-    return Event(**found)
+    return Event(**document)

@@ -71,8 +71,10 @@ class HeadArchive:
 
     def list_heads(self, run: str) -> Iterator[JournalHead]:
         """Yield every head ever archived for a run, oldest first."""
-        found = filter(None, map(HEAD_NAME_PATTERN.search, self._storage.ever(_build_run_prefix(self._cloud, run))))
-        yield from (JournalHead(run, int(seq), digest, "") for seq, digest in sorted(one.groups() for one in found))
+        matches = filter(None, map(HEAD_NAME_PATTERN.search, self._storage.ever(_build_run_prefix(self._cloud, run))))
+        yield from (
+            JournalHead(run, int(seq), digest, "") for seq, digest in sorted(match.groups() for match in matches)
+        )
 
     @cached_property
     def _storage(self) -> AppendOnlyStorage:

@@ -48,8 +48,8 @@ def read_head(path: Path) -> JournalHead | None:
 def parse_head(text: str, where: str) -> JournalHead:
     """Parse a head from JSON text. Raises InputInvalid if it is malformed."""
     try:
-        found = json.loads(text)
-        return JournalHead(str(found["run"]), int(found["seq"]), str(found["digest"]), str(found["at"]))
+        document = json.loads(text)
+        return JournalHead(str(document["run"]), int(document["seq"]), str(document["digest"]), str(document["at"]))
     except (ValueError, TypeError, KeyError) as error:
         raise _build_malformed_error(where) from error
 

@@ -49,9 +49,11 @@ class ReplicationTargets:
         return self.quorum.name if self.quorum else ""
 
     @classmethod
-    def from_clusters(cls, stores: Sequence[EtcdClient], places: Sequence[HeadDestination] = ()) -> ReplicationTargets:
+    def from_clusters(
+        cls, stores: Sequence[EtcdClient], destinations: Sequence[HeadDestination] = ()
+    ) -> ReplicationTargets:
         """Use the first etcd cluster for the full journal, and the other clusters and `places` for heads only."""
-        copies = (*(EtcdHeadDestination(store) for store in stores[1:]), *places)
+        copies = (*(EtcdHeadDestination(store) for store in stores[1:]), *destinations)
         return cls(stores[0] if stores else None, copies, stores=tuple(stores))
 
     def heads_only(self) -> ReplicationTargets:
@@ -134,7 +136,7 @@ def parse_run_id(head: EtcdKeyValue) -> str:
 def select_unfinished_runs(heads: Iterable[EtcdKeyValue]) -> tuple[str, ...]:
     """Return the runs whose head is not a run-ended event. Head-only copies have no `kind` and are skipped."""
     ended = f'"kind": "{EventKind.RUN_ENDED}"'
-    return tuple(parse_run_id(row) for row in heads if '"kind": ' in row.text and ended not in row.text)
+    return tuple(parse_run_id(entry) for entry in heads if '"kind": ' in entry.text and ended not in entry.text)
 
 
 def fetch_runs(etcd: EtcdClient, folder: Path, name: str = "") -> tuple[str, ...]:
@@ -142,7 +144,7 @@ def fetch_runs(etcd: EtcdClient, folder: Path, name: str = "") -> tuple[str, ...
 
     Fetches the named run, or all unfinished runs. Never overwrites a local journal. Raises NoAnswer.
     """
-    found = []
+    fetched = []
     heads = etcd.get_prefix(HEADS_PREFIX)
     wanted = [run for run in map(parse_run_id, heads) if run == name] if name else select_unfinished_runs(heads)
     for run in wanted:
@@ -152,5 +154,5 @@ def fetch_runs(etcd: EtcdClient, folder: Path, name: str = "") -> tuple[str, ...
             if events:
                 (folder / run).mkdir(mode=0o700, parents=True, exist_ok=True)
                 write_text_atomically(folder / run / JOURNAL, encode_events(events).decode())
-                found.append(run)
-    return tuple(found)
+                fetched.append(run)
+    return tuple(fetched)

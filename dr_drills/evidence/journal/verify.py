@@ -63,15 +63,15 @@ def verify_journal(raw: bytes, head: JournalHead | None) -> tuple[JournalFinding
     """
     lines, torn = split_lines(raw)
     events = [_try_parse_event(line) for line in lines]
-    found = [
+    findings = [
         *_check_lines(lines, events),
         *_check_order(events),
         *_check_hash_chain(events),
         *_check_against_head(events, head),
     ]
     if torn:
-        found.append(_build_failure("V09", len(lines) + 1, "is incomplete: it has no newline", "不完整：没有换行符"))
-    return tuple(sorted(found, key=lambda finding: (finding.line, finding.rule)))
+        findings.append(_build_failure("V09", len(lines) + 1, "is incomplete: it has no newline", "不完整：没有换行符"))
+    return tuple(sorted(findings, key=lambda finding: (finding.line, finding.rule)))
 
 
 def read_intact_prefix(raw: bytes) -> tuple[Event, ...]:

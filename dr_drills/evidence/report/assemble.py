@@ -75,8 +75,10 @@ def build_drill_report(
 
 def compute_final_verdict(events: Sequence[Event], attempts: Sequence[Attempt]) -> tuple[str, list[dict[str, str]]]:
     """Return the verdict to record in the run-ended event, and {rule, en, zh} for each rule that did not pass."""
-    verdict, rows = evaluate_verdict(VerdictInput(RunRecord(tuple(events)), (), attempts), ended=False)
-    not_passed = [{name: row[name] for name in ("rule", "en", "zh")} for row in rows if row["verdict"] != "pass"]
+    verdict, results = evaluate_verdict(VerdictInput(RunRecord(tuple(events)), (), attempts), ended=False)
+    not_passed = [
+        {name: result[name] for name in ("rule", "en", "zh")} for result in results if result["verdict"] != "pass"
+    ]
     return str(verdict), not_passed
 
 

@@ -14,12 +14,12 @@ MAX_ATTEMPT_GAP_S = 1.0
 
 def group_by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...]]:
     """Group attempts by client, each group sorted by start time."""
-    found: dict[str, list[Attempt]] = {}
+    by_client: dict[str, list[Attempt]] = {}
     for attempt in attempts:
-        found.setdefault(attempt.client, []).append(attempt)
+        by_client.setdefault(attempt.client, []).append(attempt)
     return {
-        name: tuple(sorted(client_attempts, key=lambda one: one.began_s))
-        for name, client_attempts in sorted(found.items())
+        name: tuple(sorted(client_attempts, key=lambda attempt: attempt.began_s))
+        for name, client_attempts in sorted(by_client.items())
     }
 
 
@@ -28,21 +28,21 @@ def build_segments(client_attempts: Sequence[Attempt], zero_s: float) -> list[li
 
     A gap longer than MAX_ATTEMPT_GAP_S starts a new segment. Times are seconds since `zero_s`.
     """
-    rows: list[list[JSON]] = []
+    segments: list[list[JSON]] = []
     before = 0.0
-    for one in client_attempts:
-        began, ended, outcome = one.began_s - zero_s, one.ended_s - zero_s, str(one.outcome)
-        if rows and rows[-1][2] == outcome and began - before <= MAX_ATTEMPT_GAP_S:
-            rows[-1][1], rows[-1][3] = round(max(rows[-1][1], ended), 3), rows[-1][3] + 1
+    for attempt in client_attempts:
+        began, ended, outcome = attempt.began_s - zero_s, attempt.ended_s - zero_s, str(attempt.outcome)
+        if segments and segments[-1][2] == outcome and began - before <= MAX_ATTEMPT_GAP_S:
+            segments[-1][1], segments[-1][3] = round(max(segments[-1][1], ended), 3), segments[-1][3] + 1
         else:
-            rows.append([round(began, 3), round(ended, 3), outcome, 1])
+            segments.append([round(began, 3), round(ended, 3), outcome, 1])
         before = began
-    return rows
+    return segments
 
 
 def find_longest_attempt_gap(client_attempts: Sequence[Attempt], low_s: float, high_s: float) -> float:
     """Return the longest time between `low_s` and `high_s` in which no attempt was started."""
-    marks = [low_s, *(one.began_s for one in client_attempts if low_s <= one.began_s <= high_s), high_s]
+    marks = [low_s, *(attempt.began_s for attempt in client_attempts if low_s <= attempt.began_s <= high_s), high_s]
     return max((later - earlier for earlier, later in pairwise(marks)), default=0.0)
 
 
@@ -50,7 +50,7 @@ def build_client_lanes(
     attempts: Iterable[Attempt], outages: Iterable[Mapping[str, JSON]], zero_s: float
 ) -> list[dict[str, JSON]]:
     """Return one timeline lane, {client, service, kind, attempts, stretches}, for each client that made attempts."""
-    outage_by_client = {str(row.get("client")): row for row in outages}
+    outage_by_client = {str(outage.get("client")): outage for outage in outages}
     return [
         {
             "client": name,

@@ -24,8 +24,8 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.verdicts import Verdict
 
-DOCUMENT, PAGE = "report.json", "report.html"
-REASONS: dict[str, Text] = {
+REPORT_JSON, REPORT_HTML = "report.json", "report.html"
+VERIFY_RULES: dict[str, Text] = {
     "V10": Text("The client attempt logs match the digests in the journal.", "客户端尝试记录与日志中的摘要一致。"),
     "V11": Text("report.json matches the journal.", "report.json 与日志一致。"),
     "V12": Text("report.html matches report.json.", "report.html 与 report.json 一致。"),
@@ -36,35 +36,35 @@ REASONS: dict[str, Text] = {
 }
 
 
-def document_of(folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None) -> dict[str, Any]:
+def derive_report(folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None) -> dict[str, Any]:
     """Derive a run's report from its journal. `head` is used if the run's directory has no head file.
 
     Raises InputInvalid if there is no journal.
     """
-    raw = _journal(folder)
+    raw = _read_journal(folder)
     events = read_intact_prefix(raw)
     findings = [
         *verify_journal(raw, read_head(folder / HEAD) or head),
-        *_attempt_findings(folder, events),
+        *_verify_attempt_logs(folder, events),
         *verify_approval_signatures(events),
     ]
     if restores.is_restore(events):
         document = restores.build_restore_report(events, findings, copies)
     else:
-        document = build_drill_report(events, findings, attempts_of(folder), copies)
-    return {**document, "made_by": made_by()}
+        document = build_drill_report(events, findings, read_run_attempts(folder), copies)
+    return {**document, "made_by": compute_report_code_digest()}
 
 
 def write_report(folder: Path, copies: Iterable[str] = ()) -> dict[str, Any]:
     """Write report.json and report.html into a run's directory, each atomically, and return the report."""
-    document = document_of(folder, copies)
-    write_json_atomically(folder / DOCUMENT, document)
-    write_text_atomically(folder / PAGE, render_report_html(document))
+    document = derive_report(folder, copies)
+    write_json_atomically(folder / REPORT_JSON, document)
+    write_text_atomically(folder / REPORT_HTML, render_report_html(document))
     return document
 
 
-def audit(
-    path: Path, head: Path | None = None, kept: Iterable[JournalHead] = (), supervisor: str = ""
+def verify_run(
+    path: Path, head: Path | None = None, remote_heads: Iterable[JournalHead] = (), supervisor: str = ""
 ) -> tuple[JournalFinding, ...]:
     """Verify a run's directory, or a single journal file, offline and return the problems found.
 
@@ -73,24 +73,24 @@ def audit(
     that must have signed the list of approvers. Raises InputInvalid if the journal or the head is malformed.
     """
     folder = path if path.is_dir() else path.parent
-    raw = _journal(path)
+    raw = _read_journal(path)
     events = read_intact_prefix(raw)
-    outside = (*_given(head, folder), *kept)
+    outside = (*_read_external_head(head, folder), *remote_heads)
     heads = (*outside, *filter(None, [read_head(folder / HEAD)]))
     found = dict.fromkeys(
-        finding for one in heads for finding in _against(folder, events, verify_journal(raw, one), one)
+        finding for one in heads for finding in _explain_head_findings(folder, events, verify_journal(raw, one), one)
     )
     if not outside:
         found.update(dict.fromkeys(verify_journal(raw, None)))
     found.update(dict.fromkeys(verify_approval_signatures(events, supervisor)))
     if path.is_dir():
-        found.update(dict.fromkeys(_attempt_findings(folder, events)))
+        found.update(dict.fromkeys(_verify_attempt_logs(folder, events)))
         if heads and not any(finding.verdict is Verdict.FAIL for finding in found):
-            found.update(dict.fromkeys(_report_findings(folder, heads[-1])))
+            found.update(dict.fromkeys(_verify_report_files(folder, heads[-1])))
     return tuple(found)
 
 
-def _given(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
+def _read_external_head(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
     """Read a head file. The one next to the journal is left out, because it proves nothing."""
     if head is None:
         return ()
@@ -101,12 +101,12 @@ def _given(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
     return () if head.resolve() == (folder / HEAD).resolve() else (found,)
 
 
-def _against(
+def _explain_head_findings(
     folder: Path, events: Sequence[Event], found: Iterable[JournalFinding], head: JournalHead
 ) -> Iterator[JournalFinding]:
     """Yield a head's findings. A mismatch is only unknown if a resumed run explains it by events that it set aside."""
     for finding in found:
-        if finding.rule in {"V06", "V07"} and (name := _aside_with(folder, events, head)):
+        if finding.rule in {"V06", "V07"} and (name := _find_set_aside_file(folder, events, head)):
             what = f"event {head.seq} was set aside when the run resumed elsewhere: {name}"
             yield JournalFinding(
                 "V15", Verdict.UNKNOWN, 0, Text(what, f"第 {head.seq} 号事件在他处接续时被搁置：{name}")
@@ -115,10 +115,10 @@ def _against(
             yield finding
 
 
-def _aside_with(folder: Path, events: Sequence[Event], head: JournalHead) -> str:
+def _find_set_aside_file(folder: Path, events: Sequence[Event], head: JournalHead) -> str:
     """Return the name of the file of set-aside events that contains the head, or "" if there is none."""
-    for told in (event.data.get("set_aside") for event in events):
-        after, name = (told.get("after"), str(told.get("file"))) if isinstance(told, dict) else (None, "")
+    for recorded in (event.data.get("set_aside") for event in events):
+        after, name = (recorded.get("after"), str(recorded.get("file"))) if isinstance(recorded, dict) else (None, "")
         file = folder / Path(name).name
         if not isinstance(after, int) or not -1 <= after < len(events) or not file.is_file():
             continue
@@ -128,19 +128,19 @@ def _aside_with(folder: Path, events: Sequence[Event], head: JournalHead) -> str
     return ""
 
 
-def attempts_of(folder: Path) -> tuple[Attempt, ...]:
+def read_run_attempts(folder: Path) -> tuple[Attempt, ...]:
     """Read a run's client attempts, if it logged any. Raises GovcloudError if the log is damaged."""
     return read_attempt_log(folder / ATTEMPTS_FILE) if (folder / ATTEMPTS_FILE).is_file() else ()
 
 
 @cache
-def made_by() -> str:
+def compute_report_code_digest() -> str:
     """Return a digest of the report code, which shows whether a stored report was written by this version."""
     files = sorted(f for f in Path(__file__).parent.rglob("*") if f.suffix in {".py", ".html", ".css", ".svg"})
     return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
 
-def _journal(path: Path) -> bytes:
+def _read_journal(path: Path) -> bytes:
     file = path / JOURNAL if path.is_dir() else path
     if not file.is_file():
         raise InputInvalid(
@@ -152,45 +152,49 @@ def _journal(path: Path) -> bytes:
     return file.read_bytes()
 
 
-def _attempt_findings(folder: Path, events: tuple[Event, ...]) -> Iterator[JournalFinding]:
+def _verify_attempt_logs(folder: Path, events: tuple[Event, ...]) -> Iterator[JournalFinding]:
     """Compare each attempt log with the digest that the journal recorded for it, if any."""
     for name, key in ((ATTEMPTS_FILE, "attempts_sha256"), (OBJECT_ATTEMPTS_FILE, "objects_sha256")):
-        told, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
-        if told and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != told[-1]):
-            yield _finding("V10", f"{name} differs from the log that was measured", f"{name} 不是测量所用的记录")
+        recorded, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
+        if recorded and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != recorded[-1]):
+            yield _build_failure("V10", f"{name} differs from the log that was measured", f"{name} 不是测量所用的记录")
 
 
-def _report_findings(folder: Path, head: JournalHead) -> Iterator[JournalFinding]:
-    if not (folder / DOCUMENT).is_file():
+def _verify_report_files(folder: Path, head: JournalHead) -> Iterator[JournalFinding]:
+    if not (folder / REPORT_JSON).is_file():
         return
     try:
-        document = json.loads((folder / DOCUMENT).read_text(encoding="utf-8"))
+        document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
         copies = [str(name) for name in document["chain"]["copies"]]
-        page = (folder / PAGE).read_text(encoding="utf-8") if (folder / PAGE).is_file() else None
+        page = (folder / REPORT_HTML).read_text(encoding="utf-8") if (folder / REPORT_HTML).is_file() else None
     except (ValueError, TypeError, KeyError, RecursionError):
-        yield _finding("V11", f"{DOCUMENT} or {PAGE} cannot be read", f"{DOCUMENT} 或 {PAGE} 无法读取")
+        yield _build_failure(
+            "V11", f"{REPORT_JSON} or {REPORT_HTML} cannot be read", f"{REPORT_JSON} 或 {REPORT_HTML} 无法读取"
+        )
         return
-    yield from _compared(document, document_of(folder, copies, head), page)
+    yield from _compare_with_journal(document, derive_report(folder, copies, head), page)
 
 
-def _compared(document: Mapping[str, Any], due: Mapping[str, Any], page: str | None) -> Iterator[JournalFinding]:
-    if document.get("made_by", due["made_by"]) != due["made_by"]:
-        yield from _compare_across_versions(document, due, page)
+def _compare_with_journal(
+    document: Mapping[str, Any], derived: Mapping[str, Any], page: str | None
+) -> Iterator[JournalFinding]:
+    if document.get("made_by", derived["made_by"]) != derived["made_by"]:
+        yield from _compare_across_versions(document, derived, page)
         return
-    if {**document, "made_by": due["made_by"]} != due:
-        yield _finding("V11", f"{DOCUMENT} does not match the journal", f"{DOCUMENT} 与日志不符")
-    if page is not None and page != render_report_html(due):
-        yield _finding("V12", f"{PAGE} does not match the journal", f"{PAGE} 与日志不符")
+    if {**document, "made_by": derived["made_by"]} != derived:
+        yield _build_failure("V11", f"{REPORT_JSON} does not match the journal", f"{REPORT_JSON} 与日志不符")
+    if page is not None and page != render_report_html(derived):
+        yield _build_failure("V12", f"{REPORT_HTML} does not match the journal", f"{REPORT_HTML} 与日志不符")
 
 
 def _compare_across_versions(
-    document: Mapping[str, Any], due: Mapping[str, Any], page: str | None
+    document: Mapping[str, Any], derived: Mapping[str, Any], page: str | None
 ) -> Iterator[JournalFinding]:
     """A difference in the facts is unknown rather than a failure, because a rule may have been corrected since."""
-    if not has_same_facts(document, due):
-        rule, name = "V11", DOCUMENT
-    elif page is not None and not shows_same_facts(page, render_report_html(due)):
-        rule, name = "V12", PAGE
+    if not has_same_facts(document, derived):
+        rule, name = "V11", REPORT_JSON
+    elif page is not None and not shows_same_facts(page, render_report_html(derived)):
+        rule, name = "V12", REPORT_HTML
     else:
         return
     en = f"{name} is from another version and differs in more than wording; `report show` regenerates it"
@@ -198,5 +202,5 @@ def _compare_across_versions(
     yield JournalFinding(rule, Verdict.UNKNOWN, 0, Text(en, zh))
 
 
-def _finding(rule: str, en: str, zh: str) -> JournalFinding:
+def _build_failure(rule: str, en: str, zh: str) -> JournalFinding:
     return JournalFinding(rule, Verdict.FAIL, 0, Text(en, zh))

@@ -24,8 +24,8 @@ def read_drill_reports(home: StateDirectory) -> tuple[Mapping[str, JSON], ...]:
 
 def read_rehearsal_reports(home: StateDirectory) -> tuple[Mapping[str, JSON], ...]:
     """Return the saved restore rehearsal reports sorted by run name, skipping unreadable ones."""
-    found = _read_reports(sorted((home.folder / RESTORES_FOLDER).glob(f"*-rehearsal-*/{REPORT_FILE}")))
-    return tuple(one for one in found if one.get("restore") == "rehearsal")
+    reports = _read_reports(sorted((home.folder / RESTORES_FOLDER).glob(f"*-rehearsal-*/{REPORT_FILE}")))
+    return tuple(report for report in reports if report.get("restore") == "rehearsal")
 
 
 def _read_reports(paths: Iterable[Path]) -> Iterator[Mapping[str, Any]]:
@@ -40,21 +40,24 @@ def _read_reports(paths: Iterable[Path]) -> Iterator[Mapping[str, Any]]:
 
 def collect_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str, MeasuredDuration]:
     """Return the median duration of past steps, by rule id."""
-    return {rule: MeasuredDuration(found.seconds, found.n) for rule, found in predict_step_durations(documents).items()}
+    return {
+        rule: MeasuredDuration(predictions.seconds, predictions.n)
+        for rule, predictions in predict_step_durations(documents).items()
+    }
 
 
 def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[DrillEvidence, ...]:
     """Return a summary of each drill that finished."""
     return tuple(
         DrillEvidence(
-            str(one["run"]),
-            str(one["scenario"]),
-            str(one.get("verdict")),
-            str(one["ended"])[:10],
-            (one.get("whole") or {}).get("seconds"),
-            (one.get("ledger") or {}).get("lost"),
-            str(one.get("topology_sha256") or ""),
+            str(report["run"]),
+            str(report["scenario"]),
+            str(report.get("verdict")),
+            str(report["ended"])[:10],
+            (report.get("whole") or {}).get("seconds"),
+            (report.get("ledger") or {}).get("lost"),
+            str(report.get("topology_sha256") or ""),
         )
-        for one in documents
-        if one.get("run") and one.get("scenario") and one.get("ended")
+        for report in documents
+        if report.get("run") and report.get("scenario") and report.get("ended")
     )

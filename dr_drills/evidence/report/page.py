@@ -88,7 +88,9 @@ def get_label(table: Mapping[str, Text], name: Any) -> Text:
 def _list_rules_not_passed(document: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Return the rule results that did not pass, failures first."""
     order = {"fail": 0, "unknown": 1}
-    return sorted((r for r in document["reasons"] if r["verdict"] in order), key=lambda row: order[row["verdict"]])
+    return sorted(
+        (r for r in document["reasons"] if r["verdict"] in order), key=lambda reason: order[reason["verdict"]]
+    )
 
 
 _STEP_TIMES = ("predicted_s", "measured_s", "budget_s")

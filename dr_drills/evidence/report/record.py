@@ -57,22 +57,22 @@ class RunRecord:
     @cached_property
     def fault_t(self) -> float | None:
         """Return the time from which outages are measured."""
-        found = find_outage_start_event(self.events)
-        return self.get_elapsed_s(found) if found else None
+        event = find_outage_start_event(self.events)
+        return self.get_elapsed_s(event) if event else None
 
     @cached_property
     def phases(self) -> tuple[ReportEntry, ...]:
         """Return {phase, began_t, ended_t, seconds, verdict} for each phase, in the order in which they began."""
-        rows: list[ReportEntry] = []
+        entries: list[ReportEntry] = []
         for event in self.select_events(EventKind.PHASE_BEGAN, EventKind.PHASE_ENDED):
             name, now = event.data.get("phase", ""), self.get_elapsed_s(event)
             if event.kind == EventKind.PHASE_BEGAN:
-                rows.append({"phase": name, "began_t": now, "ended_t": None, "seconds": None, "verdict": None})
-            elif row := next((r for r in reversed(rows) if r["phase"] == name and r["ended_t"] is None), None):
+                entries.append({"phase": name, "began_t": now, "ended_t": None, "seconds": None, "verdict": None})
+            elif entry := next((r for r in reversed(entries) if r["phase"] == name and r["ended_t"] is None), None):
                 taken = event.data.get("seconds")
-                row.update(ended_t=now, verdict=event.data.get("verdict"))
-                row["seconds"] = now - row["began_t"] if taken is None else taken
-        return tuple(rows)
+                entry.update(ended_t=now, verdict=event.data.get("verdict"))
+                entry["seconds"] = now - entry["began_t"] if taken is None else taken
+        return tuple(entries)
 
     @cached_property
     def faults(self) -> tuple[ReportEntry, ...]:
@@ -80,31 +80,31 @@ class RunRecord:
 
         `healed` is True if healing succeeded, False if it failed, and None if no result was recorded.
         """
-        rows: dict[tuple[str, ...], ReportEntry] = {}
+        entries: dict[tuple[str, ...], ReportEntry] = {}
         for event in self.select_events(*_FAULT_KINDS):
-            row = rows.setdefault(_fault_key(event.data), _new_fault_entry(event.data))
+            entry = entries.setdefault(_fault_key(event.data), _new_fault_entry(event.data))
             now = self.get_elapsed_s(event)
             if event.kind == EventKind.FAULT_INTENT:
-                row.update(intent_t=now, healed_t=None, healed=None)
+                entry.update(intent_t=now, healed_t=None, healed=None)
             elif event.kind == EventKind.FAULT_INJECTED:
-                row.update(injected_t=now)
+                entry.update(injected_t=now)
             elif event.kind == EventKind.HEALED:
-                row.update(healed_t=now, healed=event.data.get("ok") is True)
-        return tuple(rows.values())
+                entry.update(healed_t=now, healed=event.data.get("ok") is True)
+        return tuple(entries.values())
 
     @cached_property
     def steps(self) -> tuple[ReportEntry, ...]:
         """Return {step, rule, target, reason, predicted_s, budget_s, measured_s, answer, began_t, doubted} per step."""
-        rows = {str(step.get("id", "")): _new_step_entry(step) for step in self.facts.get("steps", ())}
+        entries = {str(step.get("id", "")): _new_step_entry(step) for step in self.facts.get("steps", ())}
         for event in self.select_events(EventKind.STEP_INTENT, EventKind.STEP_DONE, EventKind.STEP_DOUBT):
-            row = rows.setdefault(str(event.data.get("step", "")), _new_step_entry(event.data))
-            row.update({name: event.data[name] for name in ("predicted_s", "budget_s") if name in event.data})
+            entry = entries.setdefault(str(event.data.get("step", "")), _new_step_entry(event.data))
+            entry.update({name: event.data[name] for name in ("predicted_s", "budget_s") if name in event.data})
             if event.kind == EventKind.STEP_INTENT:
-                row.update(began_t=self.get_elapsed_s(event), answer=None, measured_s=None)
+                entry.update(began_t=self.get_elapsed_s(event), answer=None, measured_s=None)
             else:
-                row.update(measured_s=event.data.get("seconds"), answer=event.data.get("answer", "unknown"))
-                row["doubted"] = row["doubted"] or event.kind == EventKind.STEP_DOUBT
-        return tuple(rows.values())
+                entry.update(measured_s=event.data.get("seconds"), answer=event.data.get("answer", "unknown"))
+                entry["doubted"] = entry["doubted"] or event.kind == EventKind.STEP_DOUBT
+        return tuple(entries.values())
 
     @cached_property
     def saved(self) -> tuple[ReportEntry, ...]:

@@ -71,7 +71,11 @@ def _check_finished(state: Mapping[str, Any], ended: str | None) -> RestoreRuleR
         )
     if errors := state["errors"]:
         verdict = Verdict.FAIL if state["exit_code"] in FAILING_EXIT_CODES else Verdict.UNKNOWN
-        return "B01", verdict, Text("; ".join(one["en"] for one in errors), "；".join(one["zh"] for one in errors))
+        return (
+            "B01",
+            verdict,
+            Text("; ".join(error["en"] for error in errors), "；".join(error["zh"] for error in errors)),
+        )
     return "B01", Verdict.PASS, Text(f"finished in {state['seconds']:g} s", f"用时 {state['seconds']:g} 秒")
 
 
@@ -80,8 +84,8 @@ def _check_tables(state: Mapping[str, Any], kind: str) -> Iterator[RestoreRuleRe
     if kind == "rehearsal":
         tables = [table for copy in state["copies"] for table in copy["tables"]]
         same, repositories = (
-            sum(one["state"] == "same" for one in tables),
-            len({c["repository"] for c in state["copies"]}),
+            sum(table["state"] == "same" for table in tables),
+            len({copy["repository"] for copy in state["copies"]}),
         )
         verdict = Verdict.FAIL if same < len(tables) else Verdict.PASS if tables else Verdict.UNKNOWN
         en = f"{same} of {len(tables)} tables from {repositories} repositories have the same checksum"

@@ -69,17 +69,17 @@ class VerdictRule:
     judge: Callable[[VerdictInput], RuleResult]
 
 
-def evaluate_verdict(case: VerdictInput, *, ended: bool = True) -> tuple[Verdict, list[dict[str, Any]]]:
+def evaluate_verdict(run: VerdictInput, *, ended: bool = True) -> tuple[Verdict, list[dict[str, Any]]]:
     """Return the overall verdict, which is the worst of all rules, and {rule, verdict, reason, en, zh} for each rule.
 
     Pass `ended=False` to evaluate a run before its run-ended event is written.
     """
-    rules = (*VERDICT_RULES, OBJECT_RULE) if case.record.measured.get("objects") else VERDICT_RULES
-    rows = [(rule, rule.judge(case)) for rule in rules if ended or rule.judge is not _check_finished]
-    verdict = combine_verdicts(result.verdict for _, result in rows)
+    rules = (*VERDICT_RULES, OBJECT_RULE) if run.record.measured.get("objects") else VERDICT_RULES
+    results = [(rule, rule.judge(run)) for rule in rules if ended or rule.judge is not _check_finished]
+    verdict = combine_verdicts(result.verdict for _, result in results)
     return verdict, [
         {"rule": rule.id, "verdict": str(result.verdict), "reason": rule.reason._asdict(), **result.message._asdict()}
-        for rule, result in rows
+        for rule, result in results
     ]
 
 
@@ -99,15 +99,15 @@ def _unknown(en: str, zh: str) -> RuleResult:
     return _build_result(Verdict.UNKNOWN, en, zh)
 
 
-def _check_rto(case: VerdictInput) -> RuleResult:
-    whole, limit = case.whole, case.expect.get("rto_s")
+def _check_rto(run: VerdictInput) -> RuleResult:
+    whole, limit = run.whole, run.expect.get("rto_s")
     if not whole or whole.get("attempts") == 0:
         return _unknown("no outage was measured", "没有测得中断时间")
-    if case.expect.get("outage") == "none":
+    if run.expect.get("outage") == "none":
         return _check_no_outage(whole)
     if limit is None:
         return _unknown("the run has no RTO to compare the outage with", "演练未给出中断时间上限")
-    return _compare_with_rto(whole, case.record.measured.get("early") or (), float(limit))
+    return _compare_with_rto(whole, run.record.measured.get("early") or (), float(limit))
 
 
 def _compare_with_rto(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]], limit: float) -> RuleResult:
@@ -134,25 +134,25 @@ def _check_no_outage(whole: Mapping[str, JSON]) -> RuleResult:
     return _passed(f"none of {tried} attempts failed", f"{tried} 次尝试无一失败")
 
 
-def _check_rpo(case: VerdictInput) -> RuleResult:
-    lost, acknowledged, limit = case.ledger.get("lost"), case.ledger.get("acknowledged"), case.expect.get("rpo_rows")
+def _check_rpo(run: VerdictInput) -> RuleResult:
+    lost, acknowledged, limit = run.ledger.get("lost"), run.ledger.get("acknowledged"), run.expect.get("rpo_rows")
     if lost is None or not acknowledged:
         return _unknown("no acknowledged rows were counted", "没有统计到已确认的记录")
     en, zh = f"{lost} of {acknowledged} acknowledged rows lost", f"{acknowledged} 条已确认记录中丢失 {lost} 条"
     if limit is None:
-        return _check_rpo_seconds(case, en, zh) if lost else _passed(en, zh)
+        return _check_rpo_seconds(run, en, zh) if lost else _passed(en, zh)
     en, zh = f"{en}, limit {limit}", f"{zh}，上限 {limit} 条"
     return _passed(en, zh) if lost <= limit else _failed(en, zh)
 
 
-def _check_rpo_seconds(case: VerdictInput, en: str, zh: str) -> RuleResult:
+def _check_rpo_seconds(run: VerdictInput, en: str, zh: str) -> RuleResult:
     """Check an RPO in seconds: how long before the last fault the oldest lost row was acknowledged.
 
     The time between the first and the last fault is added to the limit, because a replica that the drill had already
     cut off could not receive those writes.
     """
-    limit, since = case.expect.get("rpo_s"), case.ledger.get("lost_since_s")
-    faults = [event.clock_s for event in case.record.select_events(EventKind.FAULT_INTENT)]
+    limit, since = run.expect.get("rpo_s"), run.ledger.get("lost_since_s")
+    faults = [event.clock_s for event in run.record.select_events(EventKind.FAULT_INTENT)]
     if limit is None or since is None or not faults:
         return _unknown(f"{en}; their age is unknown", f"{zh}；其写入时间未知")
     oldest, cut_before = max(0.0, faults[-1] - float(since)), faults[-1] - faults[0]
@@ -164,42 +164,42 @@ def _check_rpo_seconds(case: VerdictInput, en: str, zh: str) -> RuleResult:
     return _passed(en, zh) if oldest <= limit + cut_before else _failed(en, zh)
 
 
-def _check_faults_healed(case: VerdictInput) -> RuleResult:
-    left = [row for row in case.record.faults if row["healed"] is not True]
+def _check_faults_healed(run: VerdictInput) -> RuleResult:
+    left = [entry for entry in run.record.faults if entry["healed"] is not True]
     if not left:
-        count = len(case.record.faults)
+        count = len(run.record.faults)
         return _passed(f"{count} of {count} faults healed", f"{count} 个故障已全部恢复")
-    names = ", ".join(f"{row['fault']} {row['target']['name']}" for row in left)
+    names = ", ".join(f"{entry['fault']} {entry['target']['name']}" for entry in left)
     return _failed(f"not healed, or not recorded as healed: {names}", f"未恢复或未记录恢复：{names}")
 
 
-def _check_resolution(case: VerdictInput) -> RuleResult:
-    found, limit = case.whole.get("resolution_s"), case.expect.get("rto_s") or 0.0
-    if found is None:
+def _check_resolution(run: VerdictInput) -> RuleResult:
+    resolution_s, limit = run.whole.get("resolution_s"), run.expect.get("rto_s") or 0.0
+    if resolution_s is None:
         return _unknown("the measurement resolution is unknown", "测量分辨率未知")
     most = max(RESOLUTION_S, RESOLUTION_SHARE * float(limit))
-    en, zh = f"{found:.2f} s, limit {most:g} s", f"{found:.2f} 秒，上限 {most:g} 秒"
-    if found > most and case.tolerates_pauses:
+    en, zh = f"{resolution_s:.2f} s, limit {most:g} s", f"{resolution_s:.2f} 秒，上限 {most:g} 秒"
+    if resolution_s > most and run.tolerates_pauses:
         return _passed(
-            f"{found:.2f} s; both outage bounds are on the same side of the RTO",
-            f"{found:.2f} 秒；上下界位于目标的同一侧",
+            f"{resolution_s:.2f} s; both outage bounds are on the same side of the RTO",
+            f"{resolution_s:.2f} 秒；上下界位于目标的同一侧",
         )
-    return _passed(en, zh) if found <= most else _unknown(en, zh)
+    return _passed(en, zh) if resolution_s <= most else _unknown(en, zh)
 
 
-def _check_client_gaps(case: VerdictInput) -> RuleResult:
+def _check_client_gaps(run: VerdictInput) -> RuleResult:
     """Check that no client paused from its first attempt (or the fault, if earlier) to the end of the hold phase."""
-    zero, tried = case.record.began_clock_s, group_by_client(case.attempts)
-    held = next((row["ended_t"] for row in reversed(case.record.phases) if row["phase"] == "hold"), None)
+    zero, tried = run.record.began_clock_s, group_by_client(run.attempts)
+    held = next((entry["ended_t"] for entry in reversed(run.record.phases) if entry["phase"] == "hold"), None)
     if not tried or held is None:
         return _unknown("there is no record of client attempts to check", "没有可供核对的客户端尝试记录")
-    fault = zero + (held if case.record.fault_t is None else case.record.fault_t)
+    fault = zero + (held if run.record.fault_t is None else run.record.fault_t)
     worst = {name: find_longest_attempt_gap(of, min(of[0].began_s, fault), zero + held) for name, of in tried.items()}
-    measured = {str(row.get("client")) for row in case.record.measured.get("outages") or ()}
+    measured = {str(entry.get("client")) for entry in run.record.measured.get("outages") or ()}
     quiet = [f"{name} {seconds:.1f} s" for name, seconds in worst.items() if seconds > MAX_ATTEMPT_GAP_S]
     absent = sorted(measured - set(tried))
     # A client that stopped for longer than the objective may have missed a whole outage.
-    if quiet and not absent and case.tolerates_pauses and max(worst.values()) <= float(case.expect["rto_s"]):
+    if quiet and not absent and run.tolerates_pauses and max(worst.values()) <= float(run.expect["rto_s"]):
         names = ", ".join(quiet)
         return _passed(f"pauses are included in the bounds of the outage: {names}", f"停顿已计入中断的上下界：{names}")
     quiet += absent
@@ -216,16 +216,16 @@ def _check_client_gaps(case: VerdictInput) -> RuleResult:
     )
 
 
-def _check_journal(case: VerdictInput) -> RuleResult:
-    problem = next((f for f in case.findings if f.verdict is Verdict.FAIL), None) or next(iter(case.findings), None)
+def _check_journal(run: VerdictInput) -> RuleResult:
+    problem = next((f for f in run.findings if f.verdict is Verdict.FAIL), None) or next(iter(run.findings), None)
     if problem:
         return RuleResult(problem.verdict, problem.message)
-    count = len(case.record.events)
+    count = len(run.record.events)
     return _passed(f"{count} events, hash chain intact", f"共 {count} 个事件，哈希链完整")
 
 
-def _check_no_split_brain(case: VerdictInput) -> RuleResult:
-    watcher = case.record.measured.get("watcher") or {}
+def _check_no_split_brain(run: VerdictInput) -> RuleResult:
+    watcher = run.record.measured.get("watcher") or {}
     dual, samples = watcher.get("dual_acknowledging"), watcher.get("samples")
     if dual is None or not samples:
         return _unknown("split-brain was not monitored", "未监测是否发生脑裂")
@@ -237,8 +237,8 @@ def _check_no_split_brain(case: VerdictInput) -> RuleResult:
     return _passed(f"no split-brain in {samples} samples", f"{samples} 次采样均未发现脑裂")
 
 
-def _check_finished(case: VerdictInput) -> RuleResult:
-    ended = case.record.ended
+def _check_finished(run: VerdictInput) -> RuleResult:
+    ended = run.record.ended
     if ended is None:
         return _unknown("the run has not ended", "演练尚未结束")
     claimed = str(ended.data.get("verdict", ""))
@@ -249,38 +249,40 @@ def _check_finished(case: VerdictInput) -> RuleResult:
     return _build_result(verdict, f"ended as {claimed}: {why.get('en', '')}", f"以“{claimed}”结束：{why.get('zh', '')}")
 
 
-def _check_steps_done(case: VerdictInput) -> RuleResult:
+def _check_steps_done(run: VerdictInput) -> RuleResult:
     """Check the steps that were started. The others were not needed: plans are recomputed from the observed state."""
-    begun = [row for row in case.record.steps if row["began_t"] is not None]
+    begun = [entry for entry in run.record.steps if entry["began_t"] is not None]
     for verdict, answers in ((Verdict.FAIL, {"no"}), (Verdict.UNKNOWN, {"unknown", None})):
-        left = ", ".join(f"{row['rule']} {row['target']}" for row in begun if row["answer"] in answers)
+        left = ", ".join(f"{entry['rule']} {entry['target']}" for entry in begun if entry["answer"] in answers)
         if left:
             return _build_result(verdict, f"not verified as done: {left}", f"未证实完成：{left}")
-    idle = len(case.record.steps) - len(begun)
+    idle = len(run.record.steps) - len(begun)
     return _passed(
         f"{len(begun)} steps verified as done; {idle} more were planned but not needed",
         f"{len(begun)} 个步骤已证实完成，另有 {idle} 个计划步骤无需执行",
     )
 
 
-def _check_second_person(case: VerdictInput) -> RuleResult:
+def _check_second_person(run: VerdictInput) -> RuleResult:
     """Check that a second person signed this plan before the first step that needs approval. A name is not enough."""
-    facts = case.record.facts
-    needed = [row for row in case.record.steps if row["consent"] == SECOND_PERSON and row["began_t"] is not None]
+    facts = run.record.facts
+    needed = [entry for entry in run.record.steps if entry["consent"] == SECOND_PERSON and entry["began_t"] is not None]
     if not needed:
         return _passed("no step needed a second person's approval", "未执行需要第二人批准的步骤")
-    if any(row.get("plan_sha256") != facts.get("plan_sha256") for row in case.record.approvals):
+    if any(entry.get("plan_sha256") != facts.get("plan_sha256") for entry in run.record.approvals):
         return _failed("an approval was signed for a different plan", "批准对应的是另一份计划")
-    begun_t = min(row["began_t"] for row in needed)
+    begun_t = min(entry["began_t"] for entry in needed)
     others = [
-        row
-        for row in case.record.approvals
-        if row["who"] and facts.get("operator") not in {row["who"], *(row.get("names") or ())} and row["t"] <= begun_t
+        entry
+        for entry in run.record.approvals
+        if entry["who"]
+        and facts.get("operator") not in {entry["who"], *(entry.get("names") or ())}
+        and entry["t"] <= begun_t
     ]
     if not others:
         return _failed("no second person approved before the step started", "执行之前除操作员外无人批准")
-    signed = [row for row in others if row.get("key") and row.get("signature") and _matches_statement(row)]
-    names = ", ".join(f"{row['who']} ({row['key']})" for row in signed)
+    signed = [entry for entry in others if entry.get("key") and entry.get("signature") and _matches_statement(entry)]
+    names = ", ".join(f"{entry['who']} ({entry['key']})" for entry in signed)
     if signed:
         return _passed(f"signed by {names}", f"已由 {names} 签名批准")
     return _failed("the approval has a name but no valid signature", "批准只有姓名而无有效签名")
@@ -295,18 +297,27 @@ def _matches_statement(approval: Mapping[str, JSON]) -> bool:
     return (statement.who, statement.plan_sha256) == (approval["who"], approval.get("plan_sha256"))
 
 
-def _check_failover_decision(case: VerdictInput) -> RuleResult:
+def _check_failover_decision(run: VerdictInput) -> RuleResult:
     """Check that a fast failover was decided by a person, or by two observer locations that lost sight of the site."""
-    failovers = [row for row in case.record.steps if row["rule"] == FAST_FAILOVER_RULE and row["began_t"] is not None]
+    failovers = [
+        entry for entry in run.record.steps if entry["rule"] == FAST_FAILOVER_RULE and entry["began_t"] is not None
+    ]
     if not failovers:
         return _passed("no fast failover was started", "未执行快速切换")
-    first_t = min(row["began_t"] for row in failovers)
-    decisions = [row for row in case.record.decisions if row["passed"] and row["t"] <= first_t]
-    people = [row for row in decisions if row["rule"] == BY_PERSON]
-    places = {str(o["where"]) for row in decisions for o in row["observers"] if o.get("sees") == "no"}
-    seeing = {str(o["where"]) for row in decisions for o in row["observers"] if o.get("sees") == "yes"}
-    if len(places) >= REQUIRED_OBSERVERS and not seeing:
-        seconds, names = decisions[-1]["seconds"], ", ".join(sorted(places))
+    first_t = min(entry["began_t"] for entry in failovers)
+    decisions = [entry for entry in run.record.decisions if entry["passed"] and entry["t"] <= first_t]
+    people = [entry for entry in decisions if entry["rule"] == BY_PERSON]
+    locations = {
+        str(observer["where"]) for entry in decisions for observer in entry["observers"] if observer.get("sees") == "no"
+    }
+    seeing = {
+        str(observer["where"])
+        for entry in decisions
+        for observer in entry["observers"]
+        if observer.get("sees") == "yes"
+    }
+    if len(locations) >= REQUIRED_OBSERVERS and not seeing:
+        seconds, names = decisions[-1]["seconds"], ", ".join(sorted(locations))
         return _passed(
             f"unreachable from {names}, {seconds:.2f} s after the fault",
             f"从 {names} 均不可达，故障后 {seconds:.2f} 秒",
@@ -316,17 +327,17 @@ def _check_failover_decision(case: VerdictInput) -> RuleResult:
     return _failed("the failover started before two observers agreed", "在两处观察点一致之前即已执行")
 
 
-def _check_refused_rows(case: VerdictInput) -> RuleResult:
-    found = case.ledger.get("unexpected")
-    if found is None:
+def _check_refused_rows(run: VerdictInput) -> RuleResult:
+    unexpected = run.ledger.get("unexpected")
+    if unexpected is None:
         return _unknown("the database was not checked for refused rows", "未查找被拒绝的记录")
-    en, zh = f"{found} refused rows are in the database", f"发现 {found} 条被拒绝却存在的记录"
-    return _failed(en, zh) if found else _passed("no refused row is in the database", "没有被拒绝却存在的记录")
+    en, zh = f"{unexpected} refused rows are in the database", f"发现 {unexpected} 条被拒绝却存在的记录"
+    return _failed(en, zh) if unexpected else _passed("no refused row is in the database", "没有被拒绝却存在的记录")
 
 
-def _check_objects(case: VerdictInput) -> RuleResult:
+def _check_objects(run: VerdictInput) -> RuleResult:
     """Check that no acknowledged object was lost. Refused writes are only reported: they are correct without quorum."""
-    stores = case.record.measured["objects"]
+    stores = run.record.measured["objects"]
     acknowledged, lost, few, unverified, refused = (
         sum(store[name] for store in stores)
         for name in ("acknowledged", "lost", "too_few_copies", "unverified", "not_acknowledged")

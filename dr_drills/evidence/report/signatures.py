@@ -67,5 +67,5 @@ def _find_problems(approval: Mapping[str, Any], cloud: str, supervisor: str) -> 
                 f"批准人名单由非预期的密钥 {signer} 签署",
             ),
         )
-    elif not any(one.key == key and who in one.names for one in Approvers(text.encode()).entries):
+    elif not any(entry.key == key and who in entry.names for entry in Approvers(text.encode()).entries):
         yield "V14", Text(f"{who} is not on the list of approvers", f"{who} 不在批准人名单上")

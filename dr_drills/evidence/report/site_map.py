@@ -114,9 +114,9 @@ def build_site_map(document: Mapping[str, Any]) -> SiteMap:
 
 
 def _list_injected_faults(document: Mapping[str, Any]) -> Iterator[InjectedFault]:
-    for row in document.get("faults") or ():
-        if row["injected_t"] is not None or row["intent_t"] is not None:
-            yield InjectedFault(row["fault"], row["target"]["kind"], row["target"]["name"])
+    for fault in document.get("faults") or ():
+        if fault["injected_t"] is not None or fault["intent_t"] is not None:
+            yield InjectedFault(fault["fault"], fault["target"]["kind"], fault["target"]["name"])
 
 
 def _group_sites_by_city(sites: Mapping[str, Mapping[str, Any]]) -> dict[str, list[str]]:
@@ -154,11 +154,11 @@ def _place_site_boxes(
 
 
 def _get_site_state(site: str, facts: Mapping[str, Any], injected: tuple[InjectedFault, ...]) -> str:
-    own = {"site": {site}, "feed": set(facts.get("power") or ())}
-    if any(name in own.get(kind, ()) and fault in OUTAGE_FAULTS for fault, kind, name in injected):
+    affected = {"site": {site}, "feed": set(facts.get("power") or ())}
+    if any(name in affected.get(kind, ()) and fault in OUTAGE_FAULTS for fault, kind, name in injected):
         return "lost"
     inside = (kind in {"host", "service"} and f"-{site}-" in f"{name}-" for _, kind, name in injected)
-    return "hit" if any(inside) or any(name in own.get(kind, ()) for _, kind, name in injected) else "well"
+    return "hit" if any(inside) or any(name in affected.get(kind, ()) for _, kind, name in injected) else "well"
 
 
 def _build_city_frame(city: str, boxes: list[SiteBox]) -> CityFrame:

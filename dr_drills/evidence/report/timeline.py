@@ -99,21 +99,21 @@ def _build_panel(document: Mapping[str, Any], scale: TimeScale) -> TimelinePanel
 
 
 def _build_phase_bars(document: Mapping[str, Any], scale: TimeScale) -> Iterator[TimelineBar]:
-    for row in document["phases"]:
-        ended = scale.high if row["ended_t"] is None else row["ended_t"]
-        if scale.overlaps(row["began_t"], ended):
-            x, w = scale.x(row["began_t"]), max(1.0, scale.x(ended) - scale.x(row["began_t"]))
-            fits = w > CHAR_WIDTH * (len(row["phase"]) + 5)
-            yield TimelineBar(row["phase"], row["phase"], x, 0, round(w, 2), PHASE_H, fits, row["seconds"])
+    for phase in document["phases"]:
+        ended = scale.high if phase["ended_t"] is None else phase["ended_t"]
+        if scale.overlaps(phase["began_t"], ended):
+            x, w = scale.x(phase["began_t"]), max(1.0, scale.x(ended) - scale.x(phase["began_t"]))
+            fits = w > CHAR_WIDTH * (len(phase["phase"]) + 5)
+            yield TimelineBar(phase["phase"], phase["phase"], x, 0, round(w, 2), PHASE_H, fits, phase["seconds"])
 
 
 def _build_fault_bars(document: Mapping[str, Any], scale: TimeScale, first: float) -> Iterator[TimelineBar]:
-    for number, row in enumerate(document["faults"]):
-        began = row["injected_t"] if row["injected_t"] is not None else row["intent_t"]
-        ended = scale.high if row["healed_t"] is None else row["healed_t"]
+    for number, fault in enumerate(document["faults"]):
+        began = fault["injected_t"] if fault["injected_t"] is not None else fault["intent_t"]
+        ended = scale.high if fault["healed_t"] is None else fault["healed_t"]
         if began is not None and scale.overlaps(began, ended):
             x, y = scale.x(began), first + number * (FAULT_H + GAP)
-            yield TimelineBar(row["fault"], "fault", x, y, max(1.0, round(scale.x(ended) - x, 2)), FAULT_H)
+            yield TimelineBar(fault["fault"], "fault", x, y, max(1.0, round(scale.x(ended) - x, 2)), FAULT_H)
 
 
 def _build_client_bars(document: Mapping[str, Any], scale: TimeScale, first: float) -> Iterator[TimelineBar]:
@@ -126,9 +126,9 @@ def _build_client_bars(document: Mapping[str, Any], scale: TimeScale, first: flo
 
 
 def _build_labels(document: Mapping[str, Any], first: float) -> Iterator[TimelineLabel]:
-    for number, row in enumerate(document["faults"]):
+    for number, fault in enumerate(document["faults"]):
         y = PHASE_H + GAP + number * (FAULT_H + GAP) + FAULT_H - 3
-        yield TimelineLabel(f"{row['fault']} {row['target']['name']}", LABEL_COLUMN_WIDTH - 8, y, "fault")
+        yield TimelineLabel(f"{fault['fault']} {fault['target']['name']}", LABEL_COLUMN_WIDTH - 8, y, "fault")
     for number, client in enumerate(document["clients"]):
         yield TimelineLabel(
             client["client"], LABEL_COLUMN_WIDTH - 8, first + number * (LANE_H + GAP) + LANE_H - 4, client["kind"]

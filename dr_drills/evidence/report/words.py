@@ -108,6 +108,6 @@ CHANGES = {
 }
 
 
-def change(row: Mapping[str, Any]) -> Text:
+def change(entry: Mapping[str, Any]) -> Text:
     """Describe one change that a restore makes to the live data."""
-    return Text(*(text.format_map(row) for text in CHANGES[row["action"]]))
+    return Text(*(text.format_map(entry) for text in CHANGES[entry["action"]]))

@@ -35,21 +35,21 @@ def attach_city(tools: ActionTools, state: ClusterState, context: PlanContext, s
         make_city_standby(tools)
     else:
         _write_standby_config(tools, context)
-    stopped = [host for host in tools.database.city.places if host not in running_hosts]
+    stopped = [host for host in tools.database.city.servers if host not in running_hosts]
     if stopped:
         start_databases(tools, stopped)
 
 
 def _write_standby_config(tools: ActionTools, context: PlanContext) -> None:
-    web = tools.create_client(API_TIMEOUT_S)
-    address, keys = read_from_first_member(web, tools.database.city, context.to)
+    client = tools.create_client(API_TIMEOUT_S)
+    address, keys = read_from_first_member(client, tools.database.city, context.to)
     if keys.is_standby_cluster is None:
         raise Refused(
             Text("the cluster has no Patroni configuration in etcd", "etcd 中没有该集群的 Patroni 配置"),
             code="patroni-config-missing",
             where=keys.scope,
         )
-    if not run_transaction(web, address, build_attach_transaction(keys, build_dr_source(tools))):
+    if not run_transaction(client, address, build_attach_transaction(keys, build_dr_source(tools))):
         raise Refused(
             Text(
                 "the Patroni configuration in etcd was modified concurrently; nothing was changed",

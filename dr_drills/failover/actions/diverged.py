@@ -42,7 +42,7 @@ def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanC
             Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
             code="timeline-history-unreadable",
         )
-    counts = _run_on_hosts(tools, "count", history, (place.host for place in tools.database.city.places))
+    counts = _run_on_hosts(tools, "count", history, (host.name for host in tools.database.city.servers))
     saved = _run_on_hosts(tools, "save", history, choose_hosts_to_copy(counts))
     rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
     tools.record_evidence(tools.service_evidence.with_saved(rows))

@@ -53,9 +53,9 @@ def force_new_etcd_cluster(tools: ActionTools, state: ClusterState, context: Pla
     does not start, and NoAnswer if the outcome is unknown.
     """
     del state
-    members = tools.database.city.members
-    site_members = [place for place in members if place.site == step.target]
-    alive = sorted({place.site for place in members} - {step.target, *context.lost})
+    members = tools.database.city.etcd_hosts
+    site_members = [host for host in members if host.site == step.target]
+    alive = sorted({host.site for host in members} - {step.target, *context.lost})
     if not site_members:
         raise Refused(
             Text(
@@ -76,17 +76,17 @@ def force_new_etcd_cluster(tools: ActionTools, state: ClusterState, context: Pla
             where=step.target,
         )
     for other in site_members[1:]:
-        _require_ssh(tools).run(site_members[0].host, ("sh", "-c", HAS_DATA_SCRIPT), FORCE_SECONDS)
-        _require_ssh(tools).run(other.host, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS)
+        _require_ssh(tools).run(site_members[0].name, ("sh", "-c", HAS_DATA_SCRIPT), FORCE_SECONDS)
+        _require_ssh(tools).run(other.name, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS)
     tools.record_evidence(tools.service_evidence.with_forced(step.target))
-    _require_ssh(tools).run(site_members[0].host, ("sh", "-c", FORCE_SCRIPT), FORCE_SECONDS)
+    _require_ssh(tools).run(site_members[0].name, ("sh", "-c", FORCE_SCRIPT), FORCE_SECONDS)
 
 
 def wipe_etcd_members(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Stop the etcd members at a site and delete their data. Raises OutsideFailed, NoAnswer."""
     del state, context
-    for place in _list_site_members(tools, step.target):
-        _require_ssh(tools).run(place.host, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS)
+    for host in _list_site_members(tools, step.target):
+        _require_ssh(tools).run(host.name, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS)
     tools.record_evidence(tools.service_evidence.with_wiped(step.target))
 
 
@@ -97,41 +97,41 @@ def add_etcd_members(tools: ActionTools, state: ClusterState, context: PlanConte
     for a member that has another cluster's data or does not serve requests.
     """
     del state
-    for place in (*_list_site_members(tools, context.to)[1:], *_list_site_members(tools, step.target)):
-        _add_member(tools, context, place)
-        _require_ssh(tools).run(place.host, VERIFY_COMMAND, VERIFY_SECONDS)
+    for host in (*_list_site_members(tools, context.to)[1:], *_list_site_members(tools, step.target)):
+        _add_member(tools, context, host)
+        _require_ssh(tools).run(host.name, VERIFY_COMMAND, VERIFY_SECONDS)
     tools.record_evidence(tools.service_evidence.with_joined(step.target))
 
 
-def _add_member(tools: ActionTools, context: PlanContext, place: Host) -> None:
-    web, peer_url = tools.create_client(API_TIMEOUT_S), build_peer_url(place)
-    address, _ = read_from_first_member(web, tools.database.city, context.to)
-    rows: list[dict[str, Any]] = call_etcd(web, address, "cluster/member/list", {}).get("members") or []
-    if any(peer_url in row.get("peerURLs", ()) for row in rows):
-        _require_ssh(tools).run(place.host, START_COMMAND, JOIN_SECONDS)
+def _add_member(tools: ActionTools, context: PlanContext, host: Host) -> None:
+    client, peer_url = tools.create_client(API_TIMEOUT_S), build_peer_url(host)
+    address, _ = read_from_first_member(client, tools.database.city, context.to)
+    members: list[dict[str, Any]] = call_etcd(client, address, "cluster/member/list", {}).get("members") or []
+    if any(peer_url in member.get("peerURLs", ()) for member in members):
+        _require_ssh(tools).run(host.name, START_COMMAND, JOIN_SECONDS)
         return
-    if not all(row.get("name") for row in rows):
+    if not all(member.get("name") for member in members):
         raise NoAnswer(
             Text("another etcd member is still joining", "另一个 etcd 成员仍在加入"), code="etcd-member-joining"
         )
     _require_ssh(tools).run(
-        place.host, ("sh", "-c", JOIN_SCRIPT, "join", build_initial_cluster(rows, place)), JOIN_SECONDS
+        host.name, ("sh", "-c", JOIN_SCRIPT, "join", build_initial_cluster(members, host)), JOIN_SECONDS
     )
-    call_etcd(web, address, "cluster/member/add", {"peerURLs": [peer_url]})
+    call_etcd(client, address, "cluster/member/add", {"peerURLs": [peer_url]})
 
 
-def build_initial_cluster(rows: list[dict[str, Any]], place: Host) -> str:
+def build_initial_cluster(members: list[dict[str, Any]], host: Host) -> str:
     """Return ETCD_INITIAL_CLUSTER for a new member: exactly the current members and itself."""
-    known = [f"{row['name']}={url}" for row in rows for url in row.get("peerURLs", ())]
-    return ",".join([*known, f"{place.etcd.name}={build_peer_url(place)}"])
+    known = [f"{member['name']}={url}" for member in members for url in member.get("peerURLs", ())]
+    return ",".join([*known, f"{host.etcd.name}={build_peer_url(host)}"])
 
 
-def build_peer_url(place: Host) -> str:
-    return f"https://{place.etcd.address}:{PEER_PORT}"
+def build_peer_url(host: Host) -> str:
+    return f"https://{host.etcd.address}:{PEER_PORT}"
 
 
 def _list_site_members(tools: ActionTools, site: str) -> list[Host]:
-    return [place for place in tools.database.city.members if place.site == site]
+    return [host for host in tools.database.city.etcd_hosts if host.site == site]
 
 
 def _require_ssh(tools: ActionTools) -> CommandRunner:

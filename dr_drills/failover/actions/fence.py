@@ -18,16 +18,16 @@ IN_FLIGHT_SECONDS = 0.1
 def fence_site(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Fence the target site and verify the fence by reading the rules back. Raises OutsideFailed."""
     del state, context
-    assert tools.borders is not None
-    _require_fence_state(step.target, tools.borders.fence(step.target), wanted=True)
+    assert tools.fencer is not None
+    _require_fence_state(step.target, tools.fencer.fence(step.target), wanted=True)
     time.sleep(IN_FLIGHT_SECONDS)
 
 
 def unfence_site(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Lift the fence around the target site. Raises OutsideFailed if any other site still blocks it."""
     del state, context
-    assert tools.borders is not None
-    _require_fence_state(step.target, tools.borders.unfence(step.target), wanted=False)
+    assert tools.fencer is not None
+    _require_fence_state(step.target, tools.fencer.unfence(step.target), wanted=False)
 
 
 def _require_fence_state(site: str, blocking: Mapping[str, bool | None], *, wanted: bool) -> None:

@@ -23,8 +23,8 @@ def release_lease(tools: ActionTools, state: ClusterState, context: PlanContext,
     standby, or the keys changed after they were read.
     """
     del state, step
-    web, city = tools.create_client(API_TIMEOUT_S), tools.database.city
-    address, keys = read_from_first_member(web, city, context.to)
+    client, city = tools.create_client(API_TIMEOUT_S), tools.database.city
+    address, keys = read_from_first_member(client, city, context.to)
     if keys.leader == NO_SITE:
         _nominate_successor(tools, context, address, keys)
         return
@@ -41,7 +41,7 @@ def release_lease(tools: ActionTools, state: ClusterState, context: PlanContext,
             where=city.scope,
         )
     chosen = choose_candidate(city, keys, context.to, synchronous=True)
-    if not run_transaction(web, address, build_release_transaction(keys, chosen.patroni.name)):
+    if not run_transaction(client, address, build_release_transaction(keys, chosen.patroni.name)):
         raise Refused(
             Text(
                 "the leader lease or the synchronous standbys changed concurrently; nothing was changed",
@@ -97,9 +97,9 @@ def build_release_transaction(keys: PatroniKeys, member: str) -> dict[str, Any]:
     }
 
 
-def run_transaction(web: ProbeClient, address: str, document: dict[str, Any]) -> bool:
+def run_transaction(client: ProbeClient, address: str, document: dict[str, Any]) -> bool:
     """Run an etcd transaction and return whether it was applied. Raises NoAnswer if the outcome is unknown."""
-    return bool(call_etcd(web, address, "kv/txn", document).get("succeeded"))
+    return bool(call_etcd(client, address, "kv/txn", document).get("succeeded"))
 
 
 def build_revision_check(key: str, revision: int) -> dict[str, Any]:

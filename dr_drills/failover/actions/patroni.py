@@ -27,12 +27,12 @@ POSTGRESQL_PORT = 5432
 
 
 def send_patroni_request(
-    tools: ActionTools, place: Host, method: str, path: str, document: dict[str, Any], seconds: float
+    tools: ActionTools, host: Host, method: str, path: str, document: dict[str, Any], seconds: float
 ) -> None:
     """Send a change request to a server's Patroni. Raises Refused if rejected, NoAnswer if the outcome is unknown."""
-    for password in tools.keys.passwords_of(REST_PASSWORD_KEY):
+    for password in tools.credentials.passwords_of(REST_PASSWORD_KEY):
         response = tools.create_client(seconds).send_authenticated(
-            method, f"https://{place.address}:{PORT}{path}", document, (REST_USER, password)
+            method, f"https://{host.address}:{PORT}{path}", document, (REST_USER, password)
         )
         if response.status != HTTPStatus.UNAUTHORIZED:
             break
@@ -40,8 +40,8 @@ def send_patroni_request(
         return
     message = " ".join(response.body.decode(errors="replace").split())[:200]
     what = Text(
-        f"{place.host}: Patroni rejected {path} (HTTP {response.status}): {message}",
-        f"{place.host}：Patroni 拒绝了 {path}（HTTP {response.status}）：{message}",
+        f"{host.name}: Patroni rejected {path} (HTTP {response.status}): {message}",
+        f"{host.name}：Patroni 拒绝了 {path}（HTTP {response.status}）：{message}",
     )
     # After a 5xx response, a busy Patroni may still apply the change.
     raise (
@@ -63,7 +63,7 @@ def switch_over(tools: ActionTools, state: ClusterState, context: PlanContext, s
 
 def _move_leader(tools: ActionTools, cluster: PatroniCluster, site: str, *, synchronous: bool) -> None:
     _, keys = read_from_first_member(tools.create_client(API_TIMEOUT_S), cluster, site)
-    leader = next((place for place in cluster.places if place.patroni.name == keys.leader), None)
+    leader = next((host for host in cluster.servers if host.patroni.name == keys.leader), None)
     if leader is None:
         raise Refused(
             Text("cannot switch over: no server holds the leader lease", "无法切换：没有服务器持有主库租约"),
@@ -80,8 +80,12 @@ def _move_leader(tools: ActionTools, cluster: PatroniCluster, site: str, *, sync
 def choose_candidate(cluster: PatroniCluster, keys: PatroniKeys, site: str, *, synchronous: bool) -> Host:
     """Return the server to promote at a site; with `synchronous`, only a synchronous standby. Raises Refused."""
     leader, standbys = keys.sync_state
-    here = [place for place in cluster.places if place.site == site]
-    eligible = [p for p in here if not synchronous or (keys.leader in {leader, NO_SITE} and p.patroni.name in standbys)]
+    site_hosts = [host for host in cluster.servers if host.site == site]
+    eligible = [
+        host
+        for host in site_hosts
+        if not synchronous or (keys.leader in {leader, NO_SITE} and host.patroni.name in standbys)
+    ]
     if not eligible:
         names = ", ".join(sorted(standbys)) or "-"
         raise Refused(
@@ -115,7 +119,7 @@ def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, ste
     cluster = tools.get_cluster_at(step.target)
     source = {
         **build_standby_source(tools.database.city),
-        "primary_slot_name": cluster.places[0].patroni.standby_slot or None,
+        "primary_slot_name": cluster.servers[0].patroni.standby_slot or None,
     }
     send_patroni_request(
         tools, _pick_responding_member(tools, cluster), "PATCH", "/config", {"standby_cluster": source}, API_TIMEOUT_S
@@ -180,26 +184,26 @@ def _build_city_slots(tools: ActionTools) -> dict[str, dict[str, str]]:
 
 def build_standby_source(cluster: PatroniCluster) -> dict[str, Any]:
     """Return the `standby_cluster` settings with which another cluster replicates from this one."""
-    addresses = ",".join(place.address for place in cluster.places)
+    addresses = ",".join(host.address for host in cluster.servers)
     return {"host": addresses, "port": POSTGRESQL_PORT, "create_replica_methods": ["basebackup"]}
 
 
 def query_running_members(tools: ActionTools, cluster: PatroniCluster) -> dict[Host, PatroniReading]:
     """Return the Patroni status of each server of a cluster that responds."""
-    web = tools.create_client(API_TIMEOUT_S)
+    client = tools.create_client(API_TIMEOUT_S)
     statuses = call_parallel(
-        {place: partial(read_patroni, web, place.address) for place in cluster.places}, API_TIMEOUT_S
+        {host: partial(read_patroni, client, host.address) for host in cluster.servers}, API_TIMEOUT_S
     )
-    return {place: status for place, status in statuses.items() if isinstance(status, PatroniReading)}
+    return {host: status for host, status in statuses.items() if isinstance(status, PatroniReading)}
 
 
 def _pick_responding_member(tools: ActionTools, cluster: PatroniCluster) -> Host:
     """Return a server of the cluster whose Patroni responds, preferring the leader. Raises NoAnswer."""
     statuses = query_running_members(tools, cluster)
-    places = sorted(statuses, key=lambda place: statuses[place].role not in LEADER_ROLES)
-    if not places:
+    hosts = sorted(statuses, key=lambda host: statuses[host].role not in LEADER_ROLES)
+    if not hosts:
         raise NoAnswer(
             Text(f"no Patroni member of {cluster.scope} responds", f"{cluster.scope} 的 Patroni 均无应答"),
             code="patroni-unreachable",
         )
-    return places[0]
+    return hosts[0]

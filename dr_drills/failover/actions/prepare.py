@@ -31,14 +31,14 @@ def prepare_switchover(tools: ActionTools, state: ClusterState, context: PlanCon
     database = tools.database
     sites = [site for site, node in state.nodes.items() if node.role is NodeRole.PRIMARY]
     # A failback promotes the city only when all of its servers have received all WAL.
-    successors = database.city.places if database.dr_site in sites else database.list_hosts_at(context.to)
+    successors = database.city.servers if database.dr_site in sites else database.list_hosts_at(context.to)
     _require_caught_up(tools, successors)
     # Only once: the full-page writes that follow a checkpoint may be what puts a standby behind.
     if (hosts := tools.hosts) is not None and not tools.service_evidence.checkpointed:
         # The shutdown checkpoint then has little to write. It is an optimization, so a failure does not stop the move.
-        places = [place for site in sites for place in database.list_hosts_at(site)]
+        places = [host for site in sites for host in database.list_hosts_at(site)]
         call_parallel(
-            {place: partial(hosts.run, place.host, CHECKPOINT_COMMAND, CHECKPOINT_TIMEOUT_S) for place in places},
+            {host: partial(hosts.run, host.name, CHECKPOINT_COMMAND, CHECKPOINT_TIMEOUT_S) for host in places},
             CHECKPOINT_TIMEOUT_S,
         )
         tools.record_evidence(tools.service_evidence.with_checkpoint())
@@ -50,9 +50,9 @@ def _require_caught_up(tools: ActionTools, standbys: Sequence[Host]) -> None:
     """Return once each standby has caught up. Raises NoAnswer if one has not within CATCH_UP_TIMEOUT_S."""
     until = time.monotonic() + CATCH_UP_TIMEOUT_S
     first_replays: dict[str, ReplayStatus] = {}
-    waiting = [place.host for place in standbys]
+    waiting = [host.name for host in standbys]
     while True:
-        replays = read_replays(tools.create_client(API_TIMEOUT_S), tools.database.places)
+        replays = read_replays(tools.create_client(API_TIMEOUT_S), tools.database.servers)
         for host in tuple(waiting):
             replay = replays.get(host)
             if replay is None:

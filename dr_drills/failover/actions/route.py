@@ -30,7 +30,7 @@ def route_proxies(tools: ActionTools, state: ClusterState, context: PlanContext,
     run, argv = tools.hosts.run, ("sh", "-c", WRITE_ROUTE_SCRIPTS[side])
     lost, others = (
         {
-            p: partial(run, p.host, argv, WRITE_TIMEOUT_S)
+            p: partial(run, p.name, argv, WRITE_TIMEOUT_S)
             for p in list_proxy_hosts(tools)
             if (p.site in context.lost) is gone
         }
@@ -44,4 +44,4 @@ def route_proxies(tools: ActionTools, state: ClusterState, context: PlanContext,
 
 def list_proxy_hosts(tools: ActionTools) -> tuple[Host, ...]:
     """Return the hosts that run a proxy for the database service."""
-    return tuple(place for place in tools.fleet.running(Component.PROXY) if tools.database.name in place.proxy.services)
+    return tuple(host for host in tools.fleet.running(Component.PROXY) if tools.database.name in host.proxy.services)

@@ -99,9 +99,10 @@ def find_violations(
 ) -> tuple[InvariantViolation, ...]:
     """Return the invariants that a step violates. After the step, only those known to be false count."""
     invariants = (invariant for invariant in INVARIANTS if step.rule.action in invariant.actions)
-    found = (InvariantViolation(invariant, invariant.holds(state, context, step.target)) for invariant in invariants)
+    results = (InvariantViolation(invariant, invariant.holds(state, context, step.target)) for invariant in invariants)
     return tuple(
-        v
-        for v in found
-        if v.answer is Tristate.NO or (before and v.answer is not Tristate.YES and not v.invariant.allows_unknown)
+        violation
+        for violation in results
+        if violation.answer is Tristate.NO
+        or (before and violation.answer is not Tristate.YES and not violation.invariant.allows_unknown)
     )

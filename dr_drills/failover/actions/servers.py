@@ -74,8 +74,8 @@ def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanC
         )
     results = call_parallel(
         {
-            p: partial(_stop_or_power_off, tools, p, may_power_off=may_power_off)
-            for p in tools.database.list_hosts_at(step.target)
+            host: partial(_stop_or_power_off, tools, host, may_power_off=may_power_off)
+            for host in tools.database.list_hosts_at(step.target)
         },
         CONFIRM_OFF_TIMEOUT_S,
     )
@@ -100,24 +100,24 @@ def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanC
     )
 
 
-def _stop_or_power_off(tools: ActionTools, place: Host, *, may_power_off: bool) -> OffProof | _StopFailure:
+def _stop_or_power_off(tools: ActionTools, host: Host, *, may_power_off: bool) -> OffProof | _StopFailure:
     """Return proof that the database is down, or the host's error if stopping it failed, which overrides any proof."""
     try:
-        return _stop_over_ssh(tools, place)
+        return _stop_over_ssh(tools, host)
     except NoAnswer:
         power = tools.power
-        if power is None or not (power.shut_off if may_power_off else power.off)(place.host):
+        if power is None or not (power.shut_off if may_power_off else power.off)(host.name):
             raise
-        return OffProof(OffProofKind.POWER, place.site, POWERED_OFF_TEXT)
+        return OffProof(OffProofKind.POWER, host.site, POWERED_OFF_TEXT)
     except OutsideFailed as error:
         return _StopFailure(error)
 
 
-def _stop_over_ssh(tools: ActionTools, place: Host) -> OffProof:
+def _stop_over_ssh(tools: ActionTools, host: Host) -> OffProof:
     if tools.hosts is None:
         raise NoAnswer(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
-    tools.hosts.run(place.host, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS)
-    return OffProof(OffProofKind.HOST, place.host, STOPPED_TEXT)
+    tools.hosts.run(host.name, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS)
+    return OffProof(OffProofKind.HOST, host.name, STOPPED_TEXT)
 
 
 def start_site_databases(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -126,25 +126,23 @@ def start_site_databases(tools: ActionTools, state: ClusterState, context: PlanC
     start_databases(tools, tools.database.list_hosts_at(step.target))
 
 
-def start_databases(tools: ActionTools, places: Iterable[Host]) -> None:
+def start_databases(tools: ActionTools, hosts: Iterable[Host]) -> None:
     """Start and enable Patroni on these servers, powering on any that are shut off.
 
     Raises OutsideFailed, NoAnswer.
     """
-    wanted = tuple(places)
-    tools.record_evidence(tools.service_evidence.with_started(*(place.site for place in wanted)))
-    _require_success(
-        call_parallel({place: partial(_start_database, tools, place) for place in wanted}, START_SECONDS + 1)
-    )
+    wanted = tuple(hosts)
+    tools.record_evidence(tools.service_evidence.with_started(*(host.site for host in wanted)))
+    _require_success(call_parallel({host: partial(_start_database, tools, host) for host in wanted}, START_SECONDS + 1))
 
 
-def _start_database(tools: ActionTools, place: Host) -> str:
+def _start_database(tools: ActionTools, host: Host) -> str:
     assert tools.hosts is not None
     try:
-        return tools.hosts.run(place.host, ("sh", "-c", START_SCRIPT), START_SECONDS)
+        return tools.hosts.run(host.name, ("sh", "-c", START_SCRIPT), START_SECONDS)
     except NoAnswer:
         if tools.power is not None:
-            tools.power.start(place.host)
+            tools.power.start(host.name)
         raise
 
 
@@ -157,16 +155,16 @@ def rebuild_city(tools: ActionTools, state: ClusterState, context: PlanContext, 
     del state, step
     hosts, city = tools.hosts, tools.database.city
     assert hosts is not None
-    calls = {p: partial(hosts.run, p.host, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS) for p in city.places}
+    calls = {host: partial(hosts.run, host.name, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS) for host in city.servers}
     _require_success(call_parallel(calls, WIPE_SECONDS + 10))
-    web = tools.create_client(5.0)
-    address, keys = read_from_first_member(web, city, context.to)
-    delete(web, address, build_key_path(keys.scope, "initialize"))
+    client = tools.create_client(5.0)
+    address, keys = read_from_first_member(client, city, context.to)
+    delete(client, address, build_key_path(keys.scope, "initialize"))
     tools.record_evidence(tools.service_evidence.with_fork_result(forked=False))
 
 
 def _require_success(results: dict[Host, str | Unknown]) -> None:
-    failed = {place.host: result.reason for place, result in results.items() if isinstance(result, Unknown)}
+    failed = {host.name: result.reason for host, result in results.items() if isinstance(result, Unknown)}
     if failed:
         raise OutsideFailed(
             Text(

@@ -98,16 +98,16 @@ def parse_timeline_history(text: str) -> TimelineHistory:
 def _power_on_city(tools: ActionTools, context: PlanContext) -> None:
     """Power on the city's servers, after pausing the Patroni cluster so that they do not start PostgreSQL."""
     power, city = tools.power, tools.database.city
-    off = [place.host for place in city.places if power is not None and power.off(place.host)]
+    off = [host.name for host in city.servers if power is not None and power.off(host.name)]
     if power is None or not off:
         return
-    web = tools.create_client(API_TIMEOUT_S)
-    address, keys = read_from_first_member(web, city, context.to)
+    client = tools.create_client(API_TIMEOUT_S)
+    address, keys = read_from_first_member(client, city, context.to)
     config = encode_base64(build_key_path(keys.scope, "config"))
     settings = json.dumps({**keys.get_json("config"), "pause": True})
     same = build_revision_check(config, keys.entries["config"].revision)
     if run_transaction(
-        web,
+        client,
         address,
         {"compare": [same], "success": [{"requestPut": {"key": config, "value": encode_base64(settings)}}]},
     ):
@@ -120,7 +120,7 @@ def read_timeline_histories(tools: ActionTools, cluster: PatroniCluster) -> list
     assert tools.hosts is not None
     run = tools.hosts.run
     outputs = call_parallel(
-        {p: partial(run, p.host, ("sh", "-c", READ_HISTORY_SCRIPT), READ_TIMEOUT_S) for p in cluster.places},
+        {p: partial(run, p.name, ("sh", "-c", READ_HISTORY_SCRIPT), READ_TIMEOUT_S) for p in cluster.servers},
         READ_TIMEOUT_S + 1,
     )
     if failure := next((output for output in outputs.values() if isinstance(output, Unknown)), None):

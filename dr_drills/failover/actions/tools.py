@@ -29,26 +29,26 @@ class ActionTools:
 
     fleet: Fleet
     database: DatabaseTopology
-    keys: ProbeCredentials
-    borders: SiteFencer | None = None
+    credentials: ProbeCredentials
+    fencer: SiteFencer | None = None
     hosts: CommandRunner | None = None
     power: PowerControl | None = None
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
     evidence: dict[str, StepEvidence] = field(default_factory=dict)
-    show: Callable[[Text], None] = lambda _: None
+    show_progress: Callable[[Text], None] = lambda _: None
 
     @classmethod
-    def for_service(cls, fleet: Fleet, service: str, keys: ProbeCredentials) -> ActionTools:
+    def for_service(cls, fleet: Fleet, service: str, credentials: ProbeCredentials) -> ActionTools:
         """Return the tools for one database service. Raises InputInvalid if there is no such service."""
-        found = find_databases(fleet)
-        if service not in found:
-            names = ", ".join(found) or "-"
+        databases = find_databases(fleet)
+        if service not in databases:
+            names = ", ".join(databases) or "-"
             raise InputInvalid(
                 Text(f"not a database service; choose one of: {names}", f"不是数据库服务；可选：{names}"),
                 code="database-service-unknown",
                 where=service,
             )
-        return cls(fleet, found[service], keys)
+        return cls(fleet, databases[service], credentials)
 
     @property
     def service_evidence(self) -> StepEvidence:
@@ -60,7 +60,7 @@ class ActionTools:
 
     def create_client(self, seconds: float) -> ProbeClient:
         """Return an HTTPS client whose calls time out after `seconds`."""
-        return ProbeClient(self.keys, seconds)
+        return ProbeClient(self.credentials, seconds)
 
     def get_cluster_at(self, site: str) -> PatroniCluster:
         """Return the cluster that a site's servers belong to."""
@@ -71,5 +71,5 @@ class ActionTools:
     @property
     def app_hosts(self) -> tuple[Host, ...]:
         """The application hosts that use this database service."""
-        names = {database.name for place in self.database.places for database in place.patroni.databases}
-        return tuple(place for place in self.fleet.running(Component.APP) if place.app.database in names)
+        names = {database.name for host in self.database.servers for database in host.patroni.databases}
+        return tuple(host for host in self.fleet.running(Component.APP) if host.app.database in names)

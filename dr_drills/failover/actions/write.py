@@ -51,7 +51,10 @@ def _write_on_host(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
     assert tools.hosts is not None
     psql = ("runuser", "-u", "postgres", "--", "psql", "-XAtc", TEST_WRITE_SQL)
     results = call_parallel(
-        {p: partial(tools.hosts.run, p.host, psql, WRITE_TIMEOUT_S) for p in tools.database.list_hosts_at(context.to)},
+        {
+            server: partial(tools.hosts.run, server.name, psql, WRITE_TIMEOUT_S)
+            for server in tools.database.list_hosts_at(context.to)
+        },
         WRITE_TIMEOUT_S + 1,
     )
     for result in results.values():
@@ -71,7 +74,7 @@ def _write_through_proxies(tools: ActionTools, context: PlanContext) -> Verified
     ] or all_proxies
     results = call_parallel(
         {
-            n: partial(make_test_write, _build_login(instance, proxy), tools.keys, WRITE_TIMEOUT_S)
+            n: partial(make_test_write, _build_login(instance, proxy), tools.credentials, WRITE_TIMEOUT_S)
             for n, proxy in enumerate(proxies)
         },
         WRITE_TIMEOUT_S + 1,
@@ -81,17 +84,17 @@ def _write_through_proxies(tools: ActionTools, context: PlanContext) -> Verified
         raise NoAnswer(
             next(result.reason for result in results.values() if isinstance(result, Unknown)), code="test-write-failed"
         )
-    place = next((p for p in tools.database.places if p.address == written.address), None)
-    if place is None:
+    host = next((server for server in tools.database.servers if server.address == written.address), None)
+    if host is None:
         what = Text(
             f"the test write went to {written.address}, which is not a server of this service",
             f"测试写入到达了不属于本服务的 {written.address}",
         )
         raise NoAnswer(what, code="test-write-misrouted")
-    return VerifiedWrite(place.site, written.timeline)
+    return VerifiedWrite(host.site, written.timeline)
 
 
-def make_test_write(login: DatabaseLogin, keys: ProbeCredentials, seconds: float) -> AcknowledgedWrite:
+def make_test_write(login: DatabaseLogin, credentials: ProbeCredentials, seconds: float) -> AcknowledgedWrite:
     """Make one test write. Raises NoAnswer if it fails, or if no synchronous standby confirms the commit."""
     warnings: list[str] = []
 
@@ -99,7 +102,7 @@ def make_test_write(login: DatabaseLogin, keys: ProbeCredentials, seconds: float
         warnings.append(notice.message_primary or "")
 
     try:
-        with open_connection(login, keys, seconds, writes=True) as connection:
+        with open_connection(login, credentials, seconds, writes=True) as connection:
             connection.add_notice_handler(record_warning)
             row = connection.execute(TEST_WRITE_SQL).fetchone()
     except psycopg.Error as error:

@@ -39,7 +39,7 @@ def build_site_observers(
         others = {name: endpoints for name, endpoints in sites.items() if name != site}
         if hosts is not None and inside is not None:
             observers.append(
-                SiteObserver(INSIDE_OBSERVER.id, site, partial(_probe_from_host, hosts, inside.host, others, lost))
+                SiteObserver(INSIDE_OBSERVER.id, site, partial(_probe_from_host, hosts, inside.name, others, lost))
             )
         elif proxy := next((host for host in fleet.running(Component.PROXY) if host.site == site), None):
             observers.append(SiteObserver(PROXY_OBSERVER.id, site, _build_proxy_probe(fleet, client, proxy, lost)))

@@ -71,18 +71,18 @@ class ObserverReport:
         return {**vars(self), "sees": str(self.sees), "silent_s": round(self.silent_s, 3)}
 
 
-def summarize_probes(witness: str, where: str, looks: Sequence[SiteProbeResult], now_s: float) -> ObserverReport:
+def summarize_probes(witness: str, where: str, results: Sequence[SiteProbeResult], now_s: float) -> ObserverReport:
     """Summarize an observer's recent probes. Only several consecutive failures make a site count as unreachable."""
-    if not looks or now_s - looks[-1].ended_s > MAX_PROBE_AGE_S:
+    if not results or now_s - results[-1].ended_s > MAX_PROBE_AGE_S:
         return ObserverReport(witness, where, Tristate.UNKNOWN, 0, 0.0)
-    if looks[-1].sees:
+    if results[-1].sees:
         return ObserverReport(witness, where, Tristate.YES, 0, 0.0)
     failures = 0
-    for look in reversed(looks):
-        if look.sees is not False:
+    for result in reversed(results):
+        if result.sees is not False:
             break
         failures += 1
-    silent_s = looks[-1].ended_s - looks[-failures].began_s if failures else 0.0
+    silent_s = results[-1].ended_s - results[-failures].began_s if failures else 0.0
     enough = failures >= MIN_FAILED_PROBES and silent_s >= MIN_UNREACHABLE_S
     return ObserverReport(witness, where, Tristate.NO if enough else Tristate.UNKNOWN, failures, silent_s)
 
@@ -90,7 +90,7 @@ def summarize_probes(witness: str, where: str, looks: Sequence[SiteProbeResult],
 def is_site_lost(reports: Iterable[ObserverReport]) -> Tristate:
     """Return YES if enough locations find the site unreachable, NO if any observer reaches it, else UNKNOWN."""
     reports = tuple(reports)
-    if any(one.sees is Tristate.YES for one in reports):
+    if any(report.sees is Tristate.YES for report in reports):
         return Tristate.NO
-    missing = {one.where for one in reports if one.sees is Tristate.NO}
+    missing = {report.where for report in reports if report.sees is Tristate.NO}
     return Tristate.YES if len(missing) >= REQUIRED_OBSERVERS else Tristate.UNKNOWN

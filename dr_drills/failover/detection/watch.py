@@ -45,7 +45,7 @@ class SiteMonitor:
     def __exit__(self, *_: object) -> None:
         self._stopped.set()
 
-    def heard(self, site: str) -> tuple[ObserverReport, ...]:
+    def get_reports(self, site: str) -> tuple[ObserverReport, ...]:
         """Return each observer's current report on a site."""
         now_s = time.monotonic()
         return tuple(

@@ -40,20 +40,22 @@ class AdaptivePoller:
             seconds if self._responsive is None else min(seconds, self._compute_timeout(waited))
         )
         answers = BackgroundCalls({key: partial(self._call_timed, key, call) for key, call in calls.items()})
-        found = self._collect(answers, waited, until)
+        results = self._collect(answers, waited, until)
         skipped = {key for key in (self._responsive or set()) - set(calls) if not self._is_gone(key)}
         self._responsive = (
-            {key for key, result in found.items() if _has_responded(result)} | self._collect_late_responders() | skipped
+            {key for key, result in results.items() if _has_responded(result)}
+            | self._collect_late_responders()
+            | skipped
         )
         self._late = [*self._late[-8:], answers]
-        return {key: found.get(key, NO_RESPONSE) for key in calls}
+        return {key: results.get(key, NO_RESPONSE) for key in calls}
 
     def _collect(self, answers: BackgroundCalls[Any, Any], waited: set[Any], until: float) -> dict[Any, Any]:
-        found: dict[Any, Any] = {}
-        while any(not self._is_gone(key) for key in waited - set(found)) and (left := until - time.monotonic()) > 0:
+        results: dict[Any, Any] = {}
+        while any(not self._is_gone(key) for key in waited - set(results)) and (left := until - time.monotonic()) > 0:
             if finished := answers.take_next(min(left, RECHECK_INTERVAL_S)):
-                found[finished[0]] = convert_failure(finished[1])
-        return found | dict(_drain_queue(answers))
+                results[finished[0]] = convert_failure(finished[1])
+        return results | dict(_drain_queue(answers))
 
     def _call_timed(self, key: Hashable, call: Callable[[], Any]) -> Any:
         began = time.monotonic()

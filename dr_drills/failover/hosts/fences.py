@@ -65,10 +65,10 @@ class HostFirewallFencer:
     def __init__(self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks) -> None:
         self._places = fleet.running(*FENCING_COMPONENTS)
         self._hosts, self._networks = hosts, networks
-        self.hosts = tuple(place.host for place in self._places)
+        self.hosts = tuple(server.name for server in self._places)
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False
         """Returns whether all observers find a site unreachable; its hosts are then not waited for."""
-        self._poll = AdaptivePoller(POLL_TIMEOUT_S, lambda place: self.is_site_unreachable(place.site))
+        self._poll = AdaptivePoller(POLL_TIMEOUT_S, lambda server: self.is_site_unreachable(server.site))
         self._change_count = 0
         self._reachable_sites = set(networks)
         self._cache: tuple[int, float, FenceStatusBySite] = (-1, 0.0, {})
@@ -110,8 +110,8 @@ class HostFirewallFencer:
     def _poll_fences(self) -> FenceStatusBySite:
         results = self._poll(
             {
-                place: partial(self._run_and_parse_rules, place, LIST_RULES_COMMAND, COMMAND_TIMEOUT_S)
-                for place in self._places
+                server: partial(self._run_and_parse_rules, server, LIST_RULES_COMMAND, COMMAND_TIMEOUT_S)
+                for server in self._places
             },
             POLL_TIMEOUT_S,
         )
@@ -119,28 +119,32 @@ class HostFirewallFencer:
         return self._build_status_by_site(results)
 
     def _build_status_by_site(self, results: RulesByHost) -> FenceStatusBySite:
-        rules = {place: None if isinstance(result, Unknown) else result for place, result in results.items()}
+        rules = {server: None if isinstance(result, Unknown) else result for server, result in results.items()}
         reachable = _list_responding_sites(results)
         return {
             site: {
-                place.host: None if found is None else self._blocks_site(site, found)
-                for place, found in rules.items()
-                if place.site != site and place.site in reachable and (found is not None or _is_critical_host(place))
+                server.name: None if found is None else self._blocks_site(site, found)
+                for server, found in rules.items()
+                if server.site != site and server.site in reachable and (found is not None or _is_critical_host(server))
             }
             for site in self._networks
         }
 
     def _change_rules(self, site: str, argv: Sequence[str]) -> RulesByHost:
         calls = {
-            p: partial(self._run_and_parse_rules, p, argv, COMMAND_TIMEOUT_S) for p in self._places if p.site != site
+            server: partial(self._run_and_parse_rules, server, argv, COMMAND_TIMEOUT_S)
+            for server in self._places
+            if server.site != site
         }
         results = self._poll(calls, COMMAND_TIMEOUT_S)
         self._change_count += 1
         reachable = _list_responding_sites(results)
         unresponsive = {
-            p: result.reason for p, result in results.items() if isinstance(result, Unknown) and _is_critical_host(p)
+            server: result.reason
+            for server, result in results.items()
+            if isinstance(result, Unknown) and _is_critical_host(server)
         }
-        failed = {place.host: reason for place, reason in unresponsive.items() if place.site in reachable}
+        failed = {server.name: reason for server, reason in unresponsive.items() if server.site in reachable}
         if failed or not reachable:
             en = "; ".join(f"{host}: {reason.en}" for host, reason in failed.items())
             zh = "；".join(f"{host}：{reason.zh}" for host, reason in failed.items())
@@ -153,11 +157,13 @@ class HostFirewallFencer:
 
     def _build_status(self, site: str, results: RulesByHost) -> FenceStatus:
         return {
-            p.host: self._blocks_site(site, result) for p, result in results.items() if not isinstance(result, Unknown)
+            server.name: self._blocks_site(site, result)
+            for server, result in results.items()
+            if not isinstance(result, Unknown)
         }
 
-    def _run_and_parse_rules(self, place: Host, argv: Sequence[str], seconds: float) -> BlockedNetworks:
-        return parse_blocked_networks(self._hosts.run(place.host, argv, seconds))
+    def _run_and_parse_rules(self, server: Host, argv: Sequence[str], seconds: float) -> BlockedNetworks:
+        return parse_blocked_networks(self._hosts.run(server.name, argv, seconds))
 
     def _blocks_site(self, site: str, rules: BlockedNetworks) -> bool:
         return set(self._networks[site]) <= rules.get(fence_table_name(site), set())
@@ -165,16 +171,16 @@ class HostFirewallFencer:
 
 def parse_blocked_networks(listed: str) -> BlockedNetworks:
     """Parse `nft -j list ruleset` and return the blocked networks by fence table."""
-    found: BlockedNetworks = {}
-    for row in json.loads(listed)["nftables"]:
-        rule = row.get("rule", {})
+    networks: BlockedNetworks = {}
+    for entry in json.loads(listed)["nftables"]:
+        rule = entry.get("rule", {})
         if (
             rule.get("table", "").startswith(FENCE_TABLE_PREFIX)
             and rule["chain"] == "input"
             and {"drop": None} in rule["expr"]
         ):
-            found.setdefault(rule["table"], set()).update(_parse_source_networks(rule["expr"]))
-    return found
+            networks.setdefault(rule["table"], set()).update(_parse_source_networks(rule["expr"]))
+    return networks
 
 
 def _parse_source_networks(expressions: Sequence[Mapping[str, Any]]) -> Iterator[IPv4Network]:
@@ -189,8 +195,8 @@ def _parse_source_networks(expressions: Sequence[Mapping[str, Any]]) -> Iterator
 
 def _list_responding_sites(results: RulesByHost) -> set[str]:
     """Return the sites at which any host answered."""
-    return {place.site for place, result in results.items() if not isinstance(result, Unknown)}
+    return {server.site for server, result in results.items() if not isinstance(result, Unknown)}
 
 
-def _is_critical_host(place: Host) -> bool:
-    return place.runs(*CRITICAL_COMPONENTS)
+def _is_critical_host(server: Host) -> bool:
+    return server.runs(*CRITICAL_COMPONENTS)

@@ -111,9 +111,9 @@ def _read_status(session: Any, server: str) -> str:
     response = session.get(server, raise_exc=False)
     if response.status_code == 404:
         return "DELETED"
-    found = response_json("Nova", response)["server"]
+    server_details = response_json("Nova", response)["server"]
     # A server stays SHUTOFF while it is being started.
-    return str(found["OS-EXT-STS:task_state"] or found["status"])
+    return str(server_details["OS-EXT-STS:task_state"] or server_details["status"])
 
 
 def _read_state(session: Any, server: str) -> NovaServerState:

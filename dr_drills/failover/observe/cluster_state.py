@@ -112,7 +112,7 @@ def _build_site_view(
 
 def _is_reachable(fleet: Fleet, site: str, readings: Readings) -> Tristate:
     """Return whether any host of a site responds. A refused connection is inconclusive: a firewall may send it."""
-    hosts = [place.host for place in fleet.hosts if place.site == site]
+    hosts = [server.name for server in fleet.hosts if server.site == site]
     results = [part[host] for part in readings.responses.values() for host in hosts if host in part]
     if any(not isinstance(status, Unknown) for status in results):
         return Tristate.YES
@@ -129,7 +129,7 @@ def _is_fenced(site: str, fences: FenceStatusBySite | None) -> Tristate:
 
 def _is_proven_off(database: DatabaseTopology, site: str, snapshot: PollSnapshot, evidence: StepEvidence) -> Tristate:
     """Return whether a site's databases are proven off. A power-off proof is void once a server is running again."""
-    hosts = [place.host for place in database.list_hosts_at(site)]
+    hosts = [server.name for server in database.list_hosts_at(site)]
     if any(isinstance(snapshot.readings.of(read_patroni).get(host), PatroniReading) for host in hosts):
         return Tristate.NO
     proof = evidence.off.get(site)
@@ -150,8 +150,8 @@ def _find_lease_holder(database: DatabaseTopology, city: PatroniKeys | None) -> 
         return UNKNOWN_SITE
     if city.leader == NO_SITE:
         return NO_SITE
-    place = database.find_member(city.leader)
-    return place.site if place else UNKNOWN_SITE
+    server = database.find_member(city.leader)
+    return server.site if server else UNKNOWN_SITE
 
 
 def _find_sync_sites(
@@ -167,7 +167,7 @@ def _find_sync_sites(
     if city.leader not in {NO_SITE, leader}:
         return frozenset()
     having = names if has_leader else names | {leader}
-    return frozenset(place.site for name in having if (place := database.find_member(name)))
+    return frozenset(server.site for name in having if (server := database.find_member(name)))
 
 
 def _has_quorum(cluster: PatroniCluster, keys: PatroniKeys | None, readings: Readings) -> Tristate:
@@ -175,12 +175,12 @@ def _has_quorum(cluster: PatroniCluster, keys: PatroniKeys | None, readings: Rea
     if keys is not None:
         return Tristate.YES
     lost = sum(not status.leader for status in _list_etcd_statuses(cluster, readings))
-    return to_tristate(False if lost * 2 > len(cluster.members) else None)
+    return to_tristate(False if lost * 2 > len(cluster.etcd_hosts) else None)
 
 
 def _list_etcd_statuses(cluster: PatroniCluster, readings: Readings) -> list[EtcdReading]:
     """Return the status of each of the cluster's etcd members that responded."""
-    results = (readings.of(read_etcd).get(place.host) for place in cluster.members)
+    results = (readings.of(read_etcd).get(server.name) for server in cluster.etcd_hosts)
     return [status for status in results if isinstance(status, EtcdReading)]
 
 
@@ -188,11 +188,11 @@ def _classify_etcd_members(
     cluster: PatroniCluster, site: str, keys: PatroniKeys | None, readings: Readings, evidence: StepEvidence
 ) -> EtcdMemberState:
     """Return the state of a site's etcd members. One that responds but is not in the current cluster is OLD."""
-    places = [place for place in cluster.members if place.site == site]
-    answer = [isinstance(readings.of(read_etcd).get(place.host), EtcdReading) for place in places]
+    servers = [server for server in cluster.etcd_hosts if server.site == site]
+    answer = [isinstance(readings.of(read_etcd).get(server.name), EtcdReading) for server in servers]
     if keys is None:
-        return EtcdMemberState.UNKNOWN if places else EtcdMemberState.IN
-    belong = [place.etcd.name in keys.members for place in places]
+        return EtcdMemberState.UNKNOWN if servers else EtcdMemberState.IN
+    belong = [server.etcd.name in keys.members for server in servers]
     if any(responds and not is_member for responds, is_member in zip(answer, belong, strict=True)):
         return EtcdMemberState.OLD
     if all(responds and is_member for responds, is_member in zip(answer, belong, strict=True)):
@@ -205,9 +205,9 @@ def _find_forced_site(database: DatabaseTopology, keys: PatroniKeys | None) -> s
 
     This is inferred from declared members missing from the cluster, so any controller sees it until all have rejoined.
     """
-    if keys is None or all(place.etcd.name in keys.members for place in database.city.members):
+    if keys is None or all(server.etcd.name in keys.members for server in database.city.etcd_hosts):
         return NO_SITE
-    inside = {place.site for place in database.city.members if place.etcd.name in keys.members}
+    inside = {server.site for server in database.city.etcd_hosts if server.etcd.name in keys.members}
     return inside.pop() if len(inside) == 1 else _find_lease_holder(database, keys)
 
 
@@ -216,7 +216,7 @@ def _is_single_etcd_cluster(cluster: PatroniCluster, readings: Readings) -> Tris
 
     A leader that only a minority follows means a forced second cluster. An unresponsive member could be one.
     """
-    statuses, members = _list_etcd_statuses(cluster, readings), len(cluster.members)
+    statuses, members = _list_etcd_statuses(cluster, readings), len(cluster.etcd_hosts)
     followers = Counter(status.leader for status in statuses if status.leader)
     if any(count * 2 <= members for count in followers.values()):
         return Tristate.NO
@@ -242,7 +242,7 @@ def _find_routed_side(
 
     Proxies at fenced sites are ignored: they cannot reach the other sites, whatever their route is.
     """
-    out = {place.host for place in fleet.hosts if sites[place.site].fenced is Tristate.YES}
+    out = {server.name for server in fleet.hosts if sites[server.site].fenced is Tristate.YES}
     results = [
         status
         for host, status in readings.of(read_proxy).items()
@@ -259,7 +259,7 @@ def _find_routed_side(
 
 def _find_side(database: DatabaseTopology, server: str) -> ClusterSide | None:
     place = database.find_member(server)
-    return None if place is None else ClusterSide.CITY if place in database.city.places else ClusterSide.DR
+    return None if place is None else ClusterSide.CITY if place in database.city.servers else ClusterSide.DR
 
 
 def _is_write_verified(

@@ -75,32 +75,32 @@ def build_key_path(scope: str, name: str) -> str:
     return f"/service/{scope}/{name}"
 
 
-def read_patroni_keys(web: ProbeClient, address: str, scope: str, *, serializable: bool = False) -> PatroniKeys:
+def read_patroni_keys(client: ProbeClient, address: str, scope: str, *, serializable: bool = False) -> PatroniKeys:
     """Read a cluster's keys through the etcd member at `address`. Raises NoAnswer.
 
     With `serializable`, that member answers from its own data without a quorum.
     """
     first = build_key_path(scope, "")
     request = {"key": encode_base64(first), "range_end": encode_base64(first[:-1] + "0"), "serializable": serializable}
-    response = call_etcd(web, address, "kv/range", request)
-    rows = response.get("kvs") or []
-    members = call_etcd(web, address, "cluster/member/list", {}).get("members") or []
+    response = call_etcd(client, address, "kv/range", request)
+    entries = response.get("kvs") or []
+    members = call_etcd(client, address, "cluster/member/list", {}).get("members") or []
     held = {
-        b64decode(row["key"]).decode().removeprefix(first): EtcdValue(
-            b64decode(row.get("value", "")).decode(), int(row.get("mod_revision") or 0)
+        b64decode(entry["key"]).decode().removeprefix(first): EtcdValue(
+            b64decode(entry.get("value", "")).decode(), int(entry.get("mod_revision") or 0)
         )
-        for row in rows
+        for entry in entries
     }
-    names = tuple(sorted(str(row.get("name", "")) for row in members))
+    names = tuple(sorted(str(entry.get("name", "")) for entry in members))
     return PatroniKeys(scope, int((response.get("header") or {}).get("revision") or 0), held, names)
 
 
-def read_from_first_member(web: ProbeClient, cluster: PatroniCluster, site: str) -> tuple[str, PatroniKeys]:
+def read_from_first_member(client: ProbeClient, cluster: PatroniCluster, site: str) -> tuple[str, PatroniKeys]:
     """Return the address and keys of the first etcd member that responds, trying `site` first. Raises NoAnswer."""
     reason = Text("no members are configured", "未配置任何成员")
     for address in cluster.sort_etcd_addresses(site):
         try:
-            return address, read_patroni_keys(web, address, cluster.scope)
+            return address, read_patroni_keys(client, address, cluster.scope)
         except NoAnswer as error:
             reason = error.what
     raise NoAnswer(
@@ -110,7 +110,7 @@ def read_from_first_member(web: ProbeClient, cluster: PatroniCluster, site: str)
 
 
 def read_from_all_members(
-    web: ProbeClient,
+    client: ProbeClient,
     clusters: tuple[PatroniCluster, ...],
     seconds: float,
     run_calls: ParallelCaller = call_parallel,
@@ -124,7 +124,7 @@ def read_from_all_members(
     With `serializable`, each member answers from its own data, which may be stale.
     """
     calls = {
-        (cluster.scope, address): partial(read_patroni_keys, web, address, cluster.scope, serializable=serializable)
+        (cluster.scope, address): partial(read_patroni_keys, client, address, cluster.scope, serializable=serializable)
         for cluster in clusters
         for address in cluster.etcd_addresses
     }

@@ -46,20 +46,22 @@ class DataLossEstimate:
 
 
 def estimate_data_loss(
-    places: Sequence[Host], web: ProbeClient, hosts: CommandRunner | None
+    servers: Sequence[Host], client: ProbeClient, hosts: CommandRunner | None
 ) -> DataLossEstimate | None:
     """Estimate the loss if these servers are promoted; None unless each reports its last replayed transaction."""
-    statuses = call_parallel({place: partial(read_patroni, web, place.address) for place in places}, QUERY_TIMEOUT_S)
+    statuses = call_parallel(
+        {server: partial(read_patroni, client, server.address) for server in servers}, QUERY_TIMEOUT_S
+    )
     times = [
         result.replayed_at for result in statuses.values() if not isinstance(result, Unknown) and result.replayed_at
     ]
-    if not times or len(times) < len(places):
+    if not times or len(times) < len(servers):
         return None
     if hosts is None:
         return DataLossEstimate(min(times))
     argv = ("sh", "-c", f"{POSTGRESQL_PATHS_SCRIPT}set -- $data/pg_wal $bin/pg_waldump; {COUNT_ROWS_SCRIPT}")
     counts = call_parallel(
-        {place.service: partial(hosts.run, place.host, argv, QUERY_TIMEOUT_S) for place in places}, QUERY_TIMEOUT_S
+        {server.service: partial(hosts.run, server.name, argv, QUERY_TIMEOUT_S) for server in servers}, QUERY_TIMEOUT_S
     )
     rates = [None if isinstance(result, Unknown) else parse_write_rate(result) for result in counts.values()]
     return DataLossEstimate(min(times), None if None in rates else sum(filter(None, rates)))

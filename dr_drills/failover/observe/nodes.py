@@ -36,8 +36,8 @@ def find_leader_status(cluster: PatroniCluster, statuses: PatroniStatuses) -> Pa
     """Return the status of a cluster's leader; None unless exactly one server claims that role."""
     leading = [
         status
-        for place in cluster.places
-        if derive_role(status := statuses.get(place.host)) in {NodeRole.PRIMARY, NodeRole.STANDBY_LEADER}
+        for server in cluster.servers
+        if derive_role(status := statuses.get(server.name)) in {NodeRole.PRIMARY, NodeRole.STANDBY_LEADER}
     ]
     return leading[0] if len(leading) == 1 and isinstance(leading[0], PatroniReading) else None
 
@@ -50,36 +50,36 @@ def get_wal_position(status: PatroniReading) -> int | None:
 def collect_wal_positions(database: DatabaseTopology, statuses: PatroniStatuses) -> dict[str, int]:
     """Return the WAL position of each cluster's leader and the replay position of each standby."""
     leaders = {cluster.scope: find_leader_status(cluster, statuses) for cluster in database.clusters}
-    found = {scope: get_wal_position(status) for scope, status in leaders.items() if status}
-    found |= {host: status.replayed for host, status in statuses.items() if isinstance(status, PatroniReading)}
-    return {scope: at for scope, at in found.items() if at is not None}
+    positions = {scope: get_wal_position(status) for scope, status in leaders.items() if status}
+    positions |= {host: status.replayed for host, status in statuses.items() if isinstance(status, PatroniReading)}
+    return {scope: at for scope, at in positions.items() if at is not None}
 
 
 def build_node_view(
     database: DatabaseTopology, site: str, statuses: PatroniStatuses, before: WalPositions
 ) -> ObservedNode:
     """Return the role and replication state of a site's database."""
-    places = database.list_hosts_at(site)
-    if not places:
+    servers = database.list_hosts_at(site)
+    if not servers:
         return ObservedNode(NodeRole.UNKNOWN, Tristate.UNKNOWN, Tristate.UNKNOWN)
-    roles = {derive_role(statuses.get(place.host)) for place in places}
+    roles = {derive_role(statuses.get(server.name)) for server in servers}
     role = next(role for role in ROLE_PRECEDENCE if role in roles)
     own_cluster = database.city if site in database.city_sites else database.dr
     assert own_cluster is not None
-    streaming = tristate_all(_is_streaming(database, own_cluster, place, statuses, before) for place in places)
+    streaming = tristate_all(_is_streaming(database, own_cluster, server, statuses, before) for server in servers)
     other = next((cluster for cluster in database.clusters if cluster is not own_cluster), None)
-    return ObservedNode(role, streaming, tristate_all(_has_replayed_all(place, other, statuses) for place in places))
+    return ObservedNode(role, streaming, tristate_all(_has_replayed_all(server, other, statuses) for server in servers))
 
 
 def _is_streaming(
     database: DatabaseTopology,
     own_cluster: PatroniCluster,
-    place: Host,
+    server: Host,
     statuses: PatroniStatuses,
     before: WalPositions,
 ) -> Tristate:
     """Return whether a server's replay keeps up with its upstream, judged by WAL positions and not by its own state."""
-    status = statuses.get(place.host)
+    status = statuses.get(server.name)
     if derive_role(status) is NodeRole.PRIMARY:
         return Tristate.YES
     source = _find_upstream(database, own_cluster, status, statuses)
@@ -95,7 +95,7 @@ def _is_streaming(
     if (
         now is not None
         and now - status.replayed <= CAUGHT_UP_LAG_BYTES
-        and status.replayed > before.get(place.host, status.replayed)
+        and status.replayed > before.get(server.name, status.replayed)
     ):
         return Tristate.YES
     return to_tristate(None if scope not in before else status.replayed >= before[scope])
@@ -111,13 +111,13 @@ def _find_upstream(
     clusters: Iterable[PatroniCluster] = (own_cluster,)
     if derive_role(status) is NodeRole.STANDBY_LEADER:
         clusters = (cluster for cluster in database.clusters if cluster is not own_cluster)
-    found = ((cluster.scope, leader) for cluster in clusters if (leader := find_leader_status(cluster, statuses)))
-    return next(found, None)
+    upstreams = ((cluster.scope, leader) for cluster in clusters if (leader := find_leader_status(cluster, statuses)))
+    return next(upstreams, None)
 
 
-def _has_replayed_all(place: Host, other: PatroniCluster | None, statuses: PatroniStatuses) -> Tristate:
+def _has_replayed_all(server: Host, other: PatroniCluster | None, statuses: PatroniStatuses) -> Tristate:
     """Return whether a server has replayed all WAL of the other cluster, and that cluster has stopped writing."""
-    status = statuses.get(place.host)
+    status = statuses.get(server.name)
     leader = find_leader_status(other, statuses) if other else None
     if not isinstance(status, PatroniReading) or leader is None or status.replayed is None:
         return Tristate.UNKNOWN

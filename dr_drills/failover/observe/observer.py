@@ -44,23 +44,23 @@ class ClusterObserver:
         self,
         fleet: Fleet,
         keys: ProbeCredentials,
-        borders: SiteFencer | None = None,
+        fencer: SiteFencer | None = None,
         evidence: dict[str, StepEvidence] | None = None,
         seconds: float = POLL_TIMEOUT_S,
     ) -> None:
         self.fleet = Fleet(fleet.running(*POLLED_COMPONENTS))
         self.databases = find_databases(self.fleet)
-        self.borders, self.seconds = borders, seconds
+        self.fencer, self.seconds = fencer, seconds
         self.evidence = {} if evidence is None else evidence
-        self._web = ProbeClient(keys, seconds * CALL_TIMEOUT_FRACTION)
+        self._client = ProbeClient(keys, seconds * CALL_TIMEOUT_FRACTION)
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False
         """Returns whether all site observers find a site unreachable; its hosts are then not waited for."""
-        self._sites = {name: host.site for host in self.fleet.hosts for name in (host.host, host.address)}
+        self._sites = {name: host.site for host in self.fleet.hosts for name in (host.name, host.address)}
         # A host that responded last time gets the full timeout, so that a busy primary is not taken for unreachable.
         self._hosts, self._stores, self._members = (
             AdaptivePoller(seconds, self._is_target_unreachable) for _ in range(3)
         )
-        self._database_hosts = {host.host for host in self.fleet.running(Component.PATRONI)}
+        self._database_hosts = {host.name for host in self.fleet.running(Component.PATRONI)}
         self._serving: set[str] = set()
         self._before: dict[str, WalPositions] = {}
         self._last: dict[str, ClusterState] = {}
@@ -106,16 +106,21 @@ class ClusterObserver:
     def _poll_sources(self) -> Mapping[str, Any]:
         clusters = tuple(cluster for database in self.databases.values() for cluster in database.clusters)
         calls: dict[str, Callable[[], Any]] = {
-            "readings": partial(probe_fleet, self.fleet, self._web, self.seconds, self._poll_hosts, READERS),
+            "readings": partial(probe_fleet, self.fleet, self._client, self.seconds, self._poll_hosts, READERS),
             "keys": partial(
-                read_from_all_members, self._web, clusters, self.seconds, self._stores, self._list_trusted_addresses()
+                read_from_all_members,
+                self._client,
+                clusters,
+                self.seconds,
+                self._stores,
+                self._list_trusted_addresses(),
             ),
         }
         if self._without_quorum:
-            target = partial(read_from_all_members, self._web, self._without_quorum, self.seconds, self._members)
+            target = partial(read_from_all_members, self._client, self._without_quorum, self.seconds, self._members)
             calls["records"] = partial(target, alone=True)
-        if self.borders:
-            calls["fences"] = self.borders.read_fences
+        if self.fencer:
+            calls["fences"] = self.fencer.read_fences
         return call_parallel(calls, self.seconds + TIMEOUT_MARGIN_S)
 
     def _list_trusted_addresses(self) -> frozenset[str]:
@@ -124,7 +129,7 @@ class ClusterObserver:
         return frozenset(
             host.etcd.address
             for name, database in self.databases.items()
-            for host in database.city.members
+            for host in database.city.etcd_hosts
             if host.site == forced.get(name)
         )
 
@@ -138,7 +143,7 @@ class ClusterObserver:
             for database in self.databases.values()
             if not isinstance(keys.get(database.city.scope), PatroniKeys)
         )
-        fences = results["fences"] if self.borders else build_unfenced_status(self.fleet)
+        fences = results["fences"] if self.fencer else build_unfenced_status(self.fleet)
         fences = None if isinstance(fences, Unknown) else fences
         states = build_cluster_states(
             self.fleet, PollSnapshot(readings, keys, fences, dict(self.evidence), self._before, records)

@@ -80,30 +80,36 @@ def join_texts(texts: Sequence[Text]) -> Text:
     return Text("; ".join(text.en for text in texts), "；".join(text.zh for text in texts))
 
 
-def read_replays(web: ProbeClient, places: Sequence[Host]) -> dict[str, ReplayStatus]:
+def read_replays(client: ProbeClient, servers: Sequence[Host]) -> dict[str, ReplayStatus]:
     """Return the replay of each standby among the servers that answer."""
-    answers = call_parallel({place.host: partial(_read_status, web, place) for place in places}, RESPONSE_TIMEOUT_S)
+    answers = call_parallel(
+        {server.name: partial(_read_status, client, server) for server in servers}, RESPONSE_TIMEOUT_S
+    )
     documents = {host: answer for host, answer in answers.items() if not isinstance(answer, Unknown)}
     readings = {host: parse_patroni_status(document, datetime.now(UTC)) for host, document in documents.items()}
-    written = [one.written for one in readings.values() if one.written]
-    newest = max(written or [max(one.received or 0, one.replayed or 0) for one in readings.values()], default=0)
+    written = [reading.written for reading in readings.values() if reading.written]
+    newest = max(
+        written or [max(reading.received or 0, reading.replayed or 0) for reading in readings.values()], default=0
+    )
     return {
-        host: ReplayStatus(one.replayed, max(0, newest - one.replayed), bool(documents[host]["xlog"].get("paused")))
-        for host, one in readings.items()
-        if one.replayed is not None
+        host: ReplayStatus(
+            reading.replayed, max(0, newest - reading.replayed), bool(documents[host]["xlog"].get("paused"))
+        )
+        for host, reading in readings.items()
+        if reading.replayed is not None
     }
 
 
-def _read_status(web: ProbeClient, place: Host) -> dict[str, Any]:
-    return dict(web.get(f"https://{place.address}:{PORT}/patroni").parse_json())
+def _read_status(client: ProbeClient, server: Host) -> dict[str, Any]:
+    return dict(client.get(f"https://{server.address}:{PORT}/patroni").parse_json())
 
 
 def take_sample(
-    web: ProbeClient, hosts: CommandRunner | None, places: Sequence[Host], watched: Sequence[Host]
+    client: ProbeClient, hosts: CommandRunner | None, servers: Sequence[Host], watched: Sequence[Host]
 ) -> ProgressSample:
     """Return a sample of the `watched` servers; all `places` of the service are read to find their lag."""
-    names = [place.host for place in watched]
-    probes: dict[str, Callable[[], Any]] = {"": partial(read_replays, web, places)}
+    names = [server.name for server in watched]
+    probes: dict[str, Callable[[], Any]] = {"": partial(read_replays, client, servers)}
     if hosts is not None:
         probes |= {
             host: partial(hosts.run, host, build_script_command("activity"), RESPONSE_TIMEOUT_S) for host in names
@@ -162,8 +168,10 @@ class ProgressWatch:
     def describe_stall(self) -> Text:
         """Return which standbys are paused or far behind; empty when none is."""
         replays = self._last.replays.items()
-        found = [replay.describe(host) for host, replay in replays if replay.paused or replay.lag > CAUGHT_UP_LAG_BYTES]
-        return join_texts(found) if found else NOTHING
+        descriptions = [
+            replay.describe(host) for host, replay in replays if replay.paused or replay.lag > CAUGHT_UP_LAG_BYTES
+        ]
+        return join_texts(descriptions) if descriptions else NOTHING
 
     def _compare_replays(self, sample: ProgressSample) -> Iterator[Text]:
         """Yield the standbys that are catching up. Merely keeping pace with a busy primary is not progress."""
@@ -193,12 +201,12 @@ class ProgressWatch:
 def watch_servers(
     keys: ProbeCredentials,
     hosts: CommandRunner | None,
-    places: Sequence[Host],
+    servers: Sequence[Host],
     watched: Sequence[Host],
     note: Callable[[Text], None],
 ) -> ProgressWatch:
     """Return a watch on some of the servers of one database service."""
-    return ProgressWatch(partial(take_sample, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, places, watched), note)
+    return ProgressWatch(partial(take_sample, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, servers, watched), note)
 
 
 def _is_working(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:

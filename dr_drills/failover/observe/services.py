@@ -14,14 +14,14 @@ class PatroniCluster:
     """One Patroni cluster: its scope, its hosts, and the addresses of its etcd members."""
 
     scope: str
-    places: tuple[Host, ...]
+    servers: tuple[Host, ...]
     etcd_addresses: tuple[str, ...]
-    members: tuple[Host, ...] = ()
+    etcd_hosts: tuple[Host, ...] = ()
     """The hosts of the etcd members, as far as they are in the inventory."""
 
     def sort_etcd_addresses(self, site: str) -> tuple[str, ...]:
         """Return the etcd addresses, those at `site` first, as they are the most likely to be reachable from it."""
-        near = {host.etcd.address for host in self.members if host.site == site}
+        near = {host.etcd.address for host in self.etcd_hosts if host.site == site}
         return tuple(sorted(self.etcd_addresses, key=lambda address: address not in near))
 
 
@@ -38,24 +38,24 @@ class DatabaseTopology:
         return (self.city, self.dr) if self.dr else (self.city,)
 
     @property
-    def places(self) -> tuple[Host, ...]:
-        return tuple(host for cluster in self.clusters for host in cluster.places)
+    def servers(self) -> tuple[Host, ...]:
+        return tuple(host for cluster in self.clusters for host in cluster.servers)
 
     @property
     def city_sites(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(host.site for host in self.city.places))
+        return tuple(dict.fromkeys(host.site for host in self.city.servers))
 
     @property
     def dr_site(self) -> str:
-        return self.dr.places[0].site if self.dr else NO_SITE
+        return self.dr.servers[0].site if self.dr else NO_SITE
 
     def list_hosts_at(self, site: str) -> tuple[Host, ...]:
         """Return the database servers at a site."""
-        return tuple(host for host in self.places if host.site == site)
+        return tuple(host for host in self.servers if host.site == site)
 
     def find_member(self, node: str) -> Host | None:
         """Return the server with this Patroni member name, or None if it does not belong to the service."""
-        return next((host for host in self.places if host.patroni.name == node), None)
+        return next((host for host in self.servers if host.patroni.name == node), None)
 
 
 def find_databases(fleet: Fleet) -> dict[str, DatabaseTopology]:
@@ -63,8 +63,8 @@ def find_databases(fleet: Fleet) -> dict[str, DatabaseTopology]:
     clusters = {scope: _build_cluster(fleet, scope, places) for scope, places in fleet.patroni_clusters().items()}
     databases: dict[str, DatabaseTopology] = {}
     for cluster in clusters.values():
-        if not cluster.places[0].patroni.is_dr_standby:
-            service = cluster.places[0].service
+        if not cluster.servers[0].patroni.is_dr_standby:
+            service = cluster.servers[0].service
             databases[service] = DatabaseTopology(service, cluster, _find_standby_cluster(clusters, service))
     return databases
 
@@ -73,7 +73,7 @@ def _find_standby_cluster(clusters: dict[str, PatroniCluster], service: str) -> 
     standbys = (
         cluster
         for cluster in clusters.values()
-        if cluster.places[0].service == service and cluster.places[0].patroni.is_dr_standby
+        if cluster.servers[0].service == service and cluster.servers[0].patroni.is_dr_standby
     )
     return next(standbys, None)
 

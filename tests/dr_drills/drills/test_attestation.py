@@ -28,8 +28,8 @@ def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.setenv("LOGNAME", "lin.wei")
     lines = []
     for who in ("chen.jing", "lin.wei"):
-        words = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", str(tmp_path / who)]
-        subprocess.run(words, check=True, timeout=20)
+        argv = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", str(tmp_path / who)]
+        subprocess.run(argv, check=True, timeout=20)
         lines.append(f"{who} {(tmp_path / f'{who}.pub').read_text(encoding='utf-8')}")
     (tmp_path / "city.yaml").write_text(city.QUANZHOU.read_text(encoding="utf-8"), encoding="utf-8")
     (tmp_path / "city.approvers").write_text("".join(lines), encoding="utf-8")
@@ -37,14 +37,14 @@ def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return SimpleNamespace(path=tmp_path / "city.yaml", cloud=city.cloud(), home=home)
 
 
-def said(connection: Any, who: str = "chen.jing", site: str = "donghai") -> Path:
+def attest(connection: Any, who: str = "chen.jing", site: str = "donghai") -> Path:
     folder = cast("Path", connection.path.parent)
     return sign_attestation(connection.path, site, who, folder / who, folder)
 
 
 def test_valid_attestation_proves_site_is_off(connection: Any) -> None:
     """The proof names the signer and covers only that site."""
-    proofs = verify_attestations(connection, (said(connection),))
+    proofs = verify_attestations(connection, (attest(connection),))
 
     assert {site: (proof.kind, proof.by) for site, proof in proofs.items()} == {
         "donghai": (OffProofKind.PERSON, "chen.jing")
@@ -55,7 +55,7 @@ def test_valid_attestation_proves_site_is_off(connection: Any) -> None:
 def test_attestation_signed_by_operator_is_rejected(connection: Any) -> None:
     """A second person must confirm that the site is off."""
     with raises_code(GateRefused, "attestation-rejected", "operator"):
-        verify_attestations(connection, (said(connection, "lin.wei"),))
+        verify_attestations(connection, (attest(connection, "lin.wei"),))
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_expired_or_mismatched_attestation_is_rejected(
     connection: Any, changes: dict[str, str], code: str, detail: str
 ) -> None:
     """The signature is valid, but the time, the cloud or the signer is wrong."""
-    file = said(connection)
+    file = attest(connection)
     text = replace(PowerOffAttestation.parse(read_approval(file).statement), **changes).text
     file.write_text(Approval(text, sign_text(text, connection.path.parent / "chen.jing")).text, encoding="utf-8")
 
@@ -84,7 +84,7 @@ def test_expired_or_mismatched_attestation_is_rejected(
 
 def test_attestation_edited_after_signing_is_rejected(connection: Any) -> None:
     """Changing the site breaks the signature, and an empty statement is malformed."""
-    file = said(connection)
+    file = attest(connection)
     file.write_text(file.read_text(encoding="utf-8").replace("donghai", "anxi"), encoding="utf-8")
     with raises_code(GateRefused, "approval-signature-invalid"):
         verify_attestations(connection, (file,))
@@ -97,4 +97,4 @@ def test_attestation_edited_after_signing_is_rejected(connection: Any) -> None:
 def test_attestation_for_unknown_site_is_refused(connection: Any) -> None:
     """A misspelled site is reported before anything is signed."""
     with raises_code(WrongUsage, "site-unknown"):
-        said(connection, site="donghia")
+        attest(connection, site="donghia")

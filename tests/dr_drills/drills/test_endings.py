@@ -21,7 +21,7 @@ from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.console import Console
 from govcloud.errors import OutsideFailed
 from govcloud.interrupts import SIGNALS, allow_interrupts, install_signal_handlers
-from tests.dr_drills.drills.stand import CITY_LOST, RUN, Stand, stand
+from tests.dr_drills.drills.simulated_cloud import CITY_LOST, RUN, SimulatedCloud, build_cloud
 from tests.dr_drills.error_codes import raises_code
 
 PHASES = (
@@ -33,7 +33,7 @@ BROKEN = PHASES[3:9]
 INTERRUPTED = 130
 
 
-def drill(folder: Path, tell: Callable[[Event], None]) -> int:
+def run_in_child(folder: Path, tell: Callable[[Event], None]) -> int:
     """Run a drill in a child process, as the command line does, and return how it ended."""
     folder.mkdir()
     child = os.fork()
@@ -43,9 +43,9 @@ def drill(folder: Path, tell: Callable[[Event], None]) -> int:
             for number in SIGNALS:
                 signal.signal(number, signal.SIG_DFL)
             install_signal_handlers()
-            cloud = stand(folder, CITY_LOST)
+            cloud = build_cloud(folder, CITY_LOST)
             with allow_interrupts(0), cloud.begin(CITY_LOST) as journal:
-                cloud.rehearse(CITY_LOST, journal, tell)
+                cloud.run_drill(CITY_LOST, journal, tell)
             code = 0
         except KeyboardInterrupt:
             code = INTERRUPTED
@@ -56,13 +56,13 @@ def drill(folder: Path, tell: Callable[[Event], None]) -> int:
 
 def assert_undone(folder: Path) -> None:
     events = read_events(folder / RUN)
-    assert not Stand.again(folder).in_force()
+    assert not SimulatedCloud.load(folder).in_force()
     assert has_run_ended(events)
     assert not list_unhealed_faults(events)
     assert verify_journal((folder / RUN / JOURNAL).read_bytes(), read_head(folder / RUN / HEAD)) == ()
 
 
-def sent_from(phase: str, number: signal.Signals) -> Callable[[Event], None]:
+def signal_from_phase(phase: str, number: signal.Signals) -> Callable[[Event], None]:
     """Return a listener that signals its own process when a phase begins, and at every later event."""
     begun = False
 
@@ -79,15 +79,15 @@ def sent_from(phase: str, number: signal.Signals) -> Callable[[Event], None]:
 def test_signal_in_any_phase_leaves_no_active_fault(tmp_path: Path, number: signal.Signals) -> None:
     """Repeated signals do not interrupt healing."""
     for phase in PHASES:
-        assert drill(tmp_path / phase, sent_from(phase, number)) == INTERRUPTED, phase
+        assert run_in_child(tmp_path / phase, signal_from_phase(phase, number)) == INTERRUPTED, phase
         assert_undone(tmp_path / phase)
 
 
 def test_sigkill_leaves_fault_active(tmp_path: Path) -> None:
     """This control case shows that these phases have a fault to heal."""
     for phase in BROKEN:
-        assert drill(tmp_path / phase, sent_from(phase, signal.SIGKILL)) == -signal.SIGKILL
-        assert Stand.again(tmp_path / phase).in_force()
+        assert run_in_child(tmp_path / phase, signal_from_phase(phase, signal.SIGKILL)) == -signal.SIGKILL
+        assert SimulatedCloud.load(tmp_path / phase).in_force()
         assert list_unhealed_faults(read_events(tmp_path / phase / RUN))
 
 
@@ -105,7 +105,7 @@ def test_signal_during_event_write_leaves_journal_intact(tmp_path: Path, monkeyp
     monkeypatch.setattr(os, "fsync", sync)
     for before in range(7):
         written = before
-        assert drill(tmp_path / str(before), lambda _: None) == INTERRUPTED
+        assert run_in_child(tmp_path / str(before), lambda _: None) == INTERRUPTED
         assert_undone(tmp_path / str(before))
 
 
@@ -113,15 +113,15 @@ def test_signal_during_event_write_leaves_journal_intact(tmp_path: Path, monkeyp
 def test_closed_terminal_leaves_no_active_fault(tmp_path: Path, phase: str) -> None:
     """The kernel sends SIGHUP, and all later output fails with EIO."""
     ours, theirs = pty.openpty()
-    told: list[DrillProgressPrinter] = []
+    result: list[DrillProgressPrinter] = []
 
     def tell(event: Event) -> None:
-        if not told:
+        if not result:
             os.setsid()
             os.close(ours_again)
             os.close(os.open(os.ttyname(theirs), os.O_RDWR))  # Makes it the controlling terminal.
-            told.append(DrillProgressPrinter(Console("en", err=os.fdopen(theirs, "w")), lambda: None))
-        told[0].print_event(event)
+            result.append(DrillProgressPrinter(Console("en", err=os.fdopen(theirs, "w")), lambda: None))
+        result[0].print_event(event)
         if event.data.get("phase") == phase:
             signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})  # It could arrive before the wait starts.
             os.kill(os.getppid(), signal.SIGUSR1)
@@ -133,7 +133,7 @@ def test_closed_terminal_leaves_no_active_fault(tmp_path: Path, phase: str) -> N
     ours_again = ours
     before = signal.signal(signal.SIGUSR1, lambda *_: os.close(ours))
     try:
-        code = drill(tmp_path / phase, tell)
+        code = run_in_child(tmp_path / phase, tell)
     finally:
         signal.signal(signal.SIGUSR1, before)
         os.close(theirs)
@@ -145,7 +145,7 @@ def test_closed_terminal_leaves_no_active_fault(tmp_path: Path, phase: str) -> N
 @pytest.mark.parametrize("taken", [False, True], ids=["with its reserve", "of which others took the reserve"])
 def test_full_disk_leaves_no_active_fault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, taken: bool) -> None:
     """The drill stops with an error, and records its healing in the reserved space."""
-    cloud, real = stand(tmp_path, CITY_LOST), os.write
+    cloud, real = build_cloud(tmp_path, CITY_LOST), os.write
 
     def write(file: int, raw: bytes) -> int:
         if cloud.full and (taken or (tmp_path / RUN / RESERVE_FILE).exists()):
@@ -158,7 +158,7 @@ def test_full_disk_leaves_no_active_fault(tmp_path: Path, monkeypatch: pytest.Mo
     cloud.full, cloud.after_act = False, fill
     monkeypatch.setattr("dr_drills.evidence.journal.local.os.write", write)
     with cloud.begin(CITY_LOST) as journal, raises_code(OutsideFailed, "state-unwritable", "disk is full"):
-        cloud.rehearse(CITY_LOST, journal)
+        cloud.run_drill(CITY_LOST, journal)
 
     assert not cloud.in_force()
     assert bool(list_unhealed_faults(read_events(tmp_path / RUN))) is taken

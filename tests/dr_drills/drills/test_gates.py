@@ -34,9 +34,9 @@ from govcloud.home import StateDirectory, get_state_directory
 from lab.layout import resolve_layout
 from lab.up import plan_sites
 from tests.dr_drills import city
-from tests.dr_drills.drills.stand import CITY_LOST, FAST, script
+from tests.dr_drills.drills.simulated_cloud import CITY_LOST, FAST, build_scenario
 from tests.dr_drills.error_codes import raises_code
-from tests.dr_drills.evidence.approvals.conftest import keys, public
+from tests.dr_drills.evidence.approvals.conftest import keys, read_public_key
 from topology.load import load_cloud, read
 from topology.model import Cloud
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
@@ -47,7 +47,7 @@ NAME = "gatetown"
 
 
 @dataclass(frozen=True)
-class Opened:
+class FakeConnection:
     """The fields of a `CloudConnection` that the gates read."""
 
     path: Path
@@ -58,7 +58,7 @@ class Opened:
 
 
 @pytest.fixture
-def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
+def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeConnection:
     """Quanzhou under a name that no lab has, operated by lin.wei, with an approvers file that lists chen.jing."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("HOME", str(tmp_path))
@@ -70,7 +70,7 @@ def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", str(key)], check=True, timeout=20)
     public = (tmp_path / "key.pub").read_text(encoding="utf-8")
     (tmp_path / "city.approvers").write_text(f"chen.jing {public}", encoding="utf-8")
-    return Opened(
+    return FakeConnection(
         topology,
         load_cloud(topology),
         read(topology).digest,
@@ -78,32 +78,32 @@ def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     )
 
 
-def world() -> ClusterState:
+def healthy_state() -> ClusterState:
     roles = {"a": NodeRole.PRIMARY, "b": NodeRole.STANDBY, "c": NodeRole.STANDBY_LEADER}
     nodes = {site: ObservedNode(role) for site, role in roles.items()}
     sites = {site: ObservedSite() for site in roles}
     return ClusterState(sites, nodes, city=("a", "b"), dr="c", holder="a", copies=frozenset({"b"}))
 
 
-def planned(connection: Opened, script: ResolvedScenario = CITY_LOST) -> Any:
-    steps = predict_steps(script, {"citizen-db": world()})
-    digest = compute_plan_digest(script, [one.document() for one in steps], connection.digest)
-    return PlannedDrill(cast("Any", connection), script, steps, digest)
+def plan_drill(connection: FakeConnection, resolved: ResolvedScenario = CITY_LOST) -> Any:
+    steps = predict_steps(resolved, {"citizen-db": healthy_state()})
+    digest = compute_plan_digest(resolved, [one.document() for one in steps], connection.digest)
+    return PlannedDrill(cast("Any", connection), resolved, steps, digest)
 
 
-def approved(connection: Opened, plan: str, who: str = "chen.jing") -> Path:
+def write_approval(connection: FakeConnection, plan: str, who: str = "chen.jing") -> Path:
     to = connection.path.parent / f"{who}.approval"
     return approve_plan(connection.path, plan, who, connection.path.parent / "key", to, lambda _: None)[0]
 
 
-def begun(connection: Opened, script: ResolvedScenario = CITY_LOST, **approval: Any) -> RecordedRun:
+def begin_run(connection: FakeConnection, resolved: ResolvedScenario = CITY_LOST, **approval: Any) -> RecordedRun:
     """Return a run that was interrupted after its start, and after its approval if one is given."""
-    found, folder = planned(connection, script), get_drills_directory(connection.home)
-    steps = [one.document() for one in found.steps]
+    drill, folder = plan_drill(connection, resolved), get_drills_directory(connection.home)
+    steps = [one.document() for one in drill.steps]
     facts = {
-        "script": script.document(),
+        "script": resolved.document(),
         "steps": steps,
-        "plan_sha256": found.digest,
+        "plan_sha256": drill.digest,
         "topology_sha256": connection.digest,
     }
     with Journal.begin(folder / "run-1", "run-1", facts) as journal:
@@ -112,83 +112,83 @@ def begun(connection: Opened, script: ResolvedScenario = CITY_LOST, **approval: 
     return find_run(folder, "run-1")
 
 
-def test_valid_approval_allows_data_loss_steps(connection: Opened) -> None:
+def test_valid_approval_allows_data_loss_steps(connection: FakeConnection) -> None:
     """Both the approval and --allow-data-loss are required."""
-    found = planned(connection)
-    file = approved(connection, found.digest)
-    consents = check_start_approvals(found, file, allow_data_loss=True)
+    drill = plan_drill(connection)
+    file = write_approval(connection, drill.digest)
+    approvals = check_start_approvals(drill, file, allow_data_loss=True)
 
-    assert consents.allows_data_loss_steps
-    assert consents.agreement is not None
-    assert consents.agreement.who == "chen.jing"
+    assert approvals.allows_data_loss_steps
+    assert approvals.approval is not None
+    assert approvals.approval.who == "chen.jing"
     with raises_code(GateRefused, "approval-required"):
-        check_start_approvals(found, file, allow_data_loss=False)
+        check_start_approvals(drill, file, allow_data_loss=False)
     with raises_code(GateRefused, "approval-required"):
-        check_start_approvals(found, None, allow_data_loss=True)
+        check_start_approvals(drill, None, allow_data_loss=True)
 
 
-def test_approval_in_directory_is_found_by_plan_digest(connection: Opened) -> None:
+def test_approval_in_directory_is_found_by_plan_digest(connection: FakeConnection) -> None:
     """Approvals of other plans and unrelated files in the directory are ignored."""
-    found, folder = planned(connection), connection.path.parent / "approvals"
+    drill, folder = plan_drill(connection), connection.path.parent / "approvals"
     folder.mkdir()
     (folder / "notes.txt").write_text("call chen.jing", encoding="utf-8")
-    approved(connection, "e" * 64).rename(folder / "other.approval")
+    write_approval(connection, "e" * 64).rename(folder / "other.approval")
     with raises_code(GateRefused, "approval-required"):
-        check_start_approvals(found, folder, allow_data_loss=True)
-    approve_plan(connection.path, found.digest, "chen.jing", connection.path.parent / "key", folder, lambda _: None)
-    consents = check_start_approvals(found, folder, allow_data_loss=True)
+        check_start_approvals(drill, folder, allow_data_loss=True)
+    approve_plan(connection.path, drill.digest, "chen.jing", connection.path.parent / "key", folder, lambda _: None)
+    approvals = check_start_approvals(drill, folder, allow_data_loss=True)
 
-    assert consents.agreement is not None
-    assert consents.agreement.approval.parsed_statement.plan_sha256 == found.digest
+    assert approvals.approval is not None
+    assert approvals.approval.approval.parsed_statement.plan_sha256 == drill.digest
     assert len(list(folder.iterdir())) == 3
 
 
-def test_approval_for_other_topology_is_refused(connection: Opened) -> None:
+def test_approval_for_other_topology_is_refused(connection: FakeConnection) -> None:
     """A changed topology gives the same scenario a different plan digest."""
-    found = planned(connection)
-    file = approved(connection, found.digest)
-    other = planned(replace(connection, digest="e" * 64))
+    drill = plan_drill(connection)
+    file = write_approval(connection, drill.digest)
+    other = plan_drill(replace(connection, digest="e" * 64))
 
-    assert other.digest != found.digest
+    assert other.digest != drill.digest
     with raises_code(GateRefused, "approval-rejected", "different plan"):
         check_start_approvals(other, file, allow_data_loss=True)
 
 
-def test_approval_by_operator_is_refused(connection: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_approval_by_operator_is_refused(connection: FakeConnection, monkeypatch: pytest.MonkeyPatch) -> None:
     """The operator is recognised by name, and by the keys in ~/.ssh."""
-    found = planned(connection)
-    file = approved(connection, found.digest)
+    drill = plan_drill(connection)
+    file = write_approval(connection, drill.digest)
     (connection.path.parent / ".ssh").mkdir()
     (connection.path.parent / ".ssh" / "mine.pub").write_bytes((connection.path.parent / "key.pub").read_bytes())
     with raises_code(GateRefused, "approval-rejected", "own keys"):
-        check_start_approvals(found, file, allow_data_loss=True)
+        check_start_approvals(drill, file, allow_data_loss=True)
     monkeypatch.setenv("LOGNAME", "chen.jing")
     with raises_code(GateRefused, "approval-rejected", "signer"):
-        check_start_approvals(found, file, allow_data_loss=True)
+        check_start_approvals(drill, file, allow_data_loss=True)
 
 
-def test_recorded_approval_is_valid_only_for_its_run(connection: Opened) -> None:
+def test_recorded_approval_is_valid_only_for_its_run(connection: FakeConnection) -> None:
     """It is accepted when that run resumes, and refused for a new run."""
-    file = approved(connection, planned(connection).digest)
+    file = write_approval(connection, plan_drill(connection).digest)
     kept = json.loads(file.read_text(encoding="utf-8"))
-    run = begun(connection, **kept)
+    run = begin_run(connection, **kept)
 
     assert check_resume_approvals(cast("Any", connection), run, None).allows_data_loss_steps
     with raises_code(GateRefused, "approval-rejected", "another run"):
-        check_start_approvals(planned(connection), file, allow_data_loss=True)
+        check_start_approvals(plan_drill(connection), file, allow_data_loss=True)
 
 
-def test_tampered_approval_in_journal_is_refused(connection: Opened) -> None:
+def test_tampered_approval_in_journal_is_refused(connection: FakeConnection) -> None:
     """The signature is verified again when the run resumes."""
-    file = approved(connection, planned(connection).digest)
+    file = write_approval(connection, plan_drill(connection).digest)
     kept = json.loads(file.read_text(encoding="utf-8"))
-    run = begun(connection, **{**kept, "statement": kept["statement"].replace("chen.jing", "chen.jin")})
+    run = begin_run(connection, **{**kept, "statement": kept["statement"].replace("chen.jing", "chen.jin")})
 
     with raises_code(GateRefused, "approval-signature-invalid"):
         check_resume_approvals(cast("Any", connection), run, None)
 
 
-class Broken:
+class EtcdWithoutQuorum:
     """A fake etcd without quorum. `signed` and `facts` record the arguments of the break-glass request."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -206,19 +206,19 @@ class Broken:
 
 
 def test_break_glass_counts_distinct_signers_and_refuses_operator(
-    connection: Opened, keys: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
+    connection: FakeConnection, keys: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A person with two keys counts once."""
     lines = {"li.na": "li.na", "li.na@office": "other", "lin.wei": "lin.wei"}
     with (connection.path.parent / "city.approvers").open("a", encoding="utf-8") as file:
-        file.writelines(f"{who} {public(keys(key))}\n" for who, key in lines.items())
-    broken, city = Broken(monkeypatch), cast("Any", connection)
+        file.writelines(f"{who} {read_public_key(keys(key))}\n" for who, key in lines.items())
+    broken, city = EtcdWithoutQuorum(monkeypatch), cast("Any", connection)
 
     def signed(who: str) -> Path:
         to = connection.path.parent / f"{who}.approval"
         return approve_plan(connection.path, "d" * 64, who, keys(lines[who]), to, lambda _: None)[0]
 
-    honest = [approved(connection, "d" * 64), signed("li.na")]
+    honest = [write_approval(connection, "d" * 64), signed("li.na")]
     authorize_break_glass(city, get_drills_directory(connection.home), "run-1", honest)
     assert [one.who for one in broken.signed] == ["chen.jing", "li.na"]
     assert [one["who"] for one in broken.facts["signatures"]] == ["chen.jing", "li.na"]
@@ -231,7 +231,7 @@ def test_break_glass_counts_distinct_signers_and_refuses_operator(
     assert refused.value.where == "lin.wei"
 
 
-def test_anonymous_root_cannot_run_data_loss_plan(connection: Opened, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_anonymous_root_cannot_run_data_loss_plan(connection: FakeConnection, monkeypatch: pytest.MonkeyPatch) -> None:
     """Plans that cannot lose data are still allowed."""
     for name in ("LOGNAME", "USER", "LNAME", "USERNAME"):
         monkeypatch.setenv(name, "root")
@@ -240,18 +240,18 @@ def test_anonymous_root_cannot_run_data_loss_plan(connection: Opened, monkeypatc
     monkeypatch.setattr("os.getuid", lambda: 0)
 
     with raises_code(GateRefused, "operator-anonymous"):
-        check_start_approvals(planned(connection), None, allow_data_loss=True)
-    assert check_start_approvals(planned(connection, FAST), None, allow_data_loss=False).operator == "root"
+        check_start_approvals(plan_drill(connection), None, allow_data_loss=True)
+    assert check_start_approvals(plan_drill(connection, FAST), None, allow_data_loss=False).operator == "root"
 
 
-def test_unapproved_run_resumes_without_data_loss_steps(connection: Opened) -> None:
+def test_unapproved_run_resumes_without_data_loss_steps(connection: FakeConnection) -> None:
     """Resuming does not imply an approval."""
-    assert not check_resume_approvals(cast("Any", connection), begun(connection), None).allows_data_loss_steps
+    assert not check_resume_approvals(cast("Any", connection), begin_run(connection), None).allows_data_loss_steps
 
 
-def test_run_with_stale_plan_cannot_resume(connection: Opened) -> None:
+def test_run_with_stale_plan_cannot_resume(connection: FakeConnection) -> None:
     """A different topology, plan digest or step list is refused."""
-    run = begun(connection, FAST)
+    run = begin_run(connection, FAST)
     plan = str(run.events[0].data["plan_sha256"])
     require_current_plan(run, connection.digest)
     require_current_plan(run, connection.digest, plan)
@@ -265,27 +265,27 @@ def test_run_with_stale_plan_cannot_resume(connection: Opened) -> None:
         require_current_plan(replace(run, events=(changed,)), connection.digest)
 
 
-def test_recovery_without_steps_is_refused(connection: Opened) -> None:
+def test_recovery_without_steps_is_refused(connection: FakeConnection) -> None:
     """The other site is already a synchronous standby."""
-    mending = script("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))])
+    mending = build_scenario("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))])
 
     with raises_code(GateRefused, "nothing-to-recover"):
-        require_executable_plan(planned(connection, mending), "")
+        require_executable_plan(plan_drill(connection, mending), "")
 
 
-def test_faults_without_local_lab_are_refused(connection: Opened) -> None:
+def test_faults_without_local_lab_are_refused(connection: FakeConnection) -> None:
     """A drill without faults does not need a lab."""
     with raises_code(GateRefused, "lab-required"):
-        require_lab_for_faults(planned(connection))
+        require_lab_for_faults(plan_drill(connection))
     calm = replace(
         FAST, faults=(), courses=(replace(FAST.courses[0], kind=PlanKind.SWITCHOVER, case=PlanContext((), "b")),)
     )
-    require_lab_for_faults(planned(connection, calm))
+    require_lab_for_faults(plan_drill(connection, calm))
 
 
 @pytest.mark.parametrize(("url", "refused"), [("https://keystone.example:5000/v3", True), ("", False)])
 def test_faults_are_refused_when_credentials_point_elsewhere(
-    connection: Opened, monkeypatch: pytest.MonkeyPatch, url: str, *, refused: bool
+    connection: FakeConnection, monkeypatch: pytest.MonkeyPatch, url: str, *, refused: bool
 ) -> None:
     """A clouds.yaml entry for another cloud stops the drill; a missing entry does not."""
     entries = {site.openstack: {"auth": {"auth_url": url}} for site in connection.cloud.sites.values()} if url else {}
@@ -295,7 +295,7 @@ def test_faults_are_refused_when_credentials_point_elsewhere(
     sites = plan_sites(
         connection.cloud, resolve_layout(NAME), 9, {name: n for n, name in enumerate(connection.cloud.sites)}
     )
-    here = planned(replace(connection, lab=LabAccess(cast("Any", None), lambda: sites)))
+    here = plan_drill(replace(connection, lab=LabAccess(cast("Any", None), lambda: sites)))
     if not refused:
         require_lab_for_faults(here)
         return

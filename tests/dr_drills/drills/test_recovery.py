@@ -8,20 +8,20 @@ import pytest
 
 from dr_drills.drills.recovery import observe_stable_states
 from tests.topology.planning.sites import OPERATOR
-from tests.topology.planning.truth import Truth
+from tests.topology.planning.truth import SimulatedCloud
 from topology.planning.cluster_state import NodeRole, Tristate
 from topology.planning.recovery import diagnose_service
 
 
 def test_slow_primary_is_not_considered_lost():
     """Polling continues although two observations in a row show no primary."""
-    well = Truth().observe(OPERATOR)
+    well = SimulatedCloud().observe(OPERATOR)
     slow = well.with_nodes({well.holder: NodeRole.UNKNOWN})
-    worlds = iter({"db": world} for world in (slow, slow, well, well))
-    opened = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), borders=None)
+    worlds = iter({"db": state} for state in (slow, slow, well, well))
+    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), borders=None)
 
     assert diagnose_service(slow).situation == "nobody-leads"
-    assert diagnose_service(observe_stable_states(opened, lambda _: None)["db"]).is_healthy
+    assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).is_healthy
 
 
 @pytest.mark.parametrize(
@@ -34,8 +34,8 @@ def test_slow_primary_is_not_considered_lost():
 )
 def test_unreachable_host_does_not_indicate_fence(hosts, situation):
     """A fence that only some hosts report still counts."""
-    world = Truth().observe(OPERATOR).with_site("a", fenced=Tristate.UNKNOWN)
+    state = SimulatedCloud().observe(OPERATOR).with_site("a", fenced=Tristate.UNKNOWN)
     borders = SimpleNamespace(read_fences=lambda: {"a": hosts})
-    opened = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": world}), borders=borders)
+    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": state}), borders=borders)
 
-    assert diagnose_service(observe_stable_states(opened, lambda _: None)["db"]).situation == situation
+    assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).situation == situation

@@ -89,17 +89,17 @@ def test_verify_exits_3_when_journal_has_no_replicas(facts: dict[str, object], r
 
 def test_fetch_without_quorum_reports_runs_known_to_one_member(trio: Trio, tmp_path: Path) -> None:
     """Missing quorum neither blocks healing nor counts as "no open runs"."""
-    told: list[Text] = []
+    result: list[Text] = []
     Journal.begin(tmp_path / "lost" / RUN, RUN, {"cloud": CLOUD}, targets=trio.elsewhere()).close()
     trio.stop(0, 1)
 
-    unasked = fetch_open_runs(trio.elsewhere(), tmp_path / "new", "", told.append)
+    unasked = fetch_open_runs(trio.elsewhere(), tmp_path / "new", "", result.append)
 
-    assert ["cannot fetch" in text.en for text in told] == [True]
+    assert ["cannot fetch" in text.en for text in result] == [True]
     assert unasked is not None
     assert unasked.remembered == (RUN,)
     assert f"govcloud drill resume TOPOLOGY {RUN} --break-glass" in unasked.build_error().fix.en
-    assert fetch_open_runs(replace(trio.elsewhere(), quorum=None), tmp_path, "", told.append) is None
+    assert fetch_open_runs(replace(trio.elsewhere(), quorum=None), tmp_path, "", result.append) is None
 
 
 def test_cloud_without_credentials_has_no_replicas(

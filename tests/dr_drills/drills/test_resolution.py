@@ -52,11 +52,11 @@ def test_host_target_accepts_any_existing_host() -> None:
     scenario = Scenario.model_validate(yaml.safe_load(ANY_HOST))
     there = ("quorum-anxi-1", "citizen-db-anxi-1")
 
-    script = resolve_scenario(
+    resolved = resolve_scenario(
         scenario, ResolutionContext(cloud, {}, {}, TargetSelection(host="quorum-anxi-1"), there), "full"
     )
 
-    assert [fault.id for fault in script.faults] == ["power/host/quorum-anxi-1"]
+    assert [fault.id for fault in resolved.faults] == ["power/host/quorum-anxi-1"]
     with raises_code(WrongUsage, "drill-target-unknown", "quorum-anxi-2"):
         resolve_scenario(
             scenario, ResolutionContext(cloud, {}, {}, TargetSelection(host="quorum-anxi-2"), there), "full"

@@ -21,21 +21,21 @@ from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import HEAD, read_events
 from dr_drills.evidence.journal.local import JOURNAL
 from govcloud.errors import GateRefused, OutsideFailed
-from tests.dr_drills.drills.stand import (
+from tests.dr_drills.drills.simulated_cloud import (
     BY_LEASE,
     CITY_LOST,
+    CONTROLLER_SITES,
     FAST,
     RUN,
-    SEATS,
-    SECOND,
+    SECOND_APPROVAL,
     SURVIVOR,
     THERE_AND_BACK,
-    Stand,
-    copied,
-    run_with,
-    stand,
+    SimulatedCloud,
+    build_cloud,
+    run_with_hook,
+    snapshot_run,
 )
-from tests.topology.planning.walks import guard_invariants
+from tests.topology.planning.walks import check_invariants
 
 SCRIPTS = {script.scenario.scenario: script for script in (BY_LEASE, FAST, CITY_LOST, THERE_AND_BACK)}
 KILLED = 9
@@ -53,7 +53,7 @@ def kinds(folder: Path) -> list[str]:
     return [f"{event.kind} {event.data.get('phase', '')}".strip() for event in read_events(folder / RUN)]
 
 
-def forget(run: Path, faults: int) -> None:
+def truncate_journal(run: Path, faults: int) -> None:
     """Truncate a run's journal after its first faults and remove its head, like a replica that fell behind."""
     lines = (run / JOURNAL).read_bytes().splitlines(keepends=True)
     meant = [at for at, line in enumerate(lines) if b'"fault-intent"' in line]
@@ -61,12 +61,14 @@ def forget(run: Path, faults: int) -> None:
     (run / HEAD).unlink()
 
 
-def killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None:
+def run_until_killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None:
     """Run in a child process that exits abruptly after the given number of events or actions."""
     child = os.fork()
     if not child:
         try:
-            run_with(stand(folder, script), script, moment, lambda number: os._exit(KILLED) if number == at else None)
+            run_with_hook(
+                build_cloud(folder, script), script, moment, lambda number: os._exit(KILLED) if number == at else None
+            )
         except BaseException:  # noqa: BLE001 - the child must end here whatever happens, and never run the tests
             os._exit(1)
         os._exit(0)
@@ -76,9 +78,9 @@ def killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=list(SCRIPTS))
 def test_uninterrupted_run_heals_and_ends(tmp_path: Path, script: ResolvedScenario) -> None:
     """The cloud is healthy afterwards, and the last event ends the run."""
-    cloud = stand(tmp_path, script)
+    cloud = build_cloud(tmp_path, script)
     with cloud.begin(script) as journal:
-        verdict = cloud.rehearse(script, journal)
+        verdict = cloud.run_drill(script, journal)
 
     events = read_events(tmp_path / RUN)
     assert verdict == "pass", events[-1].data
@@ -90,9 +92,9 @@ def test_uninterrupted_run_heals_and_ends(tmp_path: Path, script: ResolvedScenar
 
 def test_lease_failover_records_phases_in_order(tmp_path: Path) -> None:
     """Each fault's intent is recorded before its injection."""
-    cloud = stand(tmp_path, BY_LEASE)
+    cloud = build_cloud(tmp_path, BY_LEASE)
     with cloud.begin(BY_LEASE) as journal:
-        cloud.rehearse(BY_LEASE, journal)
+        cloud.run_drill(BY_LEASE, journal)
 
     found = kinds(tmp_path)
     phases = [kind.split()[1] for kind in found if kind.startswith("phase-began")]
@@ -110,22 +112,22 @@ def test_run_killed_anywhere_leaves_no_fault_after_resume_or_heal(
     tmp_path: Path, script: ResolvedScenario, moment: str, way: str
 ) -> None:
     """The run is killed after every event and every action."""
-    moments = copied(tmp_path, script, moment)
+    moments = snapshot_run(tmp_path, script, moment)
     for folder in moments:
-        cloud = Stand.again(folder, SEATS.get(script.scenario.scenario, "b"))
+        cloud = SimulatedCloud.load(folder, CONTROLLER_SITES.get(script.scenario.scenario, "b"))
         with cloud.resume() as journal:
             if way == "resume":
-                cloud.rehearse(script, journal)
+                cloud.run_drill(script, journal)
             else:
-                told = heal_run(journal, cloud, cloud, script, lambda _: None, cloud.sleep)
-                assert {ActiveFault("fence", "site", site) for _, site in cloud.truth.fences} == set(told)
-                assert not told or may_have_promoted(read_events(folder / RUN))
+                result = heal_run(journal, cloud, cloud, script, lambda _: None, cloud.sleep)
+                assert {ActiveFault("fence", "site", site) for _, site in cloud.truth.fences} == set(result)
+                assert not result or may_have_promoted(read_events(folder / RUN))
         events = read_events(folder / RUN)
         assert has_run_ended(events), (folder.name, kinds(folder))
         assert not list_unhealed_faults(events), (folder.name, kinds(folder))
         assert not cloud.in_force(), (folder.name, kinds(folder))
         cloud.sleep(60)
-        guard_invariants(cloud.truth, kinds(folder))
+        check_invariants(cloud.truth, kinds(folder))
         if way == "resume":
             assert not cloud.list_findings(), (folder.name, kinds(folder))
             assert not cloud.truth.fences, (folder.name, kinds(folder))
@@ -140,22 +142,22 @@ def test_run_with_truncated_journal_heals_without_split_brain(
     tmp_path: Path, script: ResolvedScenario, lost: str, faults: int, way: str
 ) -> None:
     """Faults, fences or a promotion may exist that the journal does not show."""
-    moments = copied(tmp_path, script, "act")
+    moments = snapshot_run(tmp_path, script, "act")
     for folder in moments:
-        forget(folder / RUN, faults)
-        cloud = Stand.again(folder, SEATS.get(script.scenario.scenario, "b"))
+        truncate_journal(folder / RUN, faults)
+        cloud = SimulatedCloud.load(folder, CONTROLLER_SITES.get(script.scenario.scenario, "b"))
         dark = cloud.in_force()
         with cloud.resume() as journal, suppress(OutsideFailed, GateRefused):
             if lost == "glass":
                 journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
             if way == "resume":
-                cloud.rehearse(script, journal)
+                cloud.run_drill(script, journal)
             else:
                 heal_run(journal, cloud, cloud, script, lambda _: None, cloud.sleep)
         assert not cloud.in_force(), (folder.name, kinds(folder))
         assert way == "heal" or not dark or not cloud.list_findings(), (folder.name, kinds(folder))
         cloud.sleep(60)
-        guard_invariants(cloud.truth, kinds(folder))
+        check_invariants(cloud.truth, kinds(folder))
     assert len(moments) >= 2, "the run was killed nowhere"
 
 
@@ -164,20 +166,20 @@ def test_run_with_truncated_journal_heals_without_split_brain(
 def test_killed_process_leaves_same_files_as_snapshot(tmp_path: Path, script: ResolvedScenario, moment: str) -> None:
     """This shows that the snapshots in other tests are equivalent to kill -9."""
     (tmp_path / "dead").mkdir()
-    moments = copied(tmp_path, script, moment)
+    moments = snapshot_run(tmp_path, script, moment)
     at = len(moments) // 2
-    killed(tmp_path / "dead", script, at, moment)
-    copy, dead = moments[at - 1], Stand.again(tmp_path / "dead")
+    run_until_killed(tmp_path / "dead", script, at, moment)
+    copy, dead = moments[at - 1], SimulatedCloud.load(tmp_path / "dead")
 
     assert kinds(tmp_path / "dead") == kinds(copy)
-    left = Stand.again(copy)
+    left = SimulatedCloud.load(copy)
     assert (dead.truth, dead.applied, dead.now) == (left.truth, left.applied, left.now)
     dead.resume().close()
 
 
 def test_interrupted_run_heals_and_reraises(tmp_path: Path) -> None:
     """The fault is healed before the command exits, and the run does not pass."""
-    cloud = stand(tmp_path, BY_LEASE)
+    cloud = build_cloud(tmp_path, BY_LEASE)
 
     def interrupt() -> None:
         if cloud.in_force():
@@ -186,7 +188,7 @@ def test_interrupted_run_heals_and_reraises(tmp_path: Path) -> None:
 
     cloud.on_sleep = interrupt
     with cloud.begin(BY_LEASE) as journal, pytest.raises(KeyboardInterrupt):
-        cloud.rehearse(BY_LEASE, journal)
+        cloud.run_drill(BY_LEASE, journal)
 
     ended = read_events(tmp_path / RUN)[-1]
     assert not cloud.in_force()
@@ -197,14 +199,14 @@ def test_interrupted_run_heals_and_reraises(tmp_path: Path) -> None:
 @pytest.mark.parametrize("flaw", ["unhealthy", "in force"])
 def test_run_on_unhealthy_cloud_is_refused(tmp_path: Path, flaw: str) -> None:
     """A finding or an active fault stops the drill before it changes anything."""
-    cloud = stand(tmp_path, BY_LEASE)
+    cloud = build_cloud(tmp_path, BY_LEASE)
     if flaw == "unhealthy":
         cloud.unhealthy = ("S02 citizen-db: nobody is synchronous",)
     else:
         cloud.inject("cut", "site", "c")
     before = cloud.in_force()
     with cloud.begin(BY_LEASE) as journal, pytest.raises(GateRefused):
-        cloud.rehearse(BY_LEASE, journal)
+        cloud.run_drill(BY_LEASE, journal)
 
     assert cloud.in_force() == before
     assert not any(kind.startswith("fault") for kind in kinds(tmp_path))
@@ -213,12 +215,12 @@ def test_run_on_unhealthy_cloud_is_refused(tmp_path: Path, flaw: str) -> None:
 
 def test_run_with_unhealable_fault_does_not_pass(tmp_path: Path) -> None:
     """The fault stays open in the journal for a later heal."""
-    cloud = stand(tmp_path, BY_LEASE)
-    cloud.stubborn = True
+    cloud = build_cloud(tmp_path, BY_LEASE)
+    cloud.refuses_healing = True
     with cloud.begin(BY_LEASE) as journal, pytest.raises(OutsideFailed):
-        cloud.rehearse(BY_LEASE, journal)
+        cloud.run_drill(BY_LEASE, journal)
     left = list_unhealed_faults(read_events(tmp_path / RUN))
-    cloud.stubborn = False
+    cloud.refuses_healing = False
     with cloud.resume() as journal:
         healed = heal_run(journal, cloud, cloud, BY_LEASE, lambda _: None, cloud.sleep)
 
@@ -231,17 +233,17 @@ def test_run_with_unhealable_fault_does_not_pass(tmp_path: Path) -> None:
     "consents",
     [
         RunApprovals("operator", None, allow_data_loss=True),
-        RunApprovals("second", SECOND, allow_data_loss=True),
-        RunApprovals("operator", replace(SECOND, names=("second", "operator")), allow_data_loss=True),
-        RunApprovals("operator", SECOND, allow_data_loss=False),
+        RunApprovals("second", SECOND_APPROVAL, allow_data_loss=True),
+        RunApprovals("operator", replace(SECOND_APPROVAL, names=("second", "operator")), allow_data_loss=True),
+        RunApprovals("operator", SECOND_APPROVAL, allow_data_loss=False),
     ],
     ids=["nobody", "the operator", "the operator's key", "no loss allowed"],
 )
 def test_run_without_second_person_promotes_nothing(tmp_path: Path, consents: RunApprovals) -> None:
     """The operator's own approval does not count, and the faults are healed."""
-    cloud = stand(tmp_path, CITY_LOST)
+    cloud = build_cloud(tmp_path, CITY_LOST)
     with cloud.begin(CITY_LOST) as journal:
-        verdict = cloud.rehearse(CITY_LOST, journal, consents=consents)
+        verdict = cloud.run_drill(CITY_LOST, journal, approvals=consents)
 
     assert verdict == "unknown"
     assert not cloud.truth.dr_leads
@@ -250,7 +252,7 @@ def test_run_without_second_person_promotes_nothing(tmp_path: Path, consents: Ru
 
 def test_second_start_of_same_run_is_refused(tmp_path: Path) -> None:
     """A second controller cannot open the run's journal."""
-    cloud = stand(tmp_path, BY_LEASE)
+    cloud = build_cloud(tmp_path, BY_LEASE)
     with cloud.begin(BY_LEASE), pytest.raises(GateRefused):
         cloud.resume()
 
@@ -264,10 +266,10 @@ def test_fast_failover_acts_only_when_observers_agree(
     tmp_path: Path, seeing: tuple[str, ...], *, decided: bool
 ) -> None:
     """If one observer reaches the site, nothing is fenced and the run does not pass."""
-    cloud = stand(tmp_path, FAST)
+    cloud = build_cloud(tmp_path, FAST)
     cloud.seeing = frozenset(seeing)
     with cloud.begin(FAST) as journal:
-        verdict = cloud.rehearse(FAST, journal)
+        verdict = cloud.run_drill(FAST, journal)
 
     events = read_events(tmp_path / RUN)
     gate = next(event for event in events if event.row == "two-observers")
@@ -281,10 +283,10 @@ def test_fast_failover_acts_only_when_observers_agree(
 def test_fast_failover_ignores_single_failing_observer(tmp_path: Path) -> None:
     """A false alarm from one location changes nothing."""
     alarm = replace(FAST, faults=())
-    cloud = stand(tmp_path, alarm)
+    cloud = build_cloud(tmp_path, alarm)
     cloud.blind = frozenset({"operator"})
     with cloud.begin(alarm) as journal:
-        cloud.rehearse(alarm, journal)
+        cloud.run_drill(alarm, journal)
 
     assert not any(event.kind == "step-intent" and event.row == "fence" for event in read_events(tmp_path / RUN))
 
@@ -292,9 +294,9 @@ def test_fast_failover_ignores_single_failing_observer(tmp_path: Path) -> None:
 def test_failover_decided_by_person_skips_observers(tmp_path: Path) -> None:
     """The drill continues although the site is reachable, and the journal records who decided."""
     alarm = replace(FAST, faults=(), scenario=load_named_scenario("false-alarm"))
-    cloud = stand(tmp_path, alarm)
+    cloud = build_cloud(tmp_path, alarm)
     with cloud.begin(alarm) as journal:
-        cloud.rehearse(alarm, journal)
+        cloud.run_drill(alarm, journal)
 
     events = read_events(tmp_path / RUN)
     assert [e.data["who"] for e in events if e.row == "by-person"] == ["operator"]
@@ -303,13 +305,13 @@ def test_failover_decided_by_person_skips_observers(tmp_path: Path) -> None:
 
 def test_approval_is_recorded_once_before_use(tmp_path: Path) -> None:
     """The journal holds the signer, key, plan and signature before any step needs them."""
-    cloud = stand(tmp_path, CITY_LOST)
+    cloud = build_cloud(tmp_path, CITY_LOST)
     with cloud.begin(CITY_LOST) as journal:
-        cloud.rehearse(CITY_LOST, journal)
+        cloud.run_drill(CITY_LOST, journal)
 
     events = read_events(tmp_path / RUN)
-    told = [event for event in events if event.kind == "approval"]
+    result = [event for event in events if event.kind == "approval"]
     first = next(event for event in events if event.data.get("consent") == "second-person")
-    assert [event.data["key"] for event in told] == ["SHA256:test"]
-    assert {"who", "plan_sha256", "statement", "signature", "allow_data_loss"} <= set(told[0].data)
-    assert told[0].seq < first.seq
+    assert [event.data["key"] for event in result] == ["SHA256:test"]
+    assert {"who", "plan_sha256", "statement", "signature", "allow_data_loss"} <= set(result[0].data)
+    assert result[0].seq < first.seq

@@ -10,7 +10,7 @@ from dr_drills.drills.forecast import predict_steps
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor, PlanRequest
 from govcloud.errors import GateRefused, OutcomeUnknown
-from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
+from tests.dr_drills.drills.simulated_cloud import A_LOST, FAST, SERVICE, FakeStepResult, SimulatedCloud
 from tests.dr_drills.failover.actions.scripted import Advancing
 from topology.planning.cluster_state import Tristate
 from topology.planning.steps import PlanKind, StepAction
@@ -24,27 +24,27 @@ def execute_failover(cloud, services=(SERVICE,)):
 
 def fail_over(folder, done, **first):
     """Fail over two databases whose steps all succeed; `first` overrides fields of the first one's state."""
-    cloud = Stand(folder, "b")
-    worlds = {"one": replace(cloud.observe_services()[SERVICE], **first), "two": cloud.observe_services()[SERVICE]}
-    foreseen = predict_steps(replace(FAST, services=tuple(worlds), afterwards=()), worlds)
+    cloud = SimulatedCloud(folder, "b")
+    states = {"one": replace(cloud.observe_services()[SERVICE], **first), "two": cloud.observe_services()[SERVICE]}
+    predicted = predict_steps(replace(FAST, services=tuple(states), afterwards=()), states)
 
-    def act(service, step, case):
+    def act(service, step, context):
         done.append((step.rule.id, service))
-        worlds[service] = step.rule.expect(worlds[service], case, step.target)
-        return Done(Tristate.YES)
+        states[service] = step.rule.expect(states[service], context, step.target)
+        return FakeStepResult(Tristate.YES)
 
-    cloud.observe_services, cloud.run_step = lambda: worlds, act
-    execute_failover(cloud, tuple(worlds))
-    return [(one.step.rule.id, one.service) for one in foreseen]
+    cloud.observe_services, cloud.run_step = lambda: states, act
+    execute_failover(cloud, tuple(states))
+    return [(one.step.rule.id, one.service) for one in predicted]
 
 
 def test_each_step_runs_for_all_databases_before_next(tmp_path):
     """The predicted plan has the same order."""
     done = []
-    foreseen = fail_over(tmp_path, done)
+    predicted = fail_over(tmp_path, done)
 
     assert done == [(rule, name) for rule in ("fence", "release-lease", "verify-write") for name in ("one", "two")]
-    assert foreseen == done
+    assert predicted == done
 
 
 def test_blocked_database_does_not_delay_another(tmp_path):
@@ -69,7 +69,7 @@ def test_blocked_database_delays_shared_step(tmp_path, monkeypatch):
 @pytest.mark.parametrize("polls", [0, 20])
 def test_unmet_guard_is_awaited_until_progress_ends(polls, tmp_path):
     """The timeout counts from the last progress."""
-    cloud = Stand(tmp_path, "b")
+    cloud = SimulatedCloud(tmp_path, "b")
     states, began = {SERVICE: replace(cloud.observe_services()[SERVICE], copies=None)}, cloud.now
 
     def sleep(_seconds):
@@ -84,8 +84,8 @@ def test_unmet_guard_is_awaited_until_progress_ends(polls, tmp_path):
 @pytest.mark.parametrize(("is_final", "attempts"), [(True, 1), (False, 3)])
 def test_step_with_final_failure_is_not_retried(is_final, attempts, tmp_path):
     """Any other failed step is attempted three times."""
-    cloud, calls = Stand(tmp_path, "b"), []
-    cloud.run_step = lambda *_: calls.append(1) or Done(Tristate.UNKNOWN, is_final=is_final)
+    cloud, calls = SimulatedCloud(tmp_path, "b"), []
+    cloud.run_step = lambda *_: calls.append(1) or FakeStepResult(Tristate.UNKNOWN, is_final=is_final)
 
     with pytest.raises(OutcomeUnknown):
         execute_failover(cloud)

@@ -14,14 +14,14 @@ from dr_drills.failover.step import BoundAction, StepResult, run_step
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from tests.dr_drills.failover.actions.scripted import (
-    CASE,
+    CONTEXT,
+    FAILED_OVER,
+    HEALTHY,
     LOST,
     NODES,
-    TAKEN,
-    WELL,
     Advancing,
-    acting,
-    looks,
+    observe_in_turn,
+    replace_action,
     step,
     tools,
 )
@@ -31,7 +31,9 @@ from topology.planning.dr_rules import STOP_CITY, UNFENCE_STOPPED
 from topology.planning.steps import PlanContext, PlanStep, StepAction
 
 PLANNED = PlanContext((), "anxi")
-LED = replace(WELL, holder="anxi", nodes={**NODES, "donghai": ObservedNode(), "anxi": ObservedNode(NodeRole.PRIMARY)})
+LED = replace(
+    HEALTHY, holder="anxi", nodes={**NODES, "donghai": ObservedNode(), "anxi": ObservedNode(NodeRole.PRIMARY)}
+)
 
 
 @pytest.fixture(autouse=True)
@@ -46,84 +48,87 @@ def run_bound_step(plan_step: PlanStep, context: PlanContext, observe: Callable[
 
 def test_waiting_step_ends_when_effect_is_observed() -> None:
     """The lease expires by itself, and the step ends when the new primary is observed."""
-    told = run_bound_step(step(AWAIT_LEASE), CASE, looks(LOST, LOST, LOST, TAKEN))
+    result = run_bound_step(step(AWAIT_LEASE), CONTEXT, observe_in_turn(LOST, LOST, LOST, FAILED_OVER))
 
-    assert (told.answer, told.state) == (Tristate.YES, TAKEN)
+    assert (result.answer, result.state) == (Tristate.YES, FAILED_OVER)
 
 
 def test_completed_step_is_not_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
     """Running a step again after an interruption is harmless."""
-    with acting(monkeypatch, StepAction.SWITCH) as calls:
-        told = run_bound_step(step(SWITCH), PLANNED, looks(LED))
+    with replace_action(monkeypatch, StepAction.SWITCH) as calls:
+        result = run_bound_step(step(SWITCH), PLANNED, observe_in_turn(LED))
 
-    assert (told.answer, told.acted, calls.count) == (Tristate.YES, False, 0)
+    assert (result.answer, result.acted, calls.count) == (Tristate.YES, False, 0)
 
 
 def test_step_with_unmet_guard_does_not_act(monkeypatch: pytest.MonkeyPatch) -> None:
     """The target is not a synchronous standby, so it may lack acknowledged writes."""
-    with acting(monkeypatch, StepAction.SWITCH) as calls:
-        told = run_bound_step(step(SWITCH), PLANNED, looks(replace(WELL, copies=frozenset())))
+    with replace_action(monkeypatch, StepAction.SWITCH) as calls:
+        result = run_bound_step(step(SWITCH), PLANNED, observe_in_turn(replace(HEALTHY, copies=frozenset())))
 
-    assert (told.answer, told.acted, calls.count) == (Tristate.NO, False, 0)
+    assert (result.answer, result.acted, calls.count) == (Tristate.NO, False, 0)
 
 
-@pytest.mark.parametrize("unknown", [replace(WELL, copies=None), replace(WELL, holder=UNKNOWN_SITE)])
+@pytest.mark.parametrize("unknown", [replace(HEALTHY, copies=None), replace(HEALTHY, holder=UNKNOWN_SITE)])
 def test_step_with_unknown_guard_does_not_act(unknown: ClusterState, monkeypatch: pytest.MonkeyPatch) -> None:
     """An unknown guard never counts as met."""
-    with acting(monkeypatch, StepAction.SWITCH) as calls:
-        told = run_bound_step(step(SWITCH), PLANNED, looks(unknown))
+    with replace_action(monkeypatch, StepAction.SWITCH) as calls:
+        result = run_bound_step(step(SWITCH), PLANNED, observe_in_turn(unknown))
 
-    assert (told.answer, told.acted, calls.count) == (Tristate.NO, False, 0)
+    assert (result.answer, result.acted, calls.count) == (Tristate.NO, False, 0)
 
 
 def test_step_waits_for_briefly_unknown_guard() -> None:
     """The state is unknown during an etcd election."""
     electing = replace(LOST, quorum=Tristate.UNKNOWN, holder=UNKNOWN_SITE, copies=None)
 
-    assert run_bound_step(step(AWAIT_LEASE), CASE, looks(electing, electing, LOST, TAKEN)).answer is Tristate.YES
+    assert (
+        run_bound_step(step(AWAIT_LEASE), CONTEXT, observe_in_turn(electing, electing, LOST, FAILED_OVER)).answer
+        is Tristate.YES
+    )
 
 
 def test_non_repeating_action_runs_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """A change in progress is not requested again."""
-    with acting(monkeypatch, StepAction.SWITCH) as calls:
-        told = run_bound_step(step(SWITCH), PLANNED, looks(WELL, WELL, WELL, WELL, LED))
+    with replace_action(monkeypatch, StepAction.SWITCH) as calls:
+        result = run_bound_step(step(SWITCH), PLANNED, observe_in_turn(HEALTHY, HEALTHY, HEALTHY, HEALTHY, LED))
 
-    assert (told.answer, calls.count) == (Tristate.YES, 1)
+    assert (result.answer, calls.count) == (Tristate.YES, 1)
 
 
 def test_timed_out_step_has_unknown_outcome(monkeypatch: pytest.MonkeyPatch) -> None:
     """The action may or may not have taken effect."""
-    with acting(monkeypatch, StepAction.SWITCH):
-        told = run_bound_step(step(SWITCH, timeout_s=0.05), PLANNED, looks(WELL))
+    with replace_action(monkeypatch, StepAction.SWITCH):
+        result = run_bound_step(step(SWITCH, timeout_s=0.05), PLANNED, observe_in_turn(HEALTHY))
 
-    assert (told.answer, told.acted) == (Tristate.UNKNOWN, True)
+    assert (result.answer, result.acted) == (Tristate.UNKNOWN, True)
 
 
 def test_refused_step_ends_immediately(monkeypatch: pytest.MonkeyPatch) -> None:
     """It does not wait for its timeout."""
-    with acting(monkeypatch, StepAction.SWITCH, Refused(Text("no candidate", "没有候选"))):
-        told = run_bound_step(step(SWITCH, timeout_s=30), PLANNED, looks(WELL))
+    with replace_action(monkeypatch, StepAction.SWITCH, Refused(Text("no candidate", "没有候选"))):
+        result = run_bound_step(step(SWITCH, timeout_s=30), PLANNED, observe_in_turn(HEALTHY))
 
-    assert (told.answer, told.detail.en) == (Tristate.NO, "no candidate")
-    assert told.seconds < 5
+    assert (result.answer, result.detail.en) == (Tristate.NO, "no candidate")
+    assert result.seconds < 5
 
 
 def test_step_with_lost_response_is_judged_by_observation(monkeypatch: pytest.MonkeyPatch) -> None:
     """The action took effect although it raised NoAnswer."""
-    with acting(monkeypatch, StepAction.SWITCH, NoAnswer(Text("timed out", "超时"))):
-        told = run_bound_step(step(SWITCH), PLANNED, looks(WELL, WELL, LED))
+    with replace_action(monkeypatch, StepAction.SWITCH, NoAnswer(Text("timed out", "超时"))):
+        result = run_bound_step(step(SWITCH), PLANNED, observe_in_turn(HEALTHY, HEALTHY, LED))
 
-    assert told.answer is Tristate.YES
+    assert result.answer is Tristate.YES
 
 
 def test_step_that_causes_split_brain_fails(monkeypatch: pytest.MonkeyPatch) -> None:
     """Both clusters have a primary, which violates invariant X01."""
     both = replace(LED, nodes={**LED.nodes, "changle": ObservedNode(NodeRole.PRIMARY)})
-    with acting(monkeypatch, StepAction.SWITCH):
-        told = run_bound_step(step(SWITCH), PLANNED, looks(WELL, both))
+    with replace_action(monkeypatch, StepAction.SWITCH):
+        result = run_bound_step(step(SWITCH), PLANNED, observe_in_turn(HEALTHY, both))
 
-    assert (told.answer, told.acted) == (Tristate.NO, True)
-    assert "X01" in told.detail.en
+    assert (result.answer, result.acted) == (Tristate.NO, True)
+    assert "X01" in result.detail.en
 
 
 def test_only_stopping_databases_is_allowed_during_split_brain() -> None:
@@ -140,9 +145,9 @@ def test_only_stopping_databases_is_allowed_during_split_brain() -> None:
 @pytest.mark.parametrize(("fenced", "acts"), [(Tristate.YES, 1), (Tristate.NO, 0), (Tristate.UNKNOWN, 0)])
 def test_lease_release_requires_fenced_lost_site(fenced: Tristate, acts: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """No standby is promoted while the old primary may be reachable."""
-    lost, taken = LOST.with_site("donghai", fenced=fenced), TAKEN.with_site("donghai", fenced=fenced)
-    with acting(monkeypatch, StepAction.RELEASE_LEASE) as calls:
-        run_bound_step(step(RELEASE_LEASE), CASE, looks(lost, taken) if acts else looks(lost))
+    lost, taken = LOST.with_site("donghai", fenced=fenced), FAILED_OVER.with_site("donghai", fenced=fenced)
+    with replace_action(monkeypatch, StepAction.RELEASE_LEASE) as calls:
+        run_bound_step(step(RELEASE_LEASE), CONTEXT, observe_in_turn(lost, taken) if acts else observe_in_turn(lost))
 
     assert calls.count == acts
 
@@ -154,6 +159,6 @@ def test_step_outlasts_its_timeout_only_with_progress(before, polls, completes, 
     monkeypatch.setattr("dr_drills.failover.step.POLL_INTERVAL_S", 0.02)
     action = BoundAction(lambda _: None, progress=Advancing(polls))
 
-    result = run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, action, looks(*[before] * 20, TAKEN))
+    result = run_step(step(AWAIT_LEASE, timeout_s=0.05), CONTEXT, action, observe_in_turn(*[before] * 20, FAILED_OVER))
 
     assert (result.answer is Tristate.YES) == completes

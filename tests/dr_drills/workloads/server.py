@@ -20,7 +20,7 @@ from inventories.certificates import CertificatePair
 from tests.ports import free_port
 
 ACCOUNT = "postgres"
-ROOM = 512 * 2**20
+REQUIRED_BYTES = 512 * 2**20
 DATABASE, USER = "permits", "permits"
 PASSWORD = "permits of a test"
 APPLICATIONS = "CREATE TABLE applications (number text PRIMARY KEY, client_key text UNIQUE, applicant text)"
@@ -42,10 +42,10 @@ class Server:
 
     def account(self, database: str) -> psycopg.Connection[Any]:
         """Return a superuser connection whose commits do not wait for a standby."""
-        words = f"host={self.folder} port={self.port} user={ACCOUNT} dbname={database} connect_timeout=10"
-        return psycopg.connect(words, options="-c synchronous_commit=local", autocommit=True)
+        argv = f"host={self.folder} port={self.port} user={ACCOUNT} dbname={database} connect_timeout=10"
+        return psycopg.connect(argv, options="-c synchronous_commit=local", autocommit=True)
 
-    def wait_for_nobody(self, *, wanted: bool) -> None:
+    def require_missing_standby(self, *, wanted: bool) -> None:
         """Set whether the commits of new sessions wait for a synchronous standby that does not exist."""
         self.admin(f"ALTER ROLE {USER} SET synchronous_commit = '{'on' if wanted else 'local'}'")
 
@@ -55,8 +55,8 @@ class Server:
         The last poll starts after the deadline, so that a stalled machine does not cause a false failure.
         """
         until, late = time.monotonic() + 5, False
-        while (told := self.admin(question)) != [(answer,)]:
-            assert not late, f"{question}: {told}"
+        while (result := self.admin(question)) != [(answer,)]:
+            assert not late, f"{question}: {result}"
             time.sleep(0.02)
             late = time.monotonic() > until
 
@@ -66,15 +66,15 @@ class Server:
     def stop(self) -> None:
         self._control("stop", "-m", "immediate")
 
-    def become_copy(self) -> None:
+    def become_standby(self) -> None:
         """Restart as a read-only standby; pg_promote() makes it a primary again."""
         self.stop()
         (self.folder / "data" / "standby.signal").touch()
         self.start()
 
-    def _control(self, verb: str, *words: str) -> None:
+    def _control(self, verb: str, *argv: str) -> None:
         program = str(self.programs / "pg_ctl")
-        _as_account([program, "-D", str(self.folder / "data"), "-w", "-t", "60", verb, *words], self.folder)
+        _as_account([program, "-D", str(self.folder / "data"), "-w", "-t", "60", verb, *argv], self.folder)
 
 
 @contextmanager
@@ -99,7 +99,7 @@ def running(pair: CertificatePair) -> Iterator[Server]:
 def _memory() -> Path | None:
     """Return a directory in memory if it has room for a database, because a busy disk slows the tests."""
     shared = Path("/dev/shm")
-    return shared if shared.is_dir() and shutil.disk_usage(shared).free > ROOM else None
+    return shared if shared.is_dir() and shutil.disk_usage(shared).free > REQUIRED_BYTES else None
 
 
 def _lay_out(server: Server, pair: CertificatePair) -> None:
@@ -126,14 +126,14 @@ def _fill(server: Server) -> None:
     with server.account("postgres") as connection:
         connection.execute(f"CREATE ROLE {USER} LOGIN PASSWORD '{PASSWORD}'".encode())
         connection.execute(f"CREATE DATABASE {DATABASE} OWNER {USER}".encode())
-    server.wait_for_nobody(wanted=False)
+    server.require_missing_standby(wanted=False)
     server.admin(APPLICATIONS)
     server.admin(f"ALTER TABLE applications OWNER TO {USER}")
 
 
 def _as_account(command: list[str], folder: Path) -> None:
-    words: dict[str, Any] = {"user": ACCOUNT, "group": ACCOUNT, "extra_groups": []} if os.geteuid() == 0 else {}
+    argv: dict[str, Any] = {"user": ACCOUNT, "group": ACCOUNT, "extra_groups": []} if os.geteuid() == 0 else {}
     done = subprocess.run(
-        command, cwd=folder, timeout=120, check=False, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, **words
+        command, cwd=folder, timeout=120, check=False, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, **argv
     )
     assert done.returncode == 0, done.stderr.decode()

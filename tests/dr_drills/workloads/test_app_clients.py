@@ -41,26 +41,26 @@ def town(monkeypatch: pytest.MonkeyPatch) -> Iterator[Town]:
         yield start
 
 
-def resolver() -> DnsClient:
+def build_dns_client() -> DnsClient:
     return DnsClient("permits-resolver", "door", {A: "north", B: "south"}, NAME)
 
 
-def citizen(port: int) -> ApplicationClient:
+def build_app_client(port: int) -> ApplicationClient:
     return ApplicationClient("permits-citizen", "permits", [A, B], NAME, ProbeClient(KEYS, 1.0), "drill_1", port)
 
 
 def test_dns_client_queries_servers_round_robin(town: Town) -> None:
     """Each site's answer is recorded."""
     town(a=["10.0.0.1", "10.0.0.2"], b=["10.0.0.2"])
-    one = resolver()
-    told = [one.attempt("m") for _ in range(3)]
+    one = build_dns_client()
+    result = [one.attempt("m") for _ in range(3)]
 
-    assert [(a.where, a.detail) for a in told] == [
+    assert [(a.where, a.detail) for a in result] == [
         ("north", "10.0.0.1, 10.0.0.2"),
         ("south", "10.0.0.2"),
         ("north", "10.0.0.1, 10.0.0.2"),
     ]
-    assert {(a.outcome, a.marker) for a in told} == {(AttemptOutcome.ACKNOWLEDGED, "")}
+    assert {(a.outcome, a.marker) for a in result} == {(AttemptOutcome.ACKNOWLEDGED, "")}
 
 
 @pytest.mark.slow
@@ -68,21 +68,21 @@ def test_dns_client_queries_servers_round_robin(town: Town) -> None:
 def test_dns_client_falls_back_to_next_server(town: Town, first: Any) -> None:
     """One unreachable site is not a DNS outage."""
     town(a=first, b=["10.0.0.2"])
-    told = resolver().attempt("m")
+    result = build_dns_client().attempt("m")
 
-    assert (told.outcome, told.where) == (AttemptOutcome.ACKNOWLEDGED, "south")
-    assert told.ended_s - told.began_s < 2 * DNS_TIMEOUT_S
+    assert (result.outcome, result.where) == (AttemptOutcome.ACKNOWLEDGED, "south")
+    assert result.ended_s - result.began_s < 2 * DNS_TIMEOUT_S
 
 
 @pytest.mark.slow
 def test_dns_client_without_answer_is_refused_in_time(town: Town) -> None:
     """All servers are unreachable, or none returns an address."""
     town(a=None, b=[])
-    told = resolver().attempt("m")
+    result = build_dns_client().attempt("m")
 
-    assert told.outcome is AttemptOutcome.REFUSED
-    assert told.detail
-    assert told.ended_s - told.began_s < 3 * DNS_TIMEOUT_S
+    assert result.outcome is AttemptOutcome.REFUSED
+    assert result.detail
+    assert result.ended_s - result.began_s < 3 * DNS_TIMEOUT_S
 
 
 def test_app_client_gets_receipt_at_each_address(town: Town) -> None:
@@ -101,12 +101,12 @@ def test_app_client_gets_receipt_at_each_address(town: Town) -> None:
         serving(at("north"), certified(A), address=A) as port,
         serving(at("south"), certified(B), address=B, port=port),
     ):
-        one = citizen(port)
-        told = [one.attempt(f"marker-{number}") for number in range(4)]
+        one = build_app_client(port)
+        result = [one.attempt(f"marker-{number}") for number in range(4)]
 
-    assert {a.outcome for a in told} == {AttemptOutcome.ACKNOWLEDGED}
-    assert [a.where for a in told] == ["north", "south", "north", "south"]
-    assert heard == [(a.where, a.marker, "drill_1") for a in told]
+    assert {a.outcome for a in result} == {AttemptOutcome.ACKNOWLEDGED}
+    assert [a.where for a in result] == ["north", "south", "north", "south"]
+    assert heard == [(a.where, a.marker, "drill_1") for a in result]
 
 
 @pytest.mark.parametrize(
@@ -121,10 +121,10 @@ def test_app_client_is_refused_only_on_explicit_rejection(town: Town, answer: An
     """Any other response without a receipt is indeterminate."""
     town(a=[A])
     with serving(lambda *_: answer, certified(A), address=A) as port:
-        told = citizen(port).attempt("marker-1")
+        result = build_app_client(port).attempt("marker-1")
 
-    assert (told.outcome, told.marker) == (outcome, "marker-1")
-    assert told.detail.startswith(A)
+    assert (result.outcome, result.marker) == (outcome, "marker-1")
+    assert result.detail.startswith(A)
 
 
 @pytest.mark.slow
@@ -132,20 +132,20 @@ def test_app_client_without_response_is_indeterminate(town: Town) -> None:
     """The connection was established, so the request may have been read."""
     town(a=[A])
     with socket.create_server((A, 0)) as line:
-        told = citizen(int(line.getsockname()[1])).attempt("marker-1")
+        result = build_app_client(int(line.getsockname()[1])).attempt("marker-1")
 
-    assert told.outcome is AttemptOutcome.INDETERMINATE
-    assert told.ended_s - told.began_s < 2
+    assert result.outcome is AttemptOutcome.INDETERMINATE
+    assert result.ended_s - result.began_s < 2
 
 
 def test_app_client_falls_back_to_next_address(town: Town) -> None:
     """DNS may still return an unreachable site, so the client tries the next one as a browser would."""
     town(a=[A, B], b=[A, B])
     with unreachable(A) as port, serving(lambda *_: RECEIVED, certified(B), address=B, port=port):
-        told = citizen(port).attempt("marker-1")
+        result = build_app_client(port).attempt("marker-1")
 
-    assert (told.outcome, told.where) == (AttemptOutcome.ACKNOWLEDGED, "south")
-    assert CONNECT_TIMEOUT_S <= told.ended_s - told.began_s < ATTEMPT_TIMEOUT_S
+    assert (result.outcome, result.where) == (AttemptOutcome.ACKNOWLEDGED, "south")
+    assert CONNECT_TIMEOUT_S <= result.ended_s - result.began_s < ATTEMPT_TIMEOUT_S
 
 
 @pytest.mark.slow
@@ -153,11 +153,11 @@ def test_app_client_reaching_no_site_is_refused_in_time(town: Town) -> None:
     """Nothing was sent, and all addresses are recorded."""
     town(a=[A, B], b=[A, B])
     with unreachable(A) as port, unreachable(B, port):
-        told = citizen(port).attempt("marker-1")
+        result = build_app_client(port).attempt("marker-1")
 
-    assert told.outcome is AttemptOutcome.REFUSED
-    assert told.detail.endswith(f" {A}, {B}")
-    assert told.ended_s - told.began_s < ATTEMPT_TIMEOUT_S
+    assert result.outcome is AttemptOutcome.REFUSED
+    assert result.detail.endswith(f" {A}, {B}")
+    assert result.ended_s - result.began_s < ATTEMPT_TIMEOUT_S
 
 
 @pytest.mark.slow
@@ -168,18 +168,18 @@ def test_app_client_does_not_resend_unanswered_request(town: Town) -> None:
         socket.create_server((A, 0)) as line,
         serving(lambda *_: RECEIVED, certified(B), address=B, port=int(line.getsockname()[1])) as port,
     ):
-        told = citizen(port).attempt("marker-1")
+        result = build_app_client(port).attempt("marker-1")
 
-    assert told.outcome is AttemptOutcome.INDETERMINATE
-    assert told.detail.startswith(A)
+    assert result.outcome is AttemptOutcome.INDETERMINATE
+    assert result.detail.startswith(A)
 
 
 def test_app_client_without_address_or_open_port_is_refused(town: Town) -> None:
     """Nothing was sent."""
     shut = free_port(A)
     town(a=[A], b=[])
-    assert citizen(shut).attempt("marker-1").outcome is AttemptOutcome.REFUSED
+    assert build_app_client(shut).attempt("marker-1").outcome is AttemptOutcome.REFUSED
 
     town(a=[], b=[])
-    told = citizen(shut).attempt("marker-2")
-    assert (told.outcome, told.detail[:4]) == (AttemptOutcome.REFUSED, "DNS:")
+    result = build_app_client(shut).attempt("marker-2")
+    assert (result.outcome, result.detail[:4]) == (AttemptOutcome.REFUSED, "DNS:")

@@ -17,7 +17,7 @@ from dr_drills.workloads.attempt_log import AttemptLog, read_attempt_log
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed
 from tests.dr_drills.workloads.attempting import BAD, GOOD, attempt
 
-FOREVER = """
+WRITER_SCRIPT = """
 import sys, time
 from pathlib import Path
 from dr_drills.workloads.attempt_log import AttemptLog
@@ -68,7 +68,7 @@ def test_log_truncated_anywhere_yields_a_prefix(tmp_path_factory: pytest.TempPat
 def test_log_of_killed_writer_has_every_attempt(tmp_path: Path) -> None:
     """Attempts are not buffered in the process."""
     path = tmp_path / "attempts.jsonl"
-    with subprocess.Popen([sys.executable, "-c", FOREVER, str(path)], stdout=subprocess.PIPE) as writer:
+    with subprocess.Popen([sys.executable, "-c", WRITER_SCRIPT, str(path)], stdout=subprocess.PIPE) as writer:
         assert writer.stdout
         assert writer.stdout.readline() == b"written\n"
         writer.send_signal(signal.SIGKILL)

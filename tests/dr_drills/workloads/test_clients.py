@@ -47,9 +47,9 @@ def test_database_clients_use_all_proxies_local_first() -> None:
 
 def test_cloud_without_applications_has_no_clients() -> None:
     """There is no service for a client to use."""
-    places = tuple(place for place in everyone().hosts if place.kind != "app")
+    hosts = tuple(place for place in everyone().hosts if place.kind != "app")
 
-    assert build_test_clients(Fleet(places), KEYS, "run") == ()
+    assert build_test_clients(Fleet(hosts), KEYS, "run") == ()
 
 
 @given(st.text(max_size=80))

@@ -19,11 +19,11 @@ from health.probes.database import DatabaseLogin
 from tests.dr_drills.pretence import KEYS
 
 CALL_S = 0.6
-WAYS = tuple(DatabaseLogin(f"10.9.{number}.1", "records", "app") for number in range(3))
+LOGINS = tuple(DatabaseLogin(f"10.9.{number}.1", "records", "app") for number in range(3))
 
 
 @dataclass
-class Line:
+class FakeSession:
     """A fake session that only knows its proxy."""
 
     login: DatabaseLogin
@@ -35,7 +35,7 @@ class Line:
     def cancel(self, _seconds: float) -> None: ...
 
 
-class Exchange:
+class FakeProxies:
     """A fake network of proxies, each of which responds, stays silent, or blocks until released."""
 
     def __init__(self, dark: set[DatabaseLogin]) -> None:
@@ -43,98 +43,100 @@ class Exchange:
         self.away: set[DatabaseLogin] = set()
         self.dialled: list[DatabaseLogin] = []
 
-    def __call__(self, way: DatabaseLogin, _keys: ProbeCredentials, seconds: float, *, writes: bool) -> DatabaseSession:
-        self.dialled.append(way)
-        if way in self.dark:
+    def __call__(
+        self, login: DatabaseLogin, _keys: ProbeCredentials, seconds: float, *, writes: bool
+    ) -> DatabaseSession:
+        self.dialled.append(login)
+        if login in self.dark:
             time.sleep(seconds)
             raise NoAnswer(Text(f"no answer in time {writes}", "无应答"))
-        if way in self.away:
+        if login in self.away:
             raise Away(Text("the database system is shutting down", "数据库正在停止"))
-        if way in self.held:
-            self.held[way].wait(seconds)
-        return cast("DatabaseSession", Line(way))
+        if login in self.held:
+            self.held[login].wait(seconds)
+        return cast("DatabaseSession", FakeSession(login))
 
 
-def lines(exchange: Exchange) -> ConnectionPool:
-    return ConnectionPool(WAYS, KEYS, writes=True, connect=cast("Callable[..., DatabaseSession]", exchange))
+def build_pool(proxies: FakeProxies) -> ConnectionPool:
+    return ConnectionPool(LOGINS, KEYS, writes=True, connect=cast("Callable[..., DatabaseSession]", proxies))
 
 
-def take(asked: ConnectionPool) -> Any:
-    return asked.acquire(time.monotonic() + CALL_S)
+def take(pool: ConnectionPool) -> Any:
+    return pool.acquire(time.monotonic() + CALL_S)
 
 
 @pytest.mark.slow
 def test_rejected_attempt_tries_no_other_proxy() -> None:
     """Every proxy leads to the same database, so a retry would only add load."""
-    exchange = Exchange(set())
-    asked, slow = lines(exchange), Event()
-    exchange.held[WAYS[0]], exchange.away = slow, {WAYS[1]}
-    first = Thread(target=take, args=(asked,))
+    proxies = FakeProxies(set())
+    pool, slow = build_pool(proxies), Event()
+    proxies.held[LOGINS[0]], proxies.away = slow, {LOGINS[1]}
+    first = Thread(target=take, args=(pool,))
     first.start()
-    while not exchange.dialled:
+    while not proxies.dialled:
         time.sleep(0.01)
     with pytest.raises(Away):
-        take(asked)
+        take(pool)
     slow.set()
     first.join()
 
-    assert exchange.dialled == [WAYS[0], WAYS[1]]
+    assert proxies.dialled == [LOGINS[0], LOGINS[1]]
 
 
 @pytest.mark.slow
 def test_attempt_falls_back_from_unreachable_proxy() -> None:
     """Another proxy being unreachable is not an outage while the usual one works."""
-    exchange = Exchange({WAYS[1], WAYS[2]})
-    asked, slow = lines(exchange), Event()
-    exchange.held[WAYS[0]] = slow
-    first = Thread(target=take, args=(asked,))
+    proxies = FakeProxies({LOGINS[1], LOGINS[2]})
+    pool, slow = build_pool(proxies), Event()
+    proxies.held[LOGINS[0]] = slow
+    first = Thread(target=take, args=(pool,))
     first.start()
-    while not exchange.dialled:
+    while not proxies.dialled:
         time.sleep(0.01)
     Timer(0.1, slow.set).start()
-    found = take(asked)
+    found = take(pool)
     first.join()
 
-    assert exchange.dialled == [WAYS[0], WAYS[1], WAYS[0]]
-    assert found.login == WAYS[0]
+    assert proxies.dialled == [LOGINS[0], LOGINS[1], LOGINS[0]]
+    assert found.login == LOGINS[0]
 
 
 @pytest.mark.slow
 def test_attempt_without_reachable_proxy_fails_in_time() -> None:
     """The failure is reported within the timeout of one attempt."""
-    asked, began_s = lines(Exchange(set(WAYS))), time.monotonic()
+    pool, began_s = build_pool(FakeProxies(set(LOGINS))), time.monotonic()
 
     with pytest.raises(NoAnswer):
-        take(asked)
+        take(pool)
     assert time.monotonic() - began_s < CALL_S + 0.2
 
 
 @pytest.mark.slow
 def test_unreachable_proxy_drops_only_its_own_sessions() -> None:
     """Sessions through other proxies are kept."""
-    exchange = Exchange({WAYS[0]})
-    asked = lines(exchange)
+    proxies = FakeProxies({LOGINS[0]})
+    pool = build_pool(proxies)
     with pytest.raises(NoAnswer):
-        take(asked)
-    kept, lost = take(asked), Line(WAYS[2])
-    asked.release(kept)
-    asked.discard(cast("DatabaseSession", lost))
+        take(pool)
+    kept, lost = take(pool), FakeSession(LOGINS[2])
+    pool.release(kept)
+    pool.discard(cast("DatabaseSession", lost))
 
-    assert kept.login == WAYS[1]
+    assert kept.login == LOGINS[1]
     assert lost.closed
     assert not kept.closed
-    assert take(asked).login == WAYS[1]
+    assert take(pool).login == LOGINS[1]
 
 
 def test_pool_is_filled_after_first_success() -> None:
     """A concurrent attempt has a spare session if the proxy is briefly unreachable."""
-    exchange = Exchange(set())
-    asked = lines(exchange)
-    first = take(asked)
-    asked.release(first)
-    while len(exchange.dialled) < POOL_SIZE:
+    proxies = FakeProxies(set())
+    pool = build_pool(proxies)
+    first = take(pool)
+    pool.release(first)
+    while len(proxies.dialled) < POOL_SIZE:
         time.sleep(0.01)
-    exchange.dark = set(WAYS)
-    kept = [take(asked) for _ in range(POOL_SIZE)]
+    proxies.dark = set(LOGINS)
+    kept = [take(pool) for _ in range(POOL_SIZE)]
 
     assert len(set(map(id, kept))) == POOL_SIZE

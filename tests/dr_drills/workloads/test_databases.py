@@ -44,8 +44,8 @@ def installed() -> Iterator[Server]:
 @pytest.fixture
 def server(installed: Server) -> Iterator[Server]:
     yield installed
-    installed.wait_for_nobody(wanted=False)
-    MarkerTables(town(installed.port), KEYS, RUN).forget()
+    installed.require_missing_standby(wanted=False)
+    MarkerTables(build_fleet(installed.port), KEYS, RUN).delete_markers()
 
 
 @pytest.fixture
@@ -55,27 +55,27 @@ def silent() -> Iterator[int]:
         yield int(line.getsockname()[1])
 
 
-def town(*ports: int) -> Fleet:
+def build_fleet(*ports: int) -> Fleet:
     """Return a fleet with one application that reads and writes through proxies at these ports."""
     common = {"govcloud_site": "north", "govcloud_site_role": "active"}
-    ways = [{"site": "north", "name": f"door-{port}", "address": HERE, "port": port} for port in ports]
-    app = {"app_database": DATABASE, "app_database_user": USER, "app_entrances": ways, "app_port": 443}
-    door = {"haproxy_clusters": [{"service": "db", "write_port": port, "read_port": port} for port in ports]}
+    proxies = [{"site": "north", "name": f"door-{port}", "address": HERE, "port": port} for port in ports]
+    app = {"app_database": DATABASE, "app_database_user": USER, "app_entrances": proxies, "app_port": 443}
+    proxy = {"haproxy_clusters": [{"service": "db", "write_port": port, "read_port": port} for port in ports]}
     hosts: dict[str, dict[str, Any]] = {
         "permits-1": {"govcloud_service": "permits", "govcloud_kind": "app", "govcloud_address": "127.0.0.9", **app},
-        "door-1": {"govcloud_service": "door", "govcloud_kind": "dns", "govcloud_address": HERE, **door},
+        "door-1": {"govcloud_service": "door", "govcloud_kind": "dns", "govcloud_address": HERE, **proxy},
     }
     return Fleet.from_variables({name: common | own for name, own in hosts.items()})
 
 
 def client(kind: ClientKind, *ports: int) -> WorkloadClient:
-    (found,) = [one for one in build_test_clients(town(*ports), KEYS, RUN) if one.kind is kind]
+    (found,) = [one for one in build_test_clients(build_fleet(*ports), KEYS, RUN) if one.kind is kind]
     return found
 
 
 def writer(*ports: int) -> WorkloadClient:
     """Return a writer whose marker table exists."""
-    MarkerTables(town(*ports[-1:]), KEYS, RUN).prepare()
+    MarkerTables(build_fleet(*ports[-1:]), KEYS, RUN).prepare()
     return client(ClientKind.WRITER, *ports)
 
 
@@ -83,10 +83,10 @@ def test_acknowledged_write_stores_its_marker(server: Server) -> None:
     """The attempt names the responding site, and connections are reused until the client closes."""
     one = writer(server.port)
     ((before,),) = server.admin("SELECT now()")
-    told = [one.attempt(f"m{number}") for number in range(5)]
+    result = [one.attempt(f"m{number}") for number in range(5)]
 
-    assert {(a.outcome, a.where, a.detail) for a in told} == {(AttemptOutcome.ACKNOWLEDGED, "north", "")}
-    assert MarkerTables(town(server.port), KEYS, RUN).present() == {f"m{number}" for number in range(5)}
+    assert {(a.outcome, a.where, a.detail) for a in result} == {(AttemptOutcome.ACKNOWLEDGED, "north", "")}
+    assert MarkerTables(build_fleet(server.port), KEYS, RUN).read_markers() == {f"m{number}" for number in range(5)}
     mine = f"{SESSIONS} AND backend_start > '{before}'"
     ((held,),) = server.admin(mine)
     assert 0 < held <= POOL_SIZE
@@ -97,34 +97,34 @@ def test_acknowledged_write_stores_its_marker(server: Server) -> None:
 def test_commit_with_replication_warning_is_indeterminate(server: Server) -> None:
     """The server reports success, but no standby has the row."""
     one = writer(server.port)
-    server.wait_for_nobody(wanted=True)
-    told = _meanwhile(one, lambda: _each_waiting(server, "pg_cancel_backend"))
+    server.require_missing_standby(wanted=True)
+    result = _meanwhile(one, lambda: _each_waiting(server, "pg_cancel_backend"))
 
-    assert told.outcome is AttemptOutcome.INDETERMINATE
-    assert "canceling wait for synchronous replication" in told.detail
-    assert told.ended_s - told.began_s < 0.9
-    assert MarkerTables(town(server.port), KEYS, RUN).present() == {"m1"}
+    assert result.outcome is AttemptOutcome.INDETERMINATE
+    assert "canceling wait for synchronous replication" in result.detail
+    assert result.ended_s - result.began_s < 0.9
+    assert MarkerTables(build_fleet(server.port), KEYS, RUN).read_markers() == {"m1"}
 
 
 def test_session_lost_during_commit_is_indeterminate(server: Server) -> None:
     """The commit was already written, so the attempt must not count as refused."""
     one = writer(server.port)
-    server.wait_for_nobody(wanted=True)
-    told = _meanwhile(one, lambda: _each_waiting(server, "pg_terminate_backend"))
+    server.require_missing_standby(wanted=True)
+    result = _meanwhile(one, lambda: _each_waiting(server, "pg_terminate_backend"))
 
-    assert told.outcome is AttemptOutcome.INDETERMINATE
-    assert MarkerTables(town(server.port), KEYS, RUN).present() == {"m1"}
+    assert result.outcome is AttemptOutcome.INDETERMINATE
+    assert MarkerTables(build_fleet(server.port), KEYS, RUN).read_markers() == {"m1"}
 
 
 def test_hanging_commit_times_out_and_frees_its_session(server: Server) -> None:
     """Unanswered attempts must not exhaust the database's connections."""
     one = writer(server.port)
-    server.wait_for_nobody(wanted=True)
+    server.require_missing_standby(wanted=True)
     with ThreadPoolExecutor(2) as pool:
-        told = list(pool.map(one.attempt, ("m0", "m1")))
+        result = list(pool.map(one.attempt, ("m0", "m1")))
 
-    assert {a.outcome for a in told} == {AttemptOutcome.INDETERMINATE}
-    assert all(0.9 < a.ended_s - a.began_s < 2 for a in told)
+    assert {a.outcome for a in result} == {AttemptOutcome.INDETERMINATE}
+    assert all(0.9 < a.ended_s - a.began_s < 2 for a in result)
     server.wait_until("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", 0)
 
 
@@ -132,7 +132,7 @@ def test_rejected_write_is_refused(server: Server) -> None:
     """The table is missing, so the write certainly had no effect; it succeeds once the table exists."""
     one = client(ClientKind.WRITER, server.port)
     before = one.attempt("m1")
-    MarkerTables(town(server.port), KEYS, RUN).prepare()
+    MarkerTables(build_fleet(server.port), KEYS, RUN).prepare()
 
     assert before.outcome is AttemptOutcome.REFUSED
     assert "does not exist" in before.detail
@@ -142,49 +142,52 @@ def test_rejected_write_is_refused(server: Server) -> None:
 def test_writer_skips_proxy_that_refuses_connections(server: Server) -> None:
     """The first attempt is refused, and later ones keep to the working proxy."""
     one = writer(free_port(), server.port)
-    told = [one.attempt(f"m{number}").outcome for number in range(3)]
+    result = [one.attempt(f"m{number}").outcome for number in range(3)]
 
-    assert told == [AttemptOutcome.REFUSED, AttemptOutcome.ACKNOWLEDGED, AttemptOutcome.ACKNOWLEDGED]
+    assert result == [AttemptOutcome.REFUSED, AttemptOutcome.ACKNOWLEDGED, AttemptOutcome.ACKNOWLEDGED]
 
 
 def test_writer_bypasses_silent_proxy(server: Server, silent: int) -> None:
     """While one attempt hangs, the next uses another proxy."""
     one = writer(silent, server.port)
-    told: list[Attempt] = []
-    hanging = Thread(target=lambda: told.append(one.attempt("m1")))
+    result: list[Attempt] = []
+    hanging = Thread(target=lambda: result.append(one.attempt("m1")))
     hanging.start()
     time.sleep(0.1)
     beside = one.attempt("m2")
     hanging.join()
 
     assert beside.outcome is AttemptOutcome.ACKNOWLEDGED
-    assert beside.ended_s < told[0].ended_s
-    assert told[0].outcome is AttemptOutcome.REFUSED
-    assert 0.9 < told[0].ended_s - told[0].began_s < 1.5
+    assert beside.ended_s < result[0].ended_s
+    assert result[0].outcome is AttemptOutcome.REFUSED
+    assert 0.9 < result[0].ended_s - result[0].began_s < 1.5
 
 
 def test_writer_rejects_untrusted_server(server: Server) -> None:
     """The server's certificate is signed by another CA."""
-    MarkerTables(town(server.port), KEYS, RUN).prepare()
+    MarkerTables(build_fleet(server.port), KEYS, RUN).prepare()
     stranger = ProbeCredentials(certified(HERE).certificate, passwords=KEYS.passwords)
-    (one,) = [c for c in build_test_clients(town(server.port), stranger, RUN) if c.kind is ClientKind.WRITER]
-    told = one.attempt("m1")
+    (one,) = [c for c in build_test_clients(build_fleet(server.port), stranger, RUN) if c.kind is ClientKind.WRITER]
+    result = one.attempt("m1")
 
-    assert told.outcome is AttemptOutcome.REFUSED
-    assert "certificate" in told.detail
+    assert result.outcome is AttemptOutcome.REFUSED
+    assert "certificate" in result.detail
 
 
 def test_reader_is_acknowledged_without_marker(server: Server) -> None:
     """The ledger therefore never counts a read as lost."""
-    told = client(ClientKind.READER, server.port).attempt("m1")
+    result = client(ClientKind.READER, server.port).attempt("m1")
 
-    assert (told.outcome, told.where, told.marker) == (AttemptOutcome.ACKNOWLEDGED, "north", "")
+    assert (result.outcome, result.where, result.marker) == (AttemptOutcome.ACKNOWLEDGED, "north", "")
     assert client(ClientKind.READER, free_port()).attempt("m1").outcome is AttemptOutcome.REFUSED
 
 
 def test_markers_are_read_and_deleted_per_run(server: Server) -> None:
     """Other runs' markers are kept, and deletion is idempotent."""
-    mine, other = MarkerTables(town(server.port), KEYS, RUN), MarkerTables(town(server.port), KEYS, "another")
+    mine, other = (
+        MarkerTables(build_fleet(server.port), KEYS, RUN),
+        MarkerTables(build_fleet(server.port), KEYS, "another"),
+    )
     for markers in (mine, other, mine):
         markers.prepare()
     server.admin(
@@ -192,14 +195,14 @@ def test_markers_are_read_and_deleted_per_run(server: Server) -> None:
     )
     writer(server.port).attempt("m1")
 
-    assert mine.present() == {"m1", "key-1"}
-    assert other.present() == frozenset()
-    mine.forget()
-    mine.forget()
-    assert mine.present() == frozenset()
+    assert mine.read_markers() == {"m1", "key-1"}
+    assert other.read_markers() == frozenset()
+    mine.delete_markers()
+    mine.delete_markers()
+    assert mine.read_markers() == frozenset()
     assert server.admin(f"SELECT to_regclass('{get_marker_table_name(RUN)}') IS NULL") == [(True,)]
     assert server.admin("SELECT client_key FROM applications") == [("key-2",)]
-    other.forget()
+    other.delete_markers()
     server.admin("DELETE FROM applications")
 
 
@@ -207,24 +210,24 @@ def test_markers_are_read_through_any_working_proxy(server: Server) -> None:
     """Without one, reading raises instead of returning no markers."""
     writer(server.port).attempt("m1")
 
-    assert MarkerTables(town(free_port(), server.port), KEYS, RUN).present() == {"m1"}
+    assert MarkerTables(build_fleet(free_port(), server.port), KEYS, RUN).read_markers() == {"m1"}
     with pytest.raises(NoAnswer, match="Connection refused"):
-        MarkerTables(town(free_port()), KEYS, RUN).present()
+        MarkerTables(build_fleet(free_port()), KEYS, RUN).read_markers()
 
 
 def test_markers_are_not_read_from_standby(server: Server) -> None:
     """A standby may lack rows of the primary, although a reader may use it."""
     writer(server.port).attempt("m1")
-    markers = MarkerTables(town(server.port), KEYS, RUN)
-    server.become_copy()
+    markers = MarkerTables(build_fleet(server.port), KEYS, RUN)
+    server.become_standby()
     try:
         with pytest.raises(NoAnswer, match="read-only"):
-            markers.present()
+            markers.read_markers()
         assert client(ClientKind.READER, server.port).attempt("r1").outcome is AttemptOutcome.ACKNOWLEDGED
         assert client(ClientKind.WRITER, server.port).attempt("m2").outcome is AttemptOutcome.REFUSED
     finally:
         server.admin("SELECT pg_promote()")
-    assert markers.present() == {"m1"}
+    assert markers.read_markers() == {"m1"}
 
 
 def test_runner_results_match_database_contents(server: Server, tmp_path_factory: pytest.TempPathFactory) -> None:
@@ -235,17 +238,17 @@ def test_runner_results_match_database_contents(server: Server, tmp_path_factory
     acknowledged = {a.marker for a in watch.attempts("permits-writer-north") if a.acknowledged}
 
     assert len(acknowledged) >= 20
-    assert MarkerTables(town(server.port), KEYS, RUN).present() == acknowledged
+    assert MarkerTables(build_fleet(server.port), KEYS, RUN).read_markers() == acknowledged
     assert all(a.acknowledged for a in watch.attempts())
 
 
 def _meanwhile(one: WorkloadClient, act: Callable[[], None]) -> Attempt:
-    told: list[Attempt] = []
-    thread = Thread(target=lambda: told.append(one.attempt("m1")))
+    result: list[Attempt] = []
+    thread = Thread(target=lambda: result.append(one.attempt("m1")))
     thread.start()
     act()
     thread.join()
-    return told[0]
+    return result[0]
 
 
 def _each_waiting(server: Server, verb: str) -> None:

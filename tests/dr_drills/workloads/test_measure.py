@@ -9,10 +9,10 @@ import pytest
 
 from dr_drills.workloads.attempt_log import AttemptLog
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome, ClientKind
-from dr_drills.workloads.measure import Counted, compute_measurements, count_split_brain_samples
+from dr_drills.workloads.measure import MeasurementInput, compute_measurements, count_split_brain_samples
 
 
-def told(rows: Iterable[tuple[float, str]]) -> list[Attempt]:
+def acknowledgement(rows: Iterable[tuple[float, str]]) -> list[Attempt]:
     return [Attempt("writer", f"m{at}", at - 0.01, at, AttemptOutcome.ACKNOWLEDGED, where) for at, where in rows]
 
 
@@ -20,12 +20,12 @@ def test_single_site_change_is_not_split_brain() -> None:
     """Neither a quick change of site nor a later switch back counts."""
     rows = [*((n / 10, "a") for n in range(50)), *((n / 10, "b") for n in range(50, 100)), (10.5, "a"), (10.6, "a")]
 
-    assert count_split_brain_samples(told(rows))["dual_acknowledging"] == 0
+    assert count_split_brain_samples(acknowledgement(rows))["dual_acknowledging"] == 0
 
 
 def test_alternating_sites_are_split_brain() -> None:
     """Each sample with alternating acknowledgements is counted."""
-    found = count_split_brain_samples(told((n / 10, "ab"[n % 2]) for n in range(20)))
+    found = count_split_brain_samples(acknowledgement((n / 10, "ab"[n % 2]) for n in range(20)))
 
     assert found["dual_acknowledging"] > 15
     assert found["samples"] == 20
@@ -33,7 +33,7 @@ def test_alternating_sites_are_split_brain() -> None:
 
 def test_databases_at_different_sites_are_not_split_brain() -> None:
     """Each database has its own primary."""
-    one, other = (told((n / 10, site) for n in range(20)) for site in "ab")
+    one, other = (acknowledgement((n / 10, site) for n in range(20)) for site in "ab")
 
     assert count_split_brain_samples(one, other) == {"dual_acknowledging": 0, "samples": 20}
 
@@ -70,7 +70,7 @@ def test_interruption_before_fault_is_reported_separately(
             bad = fails is not None and fails <= at < fails + 0.5
             outcome = AttemptOutcome.REFUSED if bad else AttemptOutcome.ACKNOWLEDGED
             record.append(Attempt("writer", f"m{n}", at, at + 0.05, outcome, "" if bad else "a"))
-    counted = Counted(tmp_path / "record", 5.0, 10.0, 10.0, None, 0.0, None, None)
+    counted = MeasurementInput(tmp_path / "record", 5.0, 10.0, 10.0, None, 0.0, None, None)
 
     found = compute_measurements([Writer()], counted)
 

@@ -8,7 +8,7 @@ import pytest
 
 from commands.drill_summary import summarize_run, summary_table
 from dr_drills.evidence.report.assemble import build_drill_report
-from dr_drills.evidence.report.files import document_of
+from dr_drills.evidence.report.files import derive_report
 from dr_drills.workloads import objects
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from govcloud.parallel import NoAnswer
@@ -60,6 +60,6 @@ def test_object_must_be_intact_at_two_sites(
 
 def test_audit_detects_missing_object_log(tmp_path: Path) -> None:
     """The journal records the log's digest."""
-    findings = document_of(good_run(tmp_path / "run", objects_sha256="0" * 64))["chain"]["findings"]
+    findings = derive_report(good_run(tmp_path / "run", objects_sha256="0" * 64))["chain"]["findings"]
 
     assert [finding["rule"] for finding in findings] == ["V10"]

@@ -19,7 +19,7 @@ from tests.dr_drills.workloads.attempting import GOOD
 pytestmark = pytest.mark.slow
 
 
-class Somebody:
+class ScriptedClient:
     """A client with scripted behaviour for each attempt, which counts its concurrent attempts."""
 
     service = "permits"
@@ -55,7 +55,7 @@ class Somebody:
 
 def test_runner_keeps_rate_despite_slow_attempts(tmp_path: Path) -> None:
     """Attempts follow absolute deadlines, so their durations do not add up."""
-    one, other = Somebody(lambda _: time.sleep(0.03)), Somebody(name="x")
+    one, other = ScriptedClient(lambda _: time.sleep(0.03)), ScriptedClient(name="x")
     with WorkloadRunner([one, other], 20, tmp_path / "r") as watch:
         time.sleep(1.0)
         rates = watch.rates()
@@ -70,7 +70,7 @@ def test_runner_keeps_rate_despite_slow_attempts(tmp_path: Path) -> None:
 def test_runner_continues_beside_hanging_call(tmp_path: Path) -> None:
     """One hanging call leaves no gap in the attempts."""
     hang = Event()
-    one = Somebody(lambda number: hang.wait(5) if number == 3 else None)
+    one = ScriptedClient(lambda number: hang.wait(5) if number == 3 else None)
     with WorkloadRunner([one], 20, tmp_path / "r"):
         time.sleep(0.6)
         hang.set()
@@ -82,7 +82,7 @@ def test_runner_continues_beside_hanging_call(tmp_path: Path) -> None:
 def test_runner_limits_concurrent_hanging_calls(tmp_path: Path) -> None:
     """Skipped attempts are not made up for in a burst."""
     hang = Event()
-    one = Somebody(lambda number: hang.wait(5) if 2 <= number < 2 + MAX_CONCURRENT_ATTEMPTS else None)
+    one = ScriptedClient(lambda number: hang.wait(5) if 2 <= number < 2 + MAX_CONCURRENT_ATTEMPTS else None)
     with WorkloadRunner([one], 50, tmp_path / "r"):
         time.sleep(0.7)
         blind = len(one.began)
@@ -97,7 +97,7 @@ def test_runner_limits_concurrent_hanging_calls(tmp_path: Path) -> None:
 def test_runner_keeps_default_rate_with_one_second_calls(tmp_path: Path) -> None:
     """An outage is sampled as often as normal service."""
     over = Event()
-    one = Somebody(lambda _: over.wait(1.0))
+    one = ScriptedClient(lambda _: over.wait(1.0))
     with WorkloadRunner([one], 10, tmp_path / "r"):
         time.sleep(1.6)
         over.set()
@@ -108,7 +108,7 @@ def test_runner_keeps_default_rate_with_one_second_calls(tmp_path: Path) -> None
 
 def test_resumed_runner_never_reuses_markers(tmp_path: Path) -> None:
     """Two runners of the same client append to one log, as after a controller crash."""
-    one = Somebody()
+    one = ScriptedClient()
     for _ in range(2):
         with WorkloadRunner([one], 50, tmp_path / "r"):
             time.sleep(0.2)
@@ -126,7 +126,7 @@ def test_client_exception_counts_as_indeterminate(tmp_path: Path) -> None:
     def stumble(_: int) -> None:
         raise KeyError("receipt")
 
-    clients = [Somebody(stumble), Somebody(stumble, ClientKind.READER, "r")]
+    clients = [ScriptedClient(stumble), ScriptedClient(stumble, ClientKind.READER, "r")]
     with WorkloadRunner(clients, 20, tmp_path / "r") as watch:
         time.sleep(0.4)
         rates = watch.rates()
@@ -143,23 +143,23 @@ def test_open_attempt_at_shutdown_is_indeterminate(tmp_path: Path, monkeypatch: 
     """A late response is not counted a second time."""
     monkeypatch.setattr("dr_drills.workloads.workload_runner.SHUTDOWN_WAIT_S", 0.1)
     hang = Event()
-    one = Somebody(lambda number: hang.wait(5) if number == 0 else None)
+    one = ScriptedClient(lambda number: hang.wait(5) if number == 0 else None)
     with WorkloadRunner([one], 20, tmp_path / "r") as watch:
         time.sleep(0.3)
-    told = watch.attempts()
+    result = watch.attempts()
     hang.set()
     time.sleep(0.1)
 
-    open_ = [attempt for attempt in told if attempt.outcome is AttemptOutcome.INDETERMINATE]
+    open_ = [attempt for attempt in result if attempt.outcome is AttemptOutcome.INDETERMINATE]
     assert [attempt.marker for attempt in open_] == one.markers[:1]
     assert open_[0].ended_s - open_[0].began_s >= 0.2
-    assert watch.attempts() == told
-    assert sorted(read_attempt_log(tmp_path / "r"), key=lambda a: a.marker) == sorted(told, key=lambda a: a.marker)
+    assert watch.attempts() == result
+    assert sorted(read_attempt_log(tmp_path / "r"), key=lambda a: a.marker) == sorted(result, key=lambda a: a.marker)
 
 
 def test_runner_logs_each_attempt_immediately(tmp_path: Path) -> None:
     """A killed controller leaves all finished attempts in the log."""
-    with WorkloadRunner([Somebody()], 20, tmp_path / "r") as watch:
+    with WorkloadRunner([ScriptedClient()], 20, tmp_path / "r") as watch:
         time.sleep(0.4)
         known = watch.attempts("w")
         assert known

@@ -16,25 +16,27 @@ from health.probes.etcd import read_etcd, read_quota
 from health.probes.http_client import ProbeClient
 from health.status.readings import probe_fleet
 from inventories.fleet import Fleet, Host
-from tests.dr_drills.failover.actions.conftest import HOME, member_words
+from tests.dr_drills.failover.actions.conftest import LOOPBACK, build_member_command
 from tests.dr_drills.pretence import KEYS
 from tests.ports import free_port
 
 QUOTA = 1 << 20
-FLEET = Fleet((Host("quorum-1", "east", "quorum", "etcd", HOME, active=True, variables={"etcd_cluster": "quorum"}),))
+FLEET = Fleet(
+    (Host("quorum-1", "east", "quorum", "etcd", LOOPBACK, active=True, _variables={"etcd_cluster": "quorum"}),)
+)
 
 
 @pytest.fixture
 def web(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ProbeClient]:
     """Start an etcd member with a quota of 1 MiB and return a client for it."""
     monkeypatch.setattr(etcd, "PORT", free_port())
-    argv = [etcd_program, *member_words(tmp_path, etcd.PORT, free_port()), f"--quota-backend-bytes={QUOTA}"]
+    argv = [etcd_program, *build_member_command(tmp_path, etcd.PORT, free_port()), f"--quota-backend-bytes={QUOTA}"]
     with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         client, until = ProbeClient(KEYS, 5), time.monotonic() + 20
         try:
             while time.monotonic() < until:
                 try:
-                    etcd.put(client, HOME, "/first", "1")
+                    etcd.put(client, LOOPBACK, "/first", "1")
                 except NoAnswer:
                     time.sleep(0.1)
                 else:
@@ -56,7 +58,7 @@ def write_until(web: ProbeClient, rule: str) -> dict[str, str]:
         if rule in (findings := evaluate_rules(web)[1]):
             return findings
         try:
-            etcd.put(web, HOME, "/same", "x" * 20_000)
+            etcd.put(web, LOOPBACK, "/same", "x" * 20_000)
         except NoAnswer as error:
             assert "space exceeded" in error.what.en  # noqa: PT017 - it is refused only when it is full
     raise AssertionError(f"{rule} says nothing")
@@ -67,7 +69,7 @@ def test_etcd_quota_is_reported_before_and_after_it_is_reached(web: ProbeClient)
     """S15 warns while writes still work, and the commands that S14 suggests make a full member writable again."""
     assert evaluate_rules(web)[1] == {}
     assert set(write_until(web, "S15")) == {"S15"}
-    etcd.put(web, HOME, "/still", "taken")
+    etcd.put(web, LOOPBACK, "/still", "taken")
 
     findings = write_until(web, "S14")
     view, _ = evaluate_rules(web)
@@ -75,12 +77,12 @@ def test_etcd_quota_is_reported_before_and_after_it_is_reached(web: ProbeClient)
     assert view.may_lose == 0
     assert "etcdctl compact" in findings["S14"]
     with pytest.raises(NoAnswer, match="space exceeded"):
-        etcd.put(web, HOME, "/more", "1")
+        etcd.put(web, LOOPBACK, "/more", "1")
 
-    etcd.call_etcd(web, HOME, "kv/compaction", {"revision": member.revision, "physical": True})
-    etcd.call_etcd(web, HOME, "maintenance/defragment", {})
+    etcd.call_etcd(web, LOOPBACK, "kv/compaction", {"revision": member.revision, "physical": True})
+    etcd.call_etcd(web, LOOPBACK, "maintenance/defragment", {})
     etcd.call_etcd(
-        web, HOME, "maintenance/alarm", {"action": "DEACTIVATE", "memberID": member.member, "alarm": "NOSPACE"}
+        web, LOOPBACK, "maintenance/alarm", {"action": "DEACTIVATE", "memberID": member.member, "alarm": "NOSPACE"}
     )
-    etcd.put(web, HOME, "/more", "1")
+    etcd.put(web, LOOPBACK, "/more", "1")
     assert evaluate_rules(web)[1] == {}

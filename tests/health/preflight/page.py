@@ -9,7 +9,7 @@ from health.preflight.registry import CHECKS, QUICK_CHECKS
 from tests.house.sources import ROOT
 
 PAGE = ROOT / "docs" / "preflight.md"
-HEAD = "| check 检查项 | | what a site has to have 中心须具备 | before every deploy 每次部署前 |\n| --- | --- | --- | --- |\n"
+HEAD = "| Check | Subject | Requirement | Runs before every deployment |\n| --- | --- | --- | --- |\n"
 TABLE = re.compile(re.escape(HEAD) + r"(?:\|.*\n)+")
 
 
@@ -17,8 +17,7 @@ def table() -> str:
     """Return the table as the page shows it."""
     quick = {check.id for check in QUICK_CHECKS}
     rows = (
-        f"| {check.id} | {check.title.en} {check.title.zh} | {check.needed.en} {check.needed.zh} |"
-        f" {'yes 是' if check.id in quick else ''} |\n"
+        f"| {check.id} | {check.title.en} | {check.needed.en} | {'yes' if check.id in quick else 'no'} |\n"
         for check in (*CHECKS, TRIAL_CHECK)
     )
     return HEAD + "".join(rows)

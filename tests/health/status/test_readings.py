@@ -24,7 +24,7 @@ CONNECT_TIMEOUT_S = 0.5
 
 
 def build_host(host: str, address: str) -> Host:
-    return Host(host, "east", "quorum", "etcd", address, active=True, variables={})
+    return Host(host, "east", "quorum", "etcd", address, active=True, _variables={})
 
 
 @pytest.mark.slow

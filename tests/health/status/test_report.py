@@ -84,7 +84,7 @@ def test_hosts_of_an_unreachable_site_are_unknown(site: str) -> None:
     report = build_report(city.dark(site))
 
     silent = {row.where for row in report.findings if row.rule == "S71"}
-    assert silent == {machine.host for machine in city.everyone().hosts if machine.site == site}
+    assert silent == {machine.name for machine in city.everyone().hosts if machine.site == site}
     assert {row.verdict for row in report.findings} == {Verdict.UNKNOWN}
     assert report.exit_code == 5
     assert get_view_document(city.dark(site), "etcd", "quorum")["may_lose"] == 0
@@ -140,7 +140,7 @@ def test_dns_answer_with_an_unready_instance_fails_for_each_server() -> None:
     """Clients must only be directed to ready instances."""
     rows = list_findings(swapped(read_health, {"certificates-anxi-1": HealthReading("draining", "anxi", "")}))
 
-    servers = {machine.host for machine in city.everyone().of_kind("dns")}
+    servers = {machine.name for machine in city.everyone().of_kind("dns")}
     assert rows == {("S31", "fail", "certificates", "certificates-anxi-1")} | {
         ("S22", "fail", NAME, server) for server in servers
     }
@@ -151,10 +151,10 @@ def readings_with_round_trip(milliseconds: float | None, age: float = 5.0) -> Re
     seconds = None if milliseconds is None else milliseconds / 1000
     rows = {}
     for machine in city.everyone().hosts:
-        reading = host_reading(machine.host)
+        reading = host_reading(machine.name)
         other = {"donghai": "anxi", "anxi": "donghai"}.get(machine.site)
         if other:
-            rows[machine.host] = replace(reading, round_trips={**reading.round_trips, other: RoundTrip(seconds, age)})
+            rows[machine.name] = replace(reading, round_trips={**reading.round_trips, other: RoundTrip(seconds, age)})
     return swapped(read_host, rows)
 
 

@@ -44,8 +44,8 @@ class Citizen:
 
     def _work(self) -> None:
         """Submit applications in a loop; retry one without a receipt under the same key, wherever DNS points."""
-        servers = cycle(place.address for place in self.fleet.hosts_with("dns_names"))
-        name = next(iter(self.fleet.hosts_with("dns_names"))).variables
+        servers = cycle(place.address for place in self.fleet.running(Component.DNS))
+        name = next(iter(self.fleet.running(Component.DNS)))._variables
         full = f"{name['dns_names'][0]['name']}.{name['dns_domain']}"
         number, turn = 0, 0
         while not self._ended.wait(EVERY_S):

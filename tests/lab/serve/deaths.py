@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.evidence.journal.event import EventKind
-from tests.lab.command import Ended, Govcloud, Started
+from tests.lab.command import CommandResult, Govcloud, RunningCommand
 
 ACTS = frozenset(
     {
@@ -40,7 +40,7 @@ class Controller:
     drills: Path
     people: Mapping[str, Path]
 
-    def kill_behind_each_act(self, words: Sequence[str], first: int) -> tuple[list[str], Ended]:
+    def kill_behind_each_act(self, words: Sequence[str], first: int) -> tuple[list[str], CommandResult]:
         """Run one drill, kill -9 whoever controls it behind each new act, and go on; return those acts and the end.
 
         The first controller lives through `first` acts. Every second time all that the dead one kept is lost, as when its
@@ -57,18 +57,18 @@ class Controller:
                     shutil.rmtree(run)
                 started = self.govcloud.start("drill", "resume", self.topology, "--json")
                 continue
-            ended = started.ended(LIMIT_S)
+            ended = started.wait(LIMIT_S)
             if ended.code != NOBODY_KNOWS or not behind or run.exists():
                 return behind, ended
             started = self._break_glass(run.name)
 
-    def _kill_behind(self, started: Started, others: set[Path], passed: Sequence[str], count: int) -> list[str]:
+    def _kill_behind(self, started: RunningCommand, others: set[Path], passed: Sequence[str], count: int) -> list[str]:
         """Return the new events after which the controller was killed, or none if it finished first."""
         while started.process.poll() is None:
             acts = [act for journal in self._journals() - others for act in _acts(journal) if act not in passed]
             if len(acts) >= count:
                 started.signal(signal.SIGKILL)
-                started.ended()
+                started.wait()
                 return acts
             time.sleep(LOOK_S)
         return []
@@ -83,7 +83,7 @@ class Controller:
         servers = [server for one in databases if not one["facts"]["standby"] for server in one["facts"]["servers"]]
         return str(next(server["site"] for server in servers if server["role"] == "primary"))
 
-    def _break_glass(self, run: str) -> Started:
+    def _break_glass(self, run: str) -> RunningCommand:
         """Have two people approve resuming a run that only an etcd member without quorum knows about."""
         words = ("drill", "resume", self.topology, run, "--break-glass")
         asked = self.govcloud.run(*words, "--json", expect=4).document["error"]["fix"]

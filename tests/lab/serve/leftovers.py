@@ -22,12 +22,12 @@ PASSING = re.compile(r"\d+: |@if\d+|link-netnsid \d+|link/ether \S+| brd \S+|exp
 BALLAST = "govcloud-drill*"
 
 
-def picture(place: LabLayout) -> frozenset[str]:
+def snapshot_lab(place: LabLayout) -> frozenset[str]:
     """Return one line per rule, delay, interface, route, link state, frozen cgroup, drill process and drill file."""
     return frozenset((*_networks(place), *_lines(place), *_frozen(place), *_at_work(place), *_files(place)))
 
 
-def left(before: frozenset[str], after: frozenset[str]) -> list[str]:
+def diff_snapshots(before: frozenset[str], after: frozenset[str]) -> list[str]:
     """Return the lines that differ between two snapshots."""
     return sorted(f"+ {line}" for line in after - before) + sorted(f"- {line}" for line in before - after)
 

@@ -26,34 +26,34 @@ from lab.openstack.install import install_packages
 from playbooks.controller.bundle.builder import build_bundle
 from playbooks.controller.bundle.recipe import read_bundle_recipe
 from stacks.encryption import open_secrets
-from tests.lab.command import Ended
+from tests.lab.command import CommandResult
+from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.citizen import Citizen
-from tests.lab.serve.cityhall import STAGE, CityHall
-from tests.lab.serve.people import enlist
+from tests.lab.serve.deployed_city import STAGE, DeployedCity
 
 YEAR = STAGE.with_name("year.yaml")
 SECONDS = 2400.0
 
 
-class YearCity(CityHall):
-    def lay_out(self) -> None:
+class YearCity(DeployedCity):
+    def copy_topology(self) -> None:
         """Build image and bundle from Debian's point release alone; `file` keeps them apart from all others."""
         install_packages()
-        super().lay_out()
-        enlist(self.folder, self.path, ["second"])
+        super().copy_topology()
+        create_approvers(self.folder, self.path, ["second"])
         image, etc = self.folder / "images/debian-12.yaml", self.folder / "apt"
         image.write_text(image.read_text(encoding="utf-8") + "  - file\n", encoding="utf-8")
         text = image.read_text(encoding="utf-8")
         sources = [line for line in base._apt_sources(base.parse_recipe(text)) if " bookworm " in line]
         with patch.object(base, "_apt_sources", return_value=sources):
-            base.ensure_base_image(self.place.cache, text)
+            base.ensure_base_image(self.layout.cache, text)
         (etc / "sources.list.d").mkdir(parents=True)
         (etc / "sources.list").write_text("\n".join(sources), encoding="utf-8")
         build_bundle(
-            read_bundle_recipe(self.cloud, self.folder), self.place.cache, lambda _: None, refresh=True, etc=etc
+            read_bundle_recipe(self.cloud, self.folder), self.layout.cache, lambda _: None, refresh=True, etc=etc
         )
 
-    def run(self, command: str, *words: str | Path, expect: int | None = 0) -> Ended:
+    def run(self, command: str, *words: str | Path, expect: int | None = 0) -> CommandResult:
         return self.govcloud.run(*command.split(), self.path, *words, expect=expect, limit=SECONDS)
 
     def deploy(self, *words: str, expect: int = 0) -> dict[str, Any]:
@@ -88,7 +88,7 @@ class YearCity(CityHall):
     def primary(self, service: str = "records") -> str:
         now = replace(self)
         places = (place for place in now.fleet.hosts if place.service == service)
-        return next(place.host for place in places if read_patroni(now.web, place.address).role == "primary")
+        return next(place.name for place in places if read_patroni(now.web, place.address).role == "primary")
 
     @contextmanager
     def edit(self) -> Iterator[dict[str, Any]]:
@@ -127,9 +127,10 @@ class YearCity(CityHall):
         self.well()
         targets = {"site": self.primary().split("-")[-2], "link": "north-south-one"}
         words = [
-            f"--{need}={targets[need]}" for need in yaml.safe_load(self.short(scenario).read_text()).get("needs", ())
+            f"--{need}={targets[need]}"
+            for need in yaml.safe_load(self.write_short_scenario(scenario).read_text()).get("needs", ())
         ]
-        ended = self.run("drill run", self.short(scenario), *words, "--json", expect=None)
+        ended = self.run("drill run", self.write_short_scenario(scenario), *words, "--json", expect=None)
         found = ended.document
         if ended.code == 4 and "S62" in ended.err and tries > 1:  # the lab's lines are slow while the machine is busy
             return self.drill(scenario, tries - 1)
@@ -148,7 +149,7 @@ class YearCity(CityHall):
         """Run a client against both active sites in turn, as DNS directs; no receipt may be lost."""
         self.well()
         now, began = replace(self), time.monotonic()
-        with Citizen(now.fleet, now.keys, f"year-{time.time_ns()}") as citizen:
+        with Citizen(now.fleet, now.credentials, f"year-{time.time_ns()}") as citizen:
             yield
             time.sleep(2)
         ended, now = time.monotonic(), replace(self)

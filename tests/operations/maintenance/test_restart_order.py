@@ -54,7 +54,7 @@ def test_primary_of_a_healthy_database_restarts_last() -> None:
 
 def test_etcd_leader_restarts_last() -> None:
     """This avoids one election."""
-    members = [host.host for host in city.everyone().etcd_clusters()["quorum"]]
+    members = [host.name for host in city.everyone().etcd_clusters()["quorum"]]
 
     assert choose_next_server(members, build_restart_state(well(), "quorum")) != "quorum-donghai-1"
     assert build_restart_state(well(), "quorum").primary == ""

@@ -20,7 +20,7 @@ from operations.restore import rebuild
 from operations.restore.plan import BaseBackup
 from operations.restore.rebuild import rebuild_cluster
 from tests.inventories import clouds
-from tests.lab.serve.people import enlist
+from tests.lab.serve.approvers import create_approvers
 from tests.operations.restore.test_plan import AT
 
 EAST, WEST, FAR = (f"citizen-db-{site}-1" for site in ("east", "west", "far"))
@@ -173,7 +173,7 @@ def test_approval_is_bound_to_the_target_time_and_archive_end(service, tmp_path)
     service.answers[EAST] = EMPTY | {"has_data": True, "running": "8"}
     statement = ApprovalStatement.new(service.cloud.name, service.rebuild().plan_sha256, service.digest, "li.na")
     signed = tmp_path / "signed"
-    signed.write_text(sign_approval(statement, enlist(tmp_path, service.path, ["li.na"])["li.na"]).text)
+    signed.write_text(sign_approval(statement, create_approvers(tmp_path, service.path, ["li.na"])["li.na"]).text)
 
     codes = [service.rebuild(AT, signed).exit_code, service.rebuild(None, signed).exit_code]
     service.answers["files-far-1"] = archive_end(7)

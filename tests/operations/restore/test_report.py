@@ -10,7 +10,7 @@ import pytest
 
 from cli import app
 from commands.registration import run_cli
-from dr_drills.evidence.report.files import document_of
+from dr_drills.evidence.report.files import derive_report
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.home import get_state_directory
 from govcloud.text import Text
@@ -72,7 +72,7 @@ def test_unfinished_run_is_unknown(service) -> None:
     with record_restore_run(service, "restore") as report:
         report.changes = [{"action": "create-table", "database": "d", "table": "t", "state": "unknown", "kept": []}]
         report.save()
-        document = document_of(report.journal.folder)
+        document = derive_report(report.journal.folder)
 
     assert {row["rule"]: row["verdict"] for row in document["reasons"]} == {
         "B01": "unknown",

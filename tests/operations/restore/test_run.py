@@ -14,7 +14,7 @@ from govcloud.home import get_state_directory
 from operations.restore import run
 from operations.restore.scratch import ScratchCopy
 from tests.inventories import clouds
-from tests.lab.serve.people import enlist
+from tests.lab.serve.approvers import create_approvers
 from tests.operations.restore.test_plan import AT, survey
 
 
@@ -34,7 +34,7 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     request = run.RestoreRequest(AT, table="t", put_back=True)
     path.touch()
     unsigned = run.run_restore(service, request, print, print)
-    for who, key in enlist(tmp_path, path, ("wang.fang", "li.na")).items():
+    for who, key in create_approvers(tmp_path, path, ("wang.fang", "li.na")).items():
         statement = ApprovalStatement.new(cloud.name, unsigned.plan_sha256, service.digest, who)
         (tmp_path / f"{who}.ok").write_text(sign_approval(statement, key).text)
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tests.topology.assess.test_quanzhou import FILE
-from tests.topology.changes import flagship
+from tests.topology.changes import write_quanzhou
 from topology.addressing.ledger import ledger_path, load_address_plan
 from topology.assess.assessment import assess_cloud
 from topology.assess.comparison import TopologyComparison, TopologyRevision
@@ -29,7 +29,7 @@ def baseline() -> TopologyRevision:
 
 
 def compare_with_baseline(folder: Path, changes: dict[str, Any], *drills: DrillEvidence) -> TopologyComparison:
-    path = flagship(folder, changes)
+    path = write_quanzhou(folder, changes)
     shutil.copy(ledger_path(FILE), ledger_path(path))
     return TopologyComparison("main", baseline(), load_revision(path), drills)
 

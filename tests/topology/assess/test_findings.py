@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.topology.town import ROOT, town
+from tests.topology.town import ROOT, write_town
 from topology.addressing.ledger import load_address_plan
 from topology.assess.assessment import assess_cloud
 from topology.assess.comparison import TopologyComparison, TopologyRevision
@@ -48,7 +48,7 @@ def test_findings_are_severe_only_if_an_objective_is_violated(
     tmp_path: Path, changes: tuple[str, str], code: int, rules: set[str]
 ) -> None:
     """The findings agree with the exit code."""
-    path = town(tmp_path, changes)
+    path = write_town(tmp_path, changes)
 
     assert AssessmentReport(assess_cloud(cloud_of(read(path)))).exit_code == code
     assert severe_ids(list_findings_by_failure(path)) == rules
@@ -57,7 +57,7 @@ def test_findings_are_severe_only_if_an_objective_is_violated(
 def test_findings_since_a_revision_cover_only_the_change(tmp_path: Path) -> None:
     """Existing violations are not reported, but every failure is still listed."""
     (tmp_path / "old").mkdir()
-    old, new = town(tmp_path / "old", (PORTAL, SAFE)), town(tmp_path)
+    old, new = write_town(tmp_path / "old", (PORTAL, SAFE)), write_town(tmp_path)
     revisions = [
         TopologyRevision(assess_cloud(cloud_of(read(path))), load_address_plan(cloud_of(read(path)), path))
         for path in (old, new)

@@ -48,8 +48,8 @@ def test_primary_site_loss_fails_over_when_the_lease_expires() -> None:
     """The synchronous standby is promoted after 22 s without data loss (n=20: 20.9 to 26.0 s)."""
     outcome = predict_outcome("citizen-db", "donghai")
 
-    assert (outcome.grade, outcome.fate.survival, outcome.leaders) == (Grade.KEPT, Survival.ITSELF, ("anxi",))
-    assert (outcome.fate.quorum, outcome.fate.loss) == (True, DataLoss.NONE)
+    assert (outcome.grade, outcome.prediction.survival, outcome.leaders) == (Grade.KEPT, Survival.ITSELF, ("anxi",))
+    assert (outcome.prediction.quorum, outcome.prediction.loss) == (True, DataLoss.NONE)
     assert outcome.seconds == pytest.approx(22.4)
 
 
@@ -57,29 +57,33 @@ def test_city_partition_keeps_the_current_primary() -> None:
     """With both direct links cut, commits wait until the standby is dropped and then continue."""
     outcome = predict_outcome("citizen-db", lines=DIRECT)
 
-    assert (outcome.fate.survival, outcome.leaders) == (Survival.ITSELF, ("anxi", "donghai"))
+    assert (outcome.prediction.survival, outcome.leaders) == (Survival.ITSELF, ("anxi", "donghai"))
     assert 5 < (outcome.seconds or 0) < 9
 
 
 @pytest.mark.parametrize("lines", [TO_DR, frozenset({"donghai-anxi-unicom"}), frozenset({"donghai-changle-telecom"})])
 def test_loss_of_redundant_links_has_no_effect(lines: frozenset[str]) -> None:
     """No drill of this kind caused an outage."""
-    assert predict_outcome("citizen-db", lines=lines).fate.survival is Survival.UNTOUCHED
+    assert predict_outcome("citizen-db", lines=lines).prediction.survival is Survival.UNTOUCHED
 
 
 def test_survivor_without_quorum_needs_an_operator_and_loses_no_data() -> None:
     """The standby takes over once the other active site and the DR site are confirmed powered off."""
     outcome = predict_outcome("citizen-db", "donghai", "changle")
 
-    assert (outcome.fate.survival, outcome.leaders, outcome.fate.loss) == (Survival.PERSON, ("anxi",), DataLoss.NONE)
-    assert outcome.fate.quorum is False
+    assert (outcome.prediction.survival, outcome.leaders, outcome.prediction.loss) == (
+        Survival.PERSON,
+        ("anxi",),
+        DataLoss.NONE,
+    )
+    assert outcome.prediction.quorum is False
 
 
 def test_city_loss_is_survived_but_loses_unreplicated_writes() -> None:
     """An operator promotes the DR site, which lacks the most recent writes."""
     outcome = predict_outcome("certificates", "donghai", "anxi")
 
-    assert (outcome.fate.survival, outcome.fate.serves, outcome.fate.loss) == (
+    assert (outcome.prediction.survival, outcome.prediction.serves, outcome.prediction.loss) == (
         Survival.PERSON,
         ("changle",),
         DataLoss.UNSENT,
@@ -92,8 +96,8 @@ def test_etcd_quorum_loss_causes_no_outage_while_both_sites_are_up() -> None:
     """In failsafe mode the primary continues while it reaches every standby (measured: no outage)."""
     hits = (ServerSlot("store", "donghai"), ServerSlot("store", "changle"))
 
-    assert predict_outcome("citizen-db", hits=hits).fate.survival is Survival.UNTOUCHED
-    assert predict_outcome("citizen-db", "anxi", hits=hits[1:]).fate.survival is Survival.PERSON
+    assert predict_outcome("citizen-db", hits=hits).prediction.survival is Survival.UNTOUCHED
+    assert predict_outcome("citizen-db", "anxi", hits=hits[1:]).prediction.survival is Survival.PERSON
 
 
 def test_components_with_the_same_effect_are_grouped_but_counted() -> None:
@@ -136,7 +140,7 @@ def test_every_noticeable_outcome_is_explained_in_both_languages() -> None:
         explain_outcome(results.subject, outcome, quanzhou().tiers.get(results.subject.tier or ""))
         for results in assessment().findings
         for outcome in (*results.singles.values(), *results.doubles.values())
-        if outcome.fate.survival is not Survival.UNTOUCHED
+        if outcome.prediction.survival is not Survival.UNTOUCHED
     ]
 
     assert len(explanations) > 100

@@ -17,7 +17,7 @@ QUICK, ALL = range(40), range(1000)
 GRADES = {AUTOMATIC: Grade.KEPT, MANUAL: Grade.PERSON, UNKNOWN: Grade.UNKNOWN, DOWN: Grade.DOWN}
 
 
-def played(cloud: Cloud) -> tuple[Counter[Grade], Counter[Grade]]:
+def simulate_grades(cloud: Cloud) -> tuple[Counter[Grade], Counter[Grade]]:
     """Return the number of single and of double failures per grade, simulating each in every order."""
     simulator = Simulator(cloud)
     owners = dict.fromkeys(server.owner for server in simulator.servers)
@@ -56,4 +56,4 @@ def test_assessment_of_a_random_cloud_matches_the_simulation(seed: int) -> None:
     cloud = random_cloud(seed)
     assessment = assess_cloud(cloud)
 
-    assert (+assessment.singles, +assessment.doubles) == played(cloud)
+    assert (+assessment.singles, +assessment.doubles) == simulate_grades(cloud)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.topology.town import town
+from tests.topology.town import write_town
 from topology.checks.references import REFERENCES, ReferenceRule
 from topology.language.introspection import object_at, split_container_type, unwrap_type
 from topology.load import read
@@ -30,11 +30,11 @@ def test_reference_rule_path_exists_in_the_model(reference: ReferenceRule) -> No
 def test_ingress_source_keywords_are_not_zone_references(tmp_path: Path) -> None:
     """`any` and `department` are valid sources although they are not zones."""
     for keyword in ("any", "department"):
-        assert read(town(tmp_path, ("source: extranet", f"source: {keyword}"))).findings == ()
+        assert read(write_town(tmp_path, ("source: extranet", f"source: {keyword}"))).findings == ()
 
 
 def test_reference_into_an_invalid_section_is_not_reported(tmp_path: Path) -> None:
     """If `zones` is not a mapping, it is unknown which zones exist."""
     zones = "zones:\n  extranet: {cidr: 10.64.0.0/12, subnet_prefix: 27}\n  edge: {cidr: 172.20.0.0/16, kind: edge}\n"
 
-    assert {f.id for f in read(town(tmp_path, (zones, "zones: 5\n"))).findings} == {"T107"}
+    assert {f.id for f in read(write_town(tmp_path, (zones, "zones: 5\n"))).findings} == {"T107"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.topology.changes import flagship
+from tests.topology.changes import write_quanzhou
 from topology.derived.backup_sites import distance_km
 from topology.model import Location
 from topology.validate import validate
@@ -37,7 +37,7 @@ def test_distance_follows_the_great_circle(one, other, km) -> None:
 )
 def test_backups_too_near_or_at_unknown_distance_are_refused(changes, details, tmp_path) -> None:
     """The finding states the actual distance, or the sites without a location."""
-    findings = validate([flagship(tmp_path, changes)]).findings
+    findings = validate([write_quanzhou(tmp_path, changes)]).findings
 
     assert [finding.id for finding in findings] == (["T539"] if details else [])
     assert all(detail in findings[0].message.en for detail in details)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.topology.town import town
+from tests.topology.town import write_town
 from topology.derived.dependencies import find_candidates
 from topology.load import load_cloud
 from topology.model import Cloud
@@ -17,7 +17,7 @@ PLACEMENT = "department: health, placement: {east: 1}, zone: extranet"
 
 def load_with_services(folder: Path, *services: str) -> Cloud:
     more = "".join(f"  {service}, {PLACEMENT}}}\n" for service in services)
-    return load_cloud(town(folder, (SERVICE_LINE, SERVICE_LINE + more)))
+    return load_cloud(write_town(folder, (SERVICE_LINE, SERVICE_LINE + more)))
 
 
 def test_dependency_defaults_to_the_only_candidate(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from tests.topology.town import BAD, town
+from tests.topology.town import BAD, write_town
 from topology.diagnostics.findings import Finding, Place, Severity
 from topology.formats.render import build_document, build_suites, format_lines
 from topology.validate import Checked, validate
@@ -34,11 +34,11 @@ def test_validate_reports_findings_per_topology(tmp_path: Path) -> None:
     """Each path has its own findings, and one invalid topology fails the run."""
     bad = BAD / "duplicate-key.yaml"
 
-    both = validate([town(tmp_path), bad, bad])
+    both = validate([write_town(tmp_path), bad, bad])
 
     assert [(Path(name).name, len(found)) for name, found in both.topologies] == [("town.yaml", 0), (bad.name, 1)]
     assert both.failed
-    assert not validate([town(tmp_path)]).failed
+    assert not validate([write_town(tmp_path)]).failed
 
 
 def test_validate_of_missing_path_raises(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_document_holds_both_languages() -> None:
 def test_suite_case_names_omit_line_numbers(tmp_path: Path) -> None:
     """Moving a finding does not rename its case, and a valid topology has one passing case."""
     moved = replace(HOSTILE, place=Place("a b/文.yaml", 9, 9))
-    (one,), (other,), (good,) = map(build_suites, (checked(HOSTILE), checked(moved), validate([town(tmp_path)])))
+    (one,), (other,), (good,) = map(build_suites, (checked(HOSTILE), checked(moved), validate([write_town(tmp_path)])))
 
     assert one.cases[0].name == other.cases[0].name == ("T001 sites.<x>",) * 2
     assert [(case.name.en, case.findings) for case in good.cases] == [("valid", ())]

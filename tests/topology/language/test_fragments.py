@@ -8,15 +8,15 @@ from pathlib import Path
 import pytest
 
 from tests.topology.language.test_merge import write_split_town
-from tests.topology.town import TOWN, town
+from tests.topology.town import TOWN, write_town
 from topology.load import load_cloud, read
 from topology.validate import validate
 
 
 def test_folder_with_two_clouds_yields_one_finding(tmp_path: Path) -> None:
     """The second cloud is reported once, not once per duplicate key."""
-    town(tmp_path, name="a.yaml")
-    town(tmp_path, ("cloud: smalltown", "cloud: other"), name="b.yaml")
+    write_town(tmp_path, name="a.yaml")
+    write_town(tmp_path, ("cloud: smalltown", "cloud: other"), name="b.yaml")
 
     (finding,) = read(tmp_path).findings
 
@@ -73,7 +73,7 @@ def test_folder_accepts_uppercase_and_comment_only_files(tmp_path: Path) -> None
     (tmp_path / "departments" / "later.yaml").write_text("# departments:\n#   parks: {}\n")
     (tmp_path / "one").mkdir()
 
-    assert load_cloud(tmp_path) == load_cloud(town(tmp_path / "one"))
+    assert load_cloud(tmp_path) == load_cloud(write_town(tmp_path / "one"))
 
 
 def test_section_with_only_comments_counts_as_absent(tmp_path: Path) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.topology.town import TOWN, town
+from tests.topology.town import TOWN, write_town
 from topology.load import load_cloud, read
 
 
@@ -22,7 +22,7 @@ def test_folder_of_files_is_the_same_cloud_as_one_file(tmp_path: Path) -> None:
     (tmp_path / "one").mkdir()
     (tmp_path / "many").mkdir()
 
-    assert load_cloud(write_split_town(tmp_path / "many")) == load_cloud(town(tmp_path / "one"))
+    assert load_cloud(write_split_town(tmp_path / "many")) == load_cloud(write_town(tmp_path / "one"))
 
 
 def test_folder_with_two_department_files_joins_them(tmp_path: Path) -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.topology.town import town
+from tests.topology.town import write_town
 from topology.load import read
 
 PARAMETERS_LINE = 24
@@ -23,7 +23,7 @@ def write_with_parameters(folder: Path, parameters: str) -> Path:
     placement: {{east: 1}}
     zone: extranet
 """
-    return town(folder, ("services:\n", services))
+    return write_town(folder, ("services:\n", services))
 
 
 def test_tuning_parameters_are_read_as_text(tmp_path: Path) -> None:

@@ -11,11 +11,11 @@ from govcloud.errors import InputInvalid
 from tests.topology.town import TOWN
 from topology.language.revision import checkout_revision
 
-WHO = ("-c", "user.name=Tester", "-c", "user.email=tester@example.org", "-c", "commit.gpgsign=false")
+GIT_IDENTITY = ("-c", "user.name=Tester", "-c", "user.email=tester@example.org", "-c", "commit.gpgsign=false")
 
 
 def git(folder: Path, *argv: str) -> None:
-    subprocess.run(["git", "-C", str(folder), *WHO, *argv], check=True, capture_output=True, timeout=30)
+    subprocess.run(["git", "-C", str(folder), *GIT_IDENTITY, *argv], check=True, capture_output=True, timeout=30)
 
 
 @pytest.fixture

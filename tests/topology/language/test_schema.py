@@ -10,7 +10,7 @@ import jsonschema
 import pytest
 import yaml
 
-from tests.topology.town import TOWN, shipped
+from tests.topology.town import TOWN, list_shipped_topologies
 from topology.language.schema import json_schema, schema_text
 
 VALIDATOR = jsonschema.Draft202012Validator(json_schema())
@@ -30,7 +30,7 @@ def test_schema_is_a_valid_schema_of_its_dialect() -> None:
     assert schema["$id"] == "urn:govcloud:topology:1"
 
 
-@pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_shipped_topologies(), ids=lambda path: path.stem)
 def test_shipped_topology_fits_the_schema(path: Path) -> None:
     """The schema accepts what the loader accepts."""
     VALIDATOR.validate(yaml.safe_load(path.read_text(encoding="utf-8")))

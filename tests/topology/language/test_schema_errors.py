@@ -10,7 +10,7 @@ from typing import get_args
 import pytest
 from pydantic_core.core_schema import ErrorType
 
-from tests.topology.town import town
+from tests.topology.town import write_town
 from topology.language.schema_errors import SCHEMA_ERROR_SPECS, SPEC_BY_ERROR_TYPE
 from topology.load import read
 from topology.model import Cloud
@@ -51,13 +51,13 @@ def test_error_specs_cover_the_types_of_the_model() -> None:
 )
 def test_schema_finding_suggests_a_fix(tmp_path: Path, change: tuple[str, str], fix_pattern: str) -> None:
     """The fix names the closest valid value, the limit or the expected format."""
-    findings = read(town(tmp_path, change)).findings
+    findings = read(write_town(tmp_path, change)).findings
 
     assert any(re.search(fix_pattern, finding.fix.en) for finding in findings)
 
 
 def test_misspelt_section_is_reported_once(tmp_path: Path) -> None:
     """References into a misspelt section are not also reported as dangling."""
-    findings = read(town(tmp_path, ("templates:", "template:"))).findings
+    findings = read(write_town(tmp_path, ("templates:", "template:"))).findings
 
     assert [(f.id, "templates?" in f.fix.en) for f in findings] == [("T101", True)]

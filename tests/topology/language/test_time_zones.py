@@ -10,7 +10,7 @@ import pytest
 from dr_drills.drills.timers import UnitEnvironment, render_drill_units
 from dr_drills.drills.window import require_open_window
 from govcloud.errors import GateRefused
-from tests.topology.changes import flagship
+from tests.topology.changes import write_quanzhou
 from topology.language.time_zones import add_time_zone
 from topology.load import load_cloud
 from topology.validate import validate
@@ -28,13 +28,16 @@ from topology.validate import validate
 )
 def test_calendar_gets_the_clouds_zone_unless_it_has_one(zone, calendar, expected, tmp_path) -> None:
     """Without `time_zone` the expression is unchanged."""
-    assert add_time_zone(load_cloud(flagship(tmp_path, {"time_zone": zone})), calendar) == expected
+    assert add_time_zone(load_cloud(write_quanzhou(tmp_path, {"time_zone": zone})), calendar) == expected
 
 
 def test_weekly_drill_of_quanzhou_runs_at_local_night(tmp_path) -> None:
     """Saturday 02:00 in China is Friday 18:00 UTC; at 02:00 UTC its window is closed."""
     units = render_drill_units(
-        load_cloud(flagship(tmp_path, {})), Path("q.yaml"), UnitEnvironment(Path("govcloud"), "op", Path(), {}), {}
+        load_cloud(write_quanzhou(tmp_path, {})),
+        Path("q.yaml"),
+        UnitEnvironment(Path("govcloud"), "op", Path(), {}),
+        {},
     )
     unit = "govcloud-drill-quanzhou-weekly-site-loss"
     window = units[f"{unit}.service"].partition("--window '")[2].partition("'")[0]
@@ -51,6 +54,6 @@ def test_weekly_drill_of_quanzhou_runs_at_local_night(tmp_path) -> None:
 )
 def test_office_hours_are_those_of_the_clouds_zone(schedule, expected_ids, tmp_path) -> None:
     """02:00 UTC is 10:00 in China, which is within office hours."""
-    path = flagship(tmp_path, {"drills.weekly-site-loss.schedule": schedule})
+    path = write_quanzhou(tmp_path, {"drills.weekly-site-loss.schedule": schedule})
 
     assert [finding.id for finding in validate([path]).findings] == expected_ids

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.topology.town import TOWN, town
+from tests.topology.town import TOWN, write_town
 from topology.load import load_cloud, read
 
 WIDE_COLON, NO_SPACE = "full-width colon", "missing space"
@@ -44,7 +44,7 @@ ENCODERS = {
 @pytest.mark.parametrize(("old", "new", "position", "keyword"), TYPOS, ids=[repr(case[1]) for case in TYPOS])
 def test_typo_is_reported_at_its_own_position(old: str, new: str, position: str, keyword: str, tmp_path: Path) -> None:
     """It is not reported on the next line, where the parser fails, or as a missing key."""
-    (finding,) = read(town(tmp_path, (old, new))).findings
+    (finding,) = read(write_town(tmp_path, (old, new))).findings
 
     assert f"{finding.place.line}:{finding.place.column}" == position
     assert keyword in finding.message.en
@@ -55,7 +55,7 @@ def test_unusual_space_is_read_as_a_space(old: str, new: str, tmp_path: Path) ->
     """Text pasted from word processors and web pages often contains such spaces."""
     (tmp_path / "as").mkdir()
 
-    assert load_cloud(town(tmp_path, (old, new))) == load_cloud(town(tmp_path / "as"))
+    assert load_cloud(write_town(tmp_path, (old, new))) == load_cloud(write_town(tmp_path / "as"))
 
 
 @pytest.mark.parametrize("encoding", ENCODERS)
@@ -63,7 +63,7 @@ def test_other_encodings_load_as_the_same_cloud(encoding: str, tmp_path: Path) -
     """Editors may save with a byte order mark, in UTF-16 or with CRLF line endings."""
     (tmp_path / "saved.yaml").write_bytes(ENCODERS[encoding](TOWN))
 
-    assert load_cloud(tmp_path / "saved.yaml") == load_cloud(town(tmp_path))
+    assert load_cloud(tmp_path / "saved.yaml") == load_cloud(write_town(tmp_path))
 
 
 def test_gbk_encoded_topology_is_rejected_by_name(tmp_path: Path) -> None:
@@ -78,7 +78,7 @@ def test_gbk_encoded_topology_is_rejected_by_name(tmp_path: Path) -> None:
 
 def test_syntax_error_beside_full_width_titles_is_not_blamed_on_them(tmp_path: Path) -> None:
     """Full-width punctuation in quotes or on an earlier line is not the cause."""
-    path = town(tmp_path, ("title: {zh: 卫生局, en: Health}", "title: {zh: '卫生局，（新）', en: Health]"))
+    path = write_town(tmp_path, ("title: {zh: 卫生局, en: Health}", "title: {zh: '卫生局，（新）', en: Health]"))
 
     (finding,) = read(path).findings
 

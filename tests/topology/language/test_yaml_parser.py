@@ -9,7 +9,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.topology.town import TOWN, city
+from tests.topology.town import TOWN, render_large_topology
 from topology.diagnostics.rules import MAX_FINDINGS
 from topology.language import yaml_parser
 from topology.language.decoding import MAX_INVISIBLE_FINDINGS
@@ -34,7 +34,7 @@ def finding_ids(text: str | bytes) -> list[str]:
     return [finding.id for finding in parse_text(text).findings]
 
 
-@pytest.mark.parametrize("text", [TOWN, city(3)])
+@pytest.mark.parametrize("text", [TOWN, render_large_topology(3)])
 def test_valid_text_parses_as_in_pyyaml(text: str) -> None:
     """The data equals PyYAML's, and there are no findings."""
     result = parse_text(text)

@@ -17,7 +17,7 @@ OLD, NEW = 0, 1  # The original etcd cluster, and the one that a survivor forced
 
 
 @dataclass(frozen=True)
-class Store:
+class EtcdCluster:
     """An etcd cluster: the current and last lease holder, the synchronous standbys, and its members."""
 
     lease: str = "a"
@@ -27,7 +27,7 @@ class Store:
 
 
 @dataclass(frozen=True)
-class Sites:
+class ThreeSiteState:
     """The actual state of the three sites.
 
     `minds` are the sites that believe they are primary, `names` the synchronous standbys that each waits for, and
@@ -44,7 +44,7 @@ class Sites:
     stopped: frozenset[str] = frozenset()
     wiped: frozenset[str] = frozenset()
     view: tuple[tuple[str, int], ...] = (("a", OLD), ("b", OLD), ("c", OLD))
-    stores: tuple[Store, Store] = (Store(), Store(members=frozenset()))
+    stores: tuple[EtcdCluster, EtcdCluster] = (EtcdCluster(), EtcdCluster(members=frozenset()))
     minds: frozenset[str] = frozenset({"a"})
     names: tuple[tuple[str, frozenset[str]], ...] = (("a", frozenset({"b"})), ("b", frozenset()))
     logs: tuple[tuple[str, tuple[int, ...]], ...] = (("a", ()), ("b", ()), ("c", ()))
@@ -141,7 +141,7 @@ class Sites:
         dropped = set(self.log(site)) - set(self.log(DR))
         return replace(self, discarded=self.discarded | dropped).with_log(site, self.log(DR))
 
-    def with_store(self, number: int, store: Store) -> Self:
+    def with_store(self, number: int, store: EtcdCluster) -> Self:
         return replace(self, stores=tuple(store if n == number else s for n, s in enumerate(self.stores)))  # type: ignore[arg-type]  # two stay two
 
     def waiting_for(self, site: str, copies: frozenset[str]) -> Self:
@@ -197,13 +197,13 @@ class Sites:
         if holder == site and site in self.minds:
             yield from self._copies(site, number, store)
 
-    def _elected(self, site: str, number: int, store: Store) -> Self:
+    def _elected(self, site: str, number: int, store: EtcdCluster) -> Self:
         elected = self.with_store(number, replace(store, lease=site, last=site, copies=frozenset()))
         if self.city_follows:
             return elected
         return replace(elected, minds=elected.minds | {site}).waiting_for(site, frozenset())
 
-    def _copies(self, leader: str, number: int, store: Store) -> Iterator[tuple[str, Self]]:
+    def _copies(self, leader: str, number: int, store: EtcdCluster) -> Iterator[tuple[str, Self]]:
         for standby in CITY:
             if standby == leader:
                 continue

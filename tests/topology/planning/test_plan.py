@@ -8,12 +8,12 @@ from random import Random
 import pytest
 
 from tests.topology.planning.sites import CITY, DR, SITES
-from tests.topology.planning.truth import Truth
+from tests.topology.planning.truth import SimulatedCloud
 from tests.topology.planning.walks import (
     CASES,
     InvariantViolated,
+    check_invariants,
     follow_plan,
-    guard_invariants,
     prepare_state,
     random_walk,
     run_plan,
@@ -24,21 +24,21 @@ from topology.planning.cluster_state import ClusterSide, Tristate
 from topology.planning.plan import RULES_BY_PLAN_KIND, build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, RequiredApproval, StepAction, UndoPolicy
 
-HEALTHY = settle(Truth(), [])
+HEALTHY = settle(SimulatedCloud(), [])
 WALKS = 150
 
 
-def require_plan(kind: PlanKind, truth: Truth, context: PlanContext, observer: str) -> Plan:
+def require_plan(kind: PlanKind, truth: SimulatedCloud, context: PlanContext, observer: str) -> Plan:
     plan = build_plan(kind, truth.observe(observer), context)
     assert isinstance(plan, Plan), plan
     return plan
 
 
-def disconnect(truth: Truth, *sites: str) -> Truth:
+def disconnect(truth: SimulatedCloud, *sites: str) -> SimulatedCloud:
     return replace(truth, cut=truth.cut | set(sites))
 
 
-def restore_sites(truth: Truth) -> Truth:
+def restore_sites(truth: SimulatedCloud) -> SimulatedCloud:
     """Return the state with all links and power restored."""
     return replace(truth, cut=frozenset(), up=frozenset(SITES))
 
@@ -152,7 +152,7 @@ def test_failback_after_a_city_failover_returns_without_loss() -> None:
     assert not after.acknowledges(DR)
 
 
-def diverge_and_fail_back() -> Truth:
+def diverge_and_fail_back() -> SimulatedCloud:
     """Return the state after a failback of a city that has one row which never reached the DR site."""
     lost = disconnect(HEALTHY.write("a"), *CITY)
     served = run_plan(lost, require_plan(PlanKind.CITY_FAILOVER, lost, PlanContext(CITY, DR), DR), DR, []).write(DR)
@@ -285,7 +285,7 @@ def test_invariant_check_detects_split_brain() -> None:
     unsafe = replace(HEALTHY, dr_leads=True, dr_follows=False)
 
     with pytest.raises(InvariantViolated):
-        guard_invariants(unsafe, [])
+        check_invariants(unsafe, [])
 
 
 @pytest.mark.parametrize("kind", list(PlanKind))

@@ -8,39 +8,39 @@ from random import Random
 import pytest
 
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
-from tests.topology.planning.truth import Truth
+from tests.topology.planning.truth import SimulatedCloud
 from tests.topology.planning.walks import CASES, follow_plan, perform_step, prepare_state, random_walk, run_plan, settle
 from topology.planning import recovery
 from topology.planning.plan import build_plan
 from topology.planning.recovery import DIAGNOSIS_RULES, ServiceDiagnosis, diagnose_service
 from topology.planning.steps import Plan, PlanContext, PlanKind
 
-HEALTHY = settle(Truth(), [])
+HEALTHY = settle(SimulatedCloud(), [])
 WALKS = 20
 ROUNDS = 8
 """The maximum number of consecutive plans that a recovery may need."""
 
 
-def disconnect(*sites: str) -> Truth:
+def disconnect(*sites: str) -> SimulatedCloud:
     return settle(replace(HEALTHY.write("a"), cut=frozenset(sites)), [])
 
 
-def state_after_plan(kind: PlanKind, context: PlanContext, truth: Truth) -> Truth:
+def state_after_plan(kind: PlanKind, context: PlanContext, truth: SimulatedCloud) -> SimulatedCloud:
     plan = build_plan(kind, truth.observe(OPERATOR), context)
     assert isinstance(plan, Plan), plan
     return settle(run_plan(truth, plan, context.to, []), [])
 
 
-def restore_sites(truth: Truth) -> Truth:
+def restore_sites(truth: SimulatedCloud) -> SimulatedCloud:
     return settle(replace(truth, cut=frozenset(), up=frozenset(SITES)), [])
 
 
-def diagnose(truth: Truth) -> tuple[str, PlanKind | None]:
+def diagnose(truth: SimulatedCloud) -> tuple[str, PlanKind | None]:
     diagnosis = diagnose_service(truth.observe(OPERATOR))
     return diagnosis.situation, diagnosis.plan.kind if diagnosis.plan else None
 
 
-def recover(truth: Truth, random: Random, history: list[str]) -> tuple[Truth, ServiceDiagnosis]:
+def recover(truth: SimulatedCloud, random: Random, history: list[str]) -> tuple[SimulatedCloud, ServiceDiagnosis]:
     """Follow the recommended plans until none is left, and return the final state and diagnosis."""
     for _ in range(ROUNDS):
         truth = settle(truth, history)

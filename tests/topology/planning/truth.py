@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tests.topology.planning.sites import CITY, DR, NEW, OLD, OPERATOR, SITES, Sites, Store
+from tests.topology.planning.sites import CITY, DR, NEW, OLD, OPERATOR, SITES, EtcdCluster, ThreeSiteState
 from topology.planning.cluster_state import (
     NO_SITE,
     UNKNOWN_SITE,
@@ -20,7 +20,7 @@ from topology.planning.cluster_state import (
 from topology.planning.steps import PlanContext, PlanStep
 
 
-class Truth(Sites):
+class SimulatedCloud(ThreeSiteState):
     """The actual state of the sites, with methods to observe it and to apply plan steps."""
 
     # Observation
@@ -64,7 +64,7 @@ class Truth(Sites):
             return NO_SITE
         return next(iter(members)) if len(members) == 1 else self.stores[NEW].lease
 
-    def _member(self, site: str, store: Store) -> EtcdMemberState:
+    def _member(self, site: str, store: EtcdCluster) -> EtcdMemberState:
         if site in store.members:
             return EtcdMemberState.IN
         return EtcdMemberState.WIPED if site in self.wiped else EtcdMemberState.OLD
@@ -113,17 +113,17 @@ class Truth(Sites):
         return to_tristate(all(set(self.log(other)) <= set(self.log(site)) for other in others))
 
     # Effects of plan steps
-    def act(self, step: PlanStep, context: PlanContext, observer: str) -> Truth:
+    def act(self, step: PlanStep, context: PlanContext, observer: str) -> SimulatedCloud:
         """Return the state after a step, performed as far as the observer's connectivity allows."""
         return getattr(self, f"_{step.rule.action.name.lower()}")(step.target, context, self.ear(observer))  # type: ignore[no-any-return]  # every action returns a Truth
 
-    def _fence(self, site: str, _context: PlanContext, observer: str) -> Truth:
+    def _fence(self, site: str, _context: PlanContext, observer: str) -> SimulatedCloud:
         return replace(self, fences=self.fences | {(o, site) for o in SITES if o != site and self.linked(observer, o)})
 
-    def _unfence(self, site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _unfence(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, fences=frozenset(f for f in self.fences if f[1] != site))
 
-    def _prove_off(self, site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _prove_off(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         """Stop the site's databases if its hosts are reachable; otherwise power the site off."""
         proven = replace(self, touched=self.touched | {site})
         if not self.linked(OPERATOR, site):
@@ -131,7 +131,7 @@ class Truth(Sites):
         stopped = replace(proven, stopped=self.stopped | {site}, minds=self.minds - {site})
         return replace(stopped, watched=frozenset()) if site == DR else stopped
 
-    def _switch(self, to: str, _context: PlanContext, observer: str) -> Truth:
+    def _switch(self, to: str, _context: PlanContext, observer: str) -> SimulatedCloud:
         number = self.store_of(observer)
         store, leader = self.stores[number], self.primary_of_city()
         if not (leader and self.quorum(observer) and to in store.copies and self.linked(leader, to)):
@@ -140,7 +140,7 @@ class Truth(Sites):
         moved = moved.with_store(number, replace(store, lease=to, last=to, copies=frozenset()))
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _release_lease(self, to: str, context: PlanContext, observer: str) -> Truth:
+    def _release_lease(self, to: str, context: PlanContext, observer: str) -> SimulatedCloud:
         """Move the lease in one transaction, which fails if the lease or the synchronous standbys have changed."""
         number = self.store_of(observer)
         store = self.stores[number]
@@ -153,18 +153,18 @@ class Truth(Sites):
         )
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _await_lease(self, _to: str, _context: PlanContext, _observer: str) -> Truth:
+    def _await_lease(self, _to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return self
 
-    def _force_store(self, to: str, _context: PlanContext, _observer: str) -> Truth:
+    def _force_store(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         old = self.stores[OLD]
         view = tuple((site, NEW if site == to else number) for site, number in self.view)
         return replace(self, view=view).with_store(NEW, replace(old, members=frozenset({to})))
 
-    def _wipe_member(self, site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _wipe_member(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, wiped=self.wiped | {site})
 
-    def _add_member(self, site: str, _context: PlanContext, observer: str) -> Truth:
+    def _add_member(self, site: str, _context: PlanContext, observer: str) -> SimulatedCloud:
         number = self.store_of(observer)
         if not (self.quorum(observer) and self.linked(observer, site)):
             return self
@@ -173,11 +173,11 @@ class Truth(Sites):
         store = self.stores[number]
         return joined.with_store(number, replace(store, members=store.members | {site}))
 
-    def _start(self, site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _start(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         started = replace(self, stopped=self.stopped - {site}, touched=self.touched - {site})
         return replace(started, booted=self.booted - {site})
 
-    def _promote_dr(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _promote_dr(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         """Promote the DR site, accepting the loss of the writes that only the city has."""
         if not self.runs(DR):
             return self
@@ -185,25 +185,25 @@ class Truth(Sites):
         promoted = replace(self, dr_leads=True, dr_follows=False, excused=self.excused | lost, compared=False)
         return replace(promoted, wrote_last=False, counted=False)
 
-    def _compare_forks(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _compare_forks(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, compared=True)
 
-    def _save_diverged(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _save_diverged(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         if not all(self.linked(OPERATOR, site) for site in SITES):
             return self
         beyond = {row for site in CITY for row in self.log(site)} - set(self.log(DR))
         return replace(self, saved=self.saved | beyond, counted=True)
 
-    def _prepare_move(self, to: str, _context: PlanContext, _observer: str) -> Truth:
+    def _prepare_move(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, prepared=to) if self.runs(to) else self
 
-    def _rebuild_city(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _rebuild_city(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         rebuilt = self
         for site in CITY:
             rebuilt = rebuilt.rewind_to_dr(site)
         return rebuilt
 
-    def _attach_city(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _attach_city(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         """Stop the city's primary cleanly, ship its remaining writes, and make the city follow the DR site."""
         leader = self.primary_of_city()
         after = replace(self, city_follows=True, minds=frozenset(), stopped=self.stopped - set(CITY), wrote_last=False)
@@ -215,14 +215,14 @@ class Truth(Sites):
             after.store_of(CITY[0]), replace(store, lease=leader or CITY[0], last=leader or CITY[0], copies=frozenset())
         )
 
-    def _demote_dr(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _demote_dr(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         after = replace(self, dr_leads=False, dr_follows=True, wrote_last=False)
         for site in CITY:
             if self.linked(site, DR) and self.runs(site):
                 after = after.rewind_to_dr(site)
         return after
 
-    def _promote_city(self, to: str, _context: PlanContext, observer: str) -> Truth:
+    def _promote_city(self, to: str, _context: PlanContext, observer: str) -> SimulatedCloud:
         number = self.store_of(to)
         if not self.quorum(to) or self.dr_leads:
             return self
@@ -232,11 +232,11 @@ class Truth(Sites):
             to, frozenset()
         )
 
-    def _route(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _route(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, route=ClusterSide.DR if self.dr_leads else ClusterSide.CITY)
 
-    def _await_copy(self, _site: str, _context: PlanContext, _observer: str) -> Truth:
+    def _await_copy(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return self
 
-    def _verify_write(self, to: str, _context: PlanContext, _observer: str) -> Truth:
+    def _verify_write(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self.write(to), prepared=NO_SITE)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 
 from tests.topology.planning.sites import CITY, DR, SITES
-from tests.topology.planning.truth import Truth
+from tests.topology.planning.truth import SimulatedCloud
 from topology.planning.plan import build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, RequiredApproval
 
@@ -29,7 +29,7 @@ class InvariantViolated(AssertionError):
     """A violated invariant; the message includes the history that led to it."""
 
 
-def guard_invariants(truth: Truth, history: list[str]) -> None:
+def check_invariants(truth: SimulatedCloud, history: list[str]) -> None:
     """Raise InvariantViolated on a split-brain, a lost acknowledged write, or a row discarded without being saved."""
     writers = [site for site in SITES if truth.acknowledges(site)]
     if len(writers) > 1:
@@ -42,7 +42,9 @@ def guard_invariants(truth: Truth, history: list[str]) -> None:
             raise InvariantViolated(f"{site} acknowledges without rows {sorted(lacking)}: {history}")
 
 
-def random_walk(truth: Truth, random: Random, history: list[str], *, faults: int, steps: int = 10) -> Truth:
+def random_walk(
+    truth: SimulatedCloud, random: Random, history: list[str], *, faults: int, steps: int = 10
+) -> SimulatedCloud:
     """Return the state after random faults, cluster events and writes."""
     for _ in range(steps):
         choices = [*truth.events(), *((f"write-{s}", truth.write(s)) for s in SITES)]
@@ -50,11 +52,11 @@ def random_walk(truth: Truth, random: Random, history: list[str], *, faults: int
             choices, faults = list(truth.faults()), faults - 1
         name, truth = random.choice(choices)
         history.append(name)
-        guard_invariants(truth, history)
+        check_invariants(truth, history)
     return truth
 
 
-def settle(truth: Truth, history: list[str]) -> Truth:
+def settle(truth: SimulatedCloud, history: list[str]) -> SimulatedCloud:
     """Return the state once no automatic cluster event is pending."""
     for _ in range(MAX_SETTLE_EVENTS):
         name, after = next(truth.events(), ("", truth))
@@ -62,17 +64,19 @@ def settle(truth: Truth, history: list[str]) -> Truth:
             break
         history.append(name)
         truth = after
-        guard_invariants(truth, history)
+        check_invariants(truth, history)
     return truth
 
 
-def perform_step(truth: Truth, step: PlanStep, context: PlanContext, observer: str, history: list[str]) -> Truth:
+def perform_step(
+    truth: SimulatedCloud, step: PlanStep, context: PlanContext, observer: str, history: list[str]
+) -> SimulatedCloud:
     """Return the state after one step. Data loss that a second person approved does not violate the invariants."""
     history.append(step.id)
     after = truth.act(step, context, observer)
     if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(context.to):
         after = replace(after, excused=after.excused | (after.acked - set(after.log(context.to))))
-    guard_invariants(after, history)
+    check_invariants(after, history)
     return after
 
 
@@ -83,9 +87,9 @@ PRECEDING_PLANS: dict[PlanKind, tuple[PlanKind, ...]] = {
 }
 
 
-def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history: list[str]) -> Truth:
+def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history: list[str]) -> SimulatedCloud:
     """Return a state in which the plan has work to do, running its preceding plan first if it has one."""
-    truth = settle(Truth(), history)
+    truth = settle(SimulatedCloud(), history)
     if kind not in PRECEDING_PLANS:
         return random_walk(truth, random, history, faults=random.randrange(3))
     first = random.choice(PRECEDING_PLANS[kind])
@@ -99,8 +103,8 @@ def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history:
 
 
 def follow_plan(
-    truth: Truth, kind: PlanKind, context: PlanContext, observer: str, random: Random, history: list[str]
-) -> tuple[Truth, bool]:
+    truth: SimulatedCloud, kind: PlanKind, context: PlanContext, observer: str, random: Random, history: list[str]
+) -> tuple[SimulatedCloud, bool]:
     """Follow a plan, rebuilding it after every step; return the state and whether the plan completed."""
     for _ in range(40):
         plan = build_plan(kind, truth.observe(observer), context)
@@ -120,7 +124,7 @@ def follow_plan(
     return truth, False
 
 
-def run_plan(truth: Truth, plan: Plan, observer: str, history: list[str]) -> Truth:
+def run_plan(truth: SimulatedCloud, plan: Plan, observer: str, history: list[str]) -> SimulatedCloud:
     """Return the state after all steps of a plan, without faults."""
     for step in plan.steps:
         truth = settle(perform_step(truth, step, plan.case, observer, history), history)

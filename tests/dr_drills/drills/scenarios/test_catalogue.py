@@ -20,7 +20,7 @@ from tests.dr_drills import city
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS, ScenarioRequirements
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
 
-MENDING = {
+RECOVERY_SCENARIOS = {
     *("city-failover", "failback", "failover", "reprotect", "restart", "take-back", "takeover"),
     *("switchover", "city-switchover"),
 }
@@ -31,7 +31,7 @@ ISSUED = {
     *("switchover-and-back", "full-failback", "survivor-alone", "frozen-primary", "sync-lost-then-site-lost"),
     *("false-alarm", "site-network-loss-fast", "site-network-loss-unattended", "clock-step"),
 }
-CATALOGUE = sorted(ISSUED | MENDING)
+CATALOGUE = sorted(ISSUED | RECOVERY_SCENARIOS)
 NEEDED = {"site": "donghai", "carrier": "telecom"}
 HOSTS = {("citizen-db", site): f"citizen-db-{site}-1" for site in ("donghai", "anxi", "changle")}
 
@@ -49,20 +49,20 @@ def healthy(holder: str = "donghai") -> ClusterState:
     )
 
 
-def stage(choice: TargetSelection | None = None, holder: str = "donghai") -> ResolutionContext:
+def build_context(choice: TargetSelection | None = None, holder: str = "donghai") -> ResolutionContext:
     return ResolutionContext(city.cloud(), {"citizen-db": healthy(holder)}, HOSTS, choice or TargetSelection())
 
 
 def written(name: str, holder: str = "donghai", site: str = "donghai") -> ResolvedScenario:
     scenario = load_named_scenario(name)
     chosen = TargetSelection(**{need: {**NEEDED, "site": site}[need] for need in scenario.needs})
-    return resolve_scenario(scenario, stage(chosen, holder), scenario.levels[-1])
+    return resolve_scenario(scenario, build_context(chosen, holder), scenario.levels[-1])
 
 
 def test_catalogue_contains_every_documented_scenario() -> None:
     """Each scenario has its own file, named after it."""
-    assert set(list_scenario_names()) == ISSUED | MENDING
-    assert {name for name in list_scenario_names() if load_named_scenario(name).mends} == MENDING
+    assert set(list_scenario_names()) == ISSUED | RECOVERY_SCENARIOS
+    assert {name for name in list_scenario_names() if load_named_scenario(name).mends} == RECOVERY_SCENARIOS
     assert all(load_named_scenario(name).scenario == name for name in list_scenario_names())
 
 
@@ -82,27 +82,27 @@ def test_topology_scenario_table_matches_catalogue() -> None:
 @pytest.mark.parametrize("name", sorted(ISSUED))
 def test_scenario_resolves_and_plans_on_quanzhou(name: str, holder: str, site: str) -> None:
     """Every target and fault exists, and no step is refused, whichever site is primary."""
-    script = written(name, holder, site)
-    steps = predict_steps(script, {"citizen-db": healthy(holder)})
+    resolved = written(name, holder, site)
+    steps = predict_steps(resolved, {"citizen-db": healthy(holder)})
 
-    assert all(fault.kind in FAULTS_BY_ID[fault.fault].kinds for fault in script.faults)
+    assert all(fault.kind in FAULTS_BY_ID[fault.fault].kinds for fault in resolved.faults)
     assert [one.step.id for one in steps if one.refused] == []
-    assert bool(script.courses) == (script.scenario.recovery.by in {"lease", "plan"})
-    assert {row[0] for row in predict_timeline(steps, script)} >= {"hold", "heal"}
+    assert bool(resolved.courses) == (resolved.scenario.recovery.by in {"lease", "plan"})
+    assert {row[0] for row in predict_timeline(steps, resolved)} >= {"hold", "heal"}
 
 
 @pytest.mark.parametrize("name", CATALOGUE)
 def test_resolved_scenario_survives_json_round_trip(name: str) -> None:
     """A resumed run reads its scenario from the journal."""
-    script = written(name)
+    resolved = written(name)
 
-    assert ResolvedScenario.parse(script.document()) == script
+    assert ResolvedScenario.parse(resolved.document()) == resolved
 
 
 def test_scenario_without_required_target_is_wrong_usage() -> None:
     """The message names the missing option."""
     with pytest.raises(WrongUsage) as refused:
-        resolve_scenario(load_named_scenario("site-network-loss"), stage(), "full")
+        resolve_scenario(load_named_scenario("site-network-loss"), build_context(), "full")
 
     assert "--site" in refused.value.fix.en
 
@@ -110,7 +110,9 @@ def test_scenario_without_required_target_is_wrong_usage() -> None:
 def test_unknown_site_error_lists_known_sites() -> None:
     """The hint lists the sites of the topology."""
     with pytest.raises(WrongUsage) as refused:
-        resolve_scenario(load_named_scenario("site-network-loss"), stage(TargetSelection(site="dongai")), "full")
+        resolve_scenario(
+            load_named_scenario("site-network-loss"), build_context(TargetSelection(site="dongai")), "full"
+        )
 
     assert "donghai" in refused.value.fix.zh
 
@@ -120,13 +122,13 @@ def test_unknown_site_error_lists_known_sites() -> None:
 def test_primary_scenario_is_refused_for_other_site(name: str, holder: str, other: str) -> None:
     """Naming one site must not crash a host at another; the right site or none is accepted."""
     with pytest.raises(GateRefused) as refused:
-        resolve_scenario(load_named_scenario(name), stage(TargetSelection(site=other), holder), "full")
+        resolve_scenario(load_named_scenario(name), build_context(TargetSelection(site=other), holder), "full")
 
     assert refused.value.where == f"--site {other}"
     assert holder in refused.value.what.en
     assert holder in refused.value.what.zh
     unnamed, rightly = (
-        resolve_scenario(load_named_scenario(name), stage(TargetSelection(site=site), holder), "full")
+        resolve_scenario(load_named_scenario(name), build_context(TargetSelection(site=site), holder), "full")
         for site in ("", holder)
     )
     assert [fault.name for fault in unnamed.faults] == [f"citizen-db-{holder}-1"]
@@ -138,8 +140,8 @@ def test_scenario_with_primary_and_site_faults_accepts_any_site() -> None:
     scenario = load_named_scenario("host-crash")
     both = scenario.model_copy(update={"faults": (*scenario.faults, *load_named_scenario("site-network-loss").faults)})
 
-    script = resolve_scenario(both, stage(TargetSelection(site="anxi")), "full")
-    assert [fault.name for fault in script.faults] == ["citizen-db-donghai-1", "anxi"]
+    resolved = resolve_scenario(both, build_context(TargetSelection(site="anxi")), "full")
+    assert [fault.name for fault in resolved.faults] == ["citizen-db-donghai-1", "anxi"]
 
 
 @pytest.mark.parametrize("name", ["both-active-lost", "failback", "full-failback", "restart", "takeover"])
@@ -147,7 +149,9 @@ def test_active_site_scenario_is_refused_for_dr_site(name: str) -> None:
     """The DR site cannot be the lost site or the target of a plan between active sites."""
     with pytest.raises(WrongUsage) as refused:
         resolve_scenario(
-            load_named_scenario(name), stage(TargetSelection(site="changle")), load_named_scenario(name).levels[-1]
+            load_named_scenario(name),
+            build_context(TargetSelection(site="changle")),
+            load_named_scenario(name).levels[-1],
         )
 
     assert refused.value.where == "--site changle"
@@ -157,7 +161,7 @@ def test_active_site_scenario_is_refused_for_dr_site(name: str) -> None:
 def test_scenario_without_plan_accepts_dr_site() -> None:
     """No plan is executed, so the DR site's OpenStack can be the target too."""
     assert (
-        resolve_scenario(load_named_scenario("api-outage"), stage(TargetSelection(site="changle")), "full")
+        resolve_scenario(load_named_scenario("api-outage"), build_context(TargetSelection(site="changle")), "full")
         .faults[0]
         .name
         == "changle"
@@ -174,17 +178,17 @@ def test_unknown_scenario_error_suggests_similar_names() -> None:
 
 def test_primary_target_resolves_to_current_primary() -> None:
     """The host is chosen from the observed state, not from the topology file."""
-    assert resolve_target(SymbolicTarget.PRIMARY_HOST, stage()) == ("citizen-db-donghai-1",)
-    assert resolve_target(SymbolicTarget.PRIMARY_HOST, stage(holder="anxi")) == ("citizen-db-anxi-1",)
-    assert resolve_target(SymbolicTarget.SYNC_HOST, stage(holder="anxi")) == ("citizen-db-donghai-1",)
-    assert resolve_target(SymbolicTarget.OTHER_SITE, stage(holder="anxi")) == ("donghai",)
+    assert resolve_target(SymbolicTarget.PRIMARY_HOST, build_context()) == ("citizen-db-donghai-1",)
+    assert resolve_target(SymbolicTarget.PRIMARY_HOST, build_context(holder="anxi")) == ("citizen-db-anxi-1",)
+    assert resolve_target(SymbolicTarget.SYNC_HOST, build_context(holder="anxi")) == ("citizen-db-donghai-1",)
+    assert resolve_target(SymbolicTarget.OTHER_SITE, build_context(holder="anxi")) == ("donghai",)
 
 
 def test_link_targets_partition_all_links() -> None:
     """Direct links join the active sites, DR links lead to the DR site, and there are no others."""
     direct, away = (
-        resolve_target(SymbolicTarget.DIRECT_LINKS, stage()),
-        resolve_target(SymbolicTarget.DR_LINKS, stage()),
+        resolve_target(SymbolicTarget.DIRECT_LINKS, build_context()),
+        resolve_target(SymbolicTarget.DR_LINKS, build_context()),
     )
 
     assert direct == ("donghai-anxi-unicom", "donghai-anxi-telecom")

@@ -34,7 +34,7 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Path]:
     return key_of
 
 
-def public(key: Path) -> str:
+def read_public_key(key: Path) -> str:
     return key.with_name(f"{key.name}.pub").read_text(encoding="utf-8").strip()
 
 
@@ -51,7 +51,7 @@ class SupervisedCloud:
         return self.path.with_suffix(".approvers")
 
     def line(self, who: str, until: str = VALID_UNTIL) -> str:
-        return f"{who} {until} {public(self.keys(who))}\n"
+        return f"{who} {until} {read_public_key(self.keys(who))}\n"
 
     def sign(self, *lines: str, by: str = OFFICE, cloud: str = "quanzhou") -> None:
         """Write the approvers list and sign it with plain ssh-keygen, as the error messages instruct."""
@@ -68,7 +68,7 @@ class SupervisedCloud:
 @pytest.fixture
 def city(keys: Callable[[str], Path], tmp_path: Path) -> SupervisedCloud:
     text = QUANZHOU.read_text(encoding="utf-8")
-    named = f"digital-office: {{keys: [{public(keys(OFFICE))}], "
+    named = f"digital-office: {{keys: [{read_public_key(keys(OFFICE))}], "
     path = tmp_path / "city.yaml"
     path.write_text(text.replace("digital-office: {", named, 1), encoding="utf-8")
     return SupervisedCloud(path, load_cloud(path), keys)

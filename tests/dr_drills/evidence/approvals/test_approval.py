@@ -25,7 +25,7 @@ from dr_drills.evidence.approvals.signing import compute_fingerprint, find_signi
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.errors import GateRefused, InputInvalid
 from tests.dr_drills.error_codes import raises_code
-from tests.dr_drills.evidence.approvals.conftest import public
+from tests.dr_drills.evidence.approvals.conftest import read_public_key
 
 PLAN, TOPOLOGY = "a" * 64, "b" * 64
 REQUIRED = ApprovalRequirement("quanzhou", PLAN, TOPOLOGY, frozenset({"lin.wei"}))
@@ -36,7 +36,7 @@ def sign_as(keys: Callable[[str], Path], who: str = "chen.jing", **changes: str)
 
 
 def list_approvers(keys: Callable[[str], Path], *names: str) -> Approvers:
-    return parse_approvers(*(f"{name} {public(keys(name))}" for name in names))
+    return parse_approvers(*(f"{name} {read_public_key(keys(name))}" for name in names))
 
 
 def parse_approvers(*lines: str) -> Approvers:
@@ -55,7 +55,7 @@ def test_valid_approval_is_accepted_and_names_its_key(keys: Callable[[str], Path
 
     require_valid_approval(verified, REQUIRED, datetime.now(UTC))
     assert verified.who == "chen.jing"
-    assert verified.key == compute_fingerprint(public(keys("chen.jing")))
+    assert verified.key == compute_fingerprint(read_public_key(keys("chen.jing")))
     assert verified.document()["plan_sha256"] == PLAN
 
 
@@ -101,7 +101,7 @@ def test_approval_by_the_operator_under_another_entry_is_rejected(
     lines: tuple[str, ...], keys: Callable[[str], Path]
 ) -> None:
     """Entries that share a name or a key belong to one person."""
-    people = {"lin": public(keys("lin.wei")), "other": public(keys("other"))}
+    people = {"lin": read_public_key(keys("lin.wei")), "other": read_public_key(keys("other"))}
     approvers = parse_approvers(*(line.format(**people) for line in lines))
     who = approvers.entries[-1].names[0]
     approval = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, who), keys("lin.wei"))
@@ -115,17 +115,17 @@ def test_approver_patterns_match_as_in_openssh(keys: Callable[[str], Path]) -> N
     approval = sign_approval(ApprovalStatement.new("quanzhou", PLAN, TOPOLOGY, "chen@gov.example"), keys("chen.jing"))
 
     require_valid_approval(
-        verify_approval(approval, parse_approvers(f'"*@gov.example" {public(keys("chen.jing"))}')),
+        verify_approval(approval, parse_approvers(f'"*@gov.example" {read_public_key(keys("chen.jing"))}')),
         REQUIRED,
         datetime.now(UTC),
     )
     with raises_code(GateRefused, "approver-not-authorized"):
-        verify_approval(approval, parse_approvers(f"*@other.example {public(keys('chen.jing'))}"))
+        verify_approval(approval, parse_approvers(f"*@other.example {read_public_key(keys('chen.jing'))}"))
 
 
 def test_approval_with_a_key_shared_with_the_operator_is_rejected(keys: Callable[[str], Path]) -> None:
     """Two names that share a key count as one person."""
-    shared = parse_approvers(f"chen.jing,lin.wei {public(keys('chen.jing'))}")
+    shared = parse_approvers(f"chen.jing,lin.wei {read_public_key(keys('chen.jing'))}")
 
     with raises_code(GateRefused, "approval-rejected", match="operator"):
         require_valid_approval(verify_approval(sign_as(keys), shared), REQUIRED, datetime.now(UTC))
@@ -162,7 +162,7 @@ def test_approval_with_an_unlisted_key_is_rejected(keys: Callable[[str], Path]) 
 
 def test_approval_with_an_expired_key_is_rejected(keys: Callable[[str], Path]) -> None:
     """The approvers file sets the expiry date of each key."""
-    expired = parse_approvers(f'chen.jing valid-before="20200101" {public(keys("chen.jing"))}')
+    expired = parse_approvers(f'chen.jing valid-before="20200101" {read_public_key(keys("chen.jing"))}')
 
     with raises_code(GateRefused, "approver-not-authorized", match="2020-01-01"):
         verify_approval(sign_as(keys), expired)

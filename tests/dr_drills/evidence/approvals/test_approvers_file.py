@@ -13,7 +13,7 @@ from tests.dr_drills.evidence.approvals.conftest import (
     QUANZHOU,
     VALID_UNTIL,
     SupervisedCloud,
-    public,
+    read_public_key,
 )
 from topology.load import load_cloud
 
@@ -73,7 +73,7 @@ def test_approver_who_is_expired_or_of_the_operating_party_is_refused(
 
 def test_unsigned_list_is_accepted_if_the_topology_names_no_key(city: SupervisedCloud) -> None:
     """A note says that the list is unsigned."""
-    city.file.write_text(f"chen.jing {public(city.keys('chen.jing'))}", encoding="utf-8")
+    city.file.write_text(f"chen.jing {read_public_key(city.keys('chen.jing'))}", encoding="utf-8")
     unnamed = SupervisedCloud(city.path, load_cloud(QUANZHOU), city.keys)
 
     assert unnamed.approved("chen.jing").approvers["party"] == ""

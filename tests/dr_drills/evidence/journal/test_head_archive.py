@@ -19,7 +19,7 @@ from dr_drills.evidence.journal.head_replicator import put_head
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.evidence.journal.verify import JournalHead
-from dr_drills.evidence.report.files import audit
+from dr_drills.evidence.report.files import verify_run
 from govcloud.errors import OutsideFailed
 from health.verdicts import Verdict
 from stacks.store.address import open_state_backend
@@ -66,12 +66,14 @@ def test_archived_heads_expose_a_rewritten_journal(tmp_path: Path) -> None:
     archive = HeadArchive(f"file://{tmp_path}/mail", "quanzhou")
     record_failed_run(tmp_path / "run", archive)
     assert [head.seq for head in archive.list_heads(RUN)] == [1, 2]
-    assert audit(tmp_path / "run", kept=archive.list_heads(RUN)) == ()
+    assert verify_run(tmp_path / "run", remote_heads=archive.list_heads(RUN)) == ()
 
     forged = forge(tmp_path / "run")
-    assert [finding.verdict for finding in audit(tmp_path / "run")] == [Verdict.UNKNOWN]
+    assert [finding.verdict for finding in verify_run(tmp_path / "run")] == [Verdict.UNKNOWN]
     assert put_head(archive, forged) is None
-    assert Verdict.FAIL in {finding.verdict for finding in audit(tmp_path / "run", kept=archive.list_heads(RUN))}
+    assert Verdict.FAIL in {
+        finding.verdict for finding in verify_run(tmp_path / "run", remote_heads=archive.list_heads(RUN))
+    }
 
 
 def test_heads_in_an_append_only_folder_cannot_be_removed(tmp_path: Path) -> None:
@@ -86,7 +88,7 @@ def test_heads_in_an_append_only_folder_cannot_be_removed(tmp_path: Path) -> Non
             with pytest.raises(PermissionError):
                 file.rename(tmp_path / "gone")
 
-        assert audit(tmp_path / "run", kept=archive.list_heads(RUN)) == ()
+        assert verify_run(tmp_path / "run", remote_heads=archive.list_heads(RUN)) == ()
 
 
 def test_heads_in_an_insert_only_table_cannot_be_changed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -108,7 +110,7 @@ def test_heads_in_an_insert_only_table_cannot_be_changed(tmp_path: Path, monkeyp
                 with pytest.raises(psycopg.errors.InsufficientPrivilege):
                     operator.execute(statement)
 
-        assert audit(tmp_path / "run", kept=archive.list_heads(RUN)) == ()
+        assert verify_run(tmp_path / "run", remote_heads=archive.list_heads(RUN)) == ()
 
 
 @pytest.mark.slow
@@ -133,7 +135,9 @@ def test_versioned_bucket_still_lists_deleted_heads(tmp_path: Path, monkeypatch:
 
         assert len(names) == 2
         assert len(store.names("heads/")) == 1
-        assert Verdict.FAIL in {finding.verdict for finding in audit(tmp_path / "run", kept=archive.list_heads(RUN))}
+        assert Verdict.FAIL in {
+            finding.verdict for finding in verify_run(tmp_path / "run", remote_heads=archive.list_heads(RUN))
+        }
 
 
 def test_missing_archive_folder_is_reported_and_not_created(tmp_path: Path) -> None:

@@ -13,7 +13,14 @@ from dr_drills.evidence.journal.event import EventKind, build_next_event, encode
 from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.evidence.journal.replication import ReplicationTargets
-from dr_drills.evidence.report.files import DOCUMENT, PAGE, REASONS, audit, document_of, write_report
+from dr_drills.evidence.report.files import (
+    REPORT_HTML,
+    REPORT_JSON,
+    VERIFY_RULES,
+    derive_report,
+    verify_run,
+    write_report,
+)
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from govcloud.errors import InputInvalid
 from tests.dr_drills.evidence.journal.destination import FolderDestination
@@ -40,10 +47,10 @@ def test_audit_of_an_untouched_run_finds_nothing(tmp_path: Path) -> None:
     """Journal, attempts, document and page agree; the document passes and says who keeps its head."""
     folder = good_run(tmp_path / "run")
     head = kept(folder)
-    document = json.loads((folder / DOCUMENT).read_text(encoding="utf-8"))
+    document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
 
-    assert audit(folder, head) == ()
-    assert audit(folder / JOURNAL, head) == ()
+    assert verify_run(folder, head) == ()
+    assert verify_run(folder / JOURNAL, head) == ()
     assert (document["verdict"], document["chain"]["copies"]) == ("pass", ["anxi"])
 
 
@@ -54,9 +61,9 @@ def test_audit_of_an_untouched_run_finds_nothing(tmp_path: Path) -> None:
         (replaced(JOURNAL, '"samples":964', '"samples":965'), "V02"),
         (replaced(ATTEMPTS_FILE, '"refused"', '"acknowledged"'), "V10"),
         (lambda folder: (folder / ATTEMPTS_FILE).unlink(), "V10"),
-        (replaced(DOCUMENT, '"lost": 0', '"lost": 1'), "V11"),
-        (replaced(DOCUMENT, "{", "["), "V11"),
-        (replaced(PAGE, "24.10", "14.10"), "V12"),
+        (replaced(REPORT_JSON, '"lost": 0', '"lost": 1'), "V11"),
+        (replaced(REPORT_JSON, "{", "["), "V11"),
+        (replaced(REPORT_HTML, "24.10", "14.10"), "V12"),
     ],
 )
 def test_audit_of_a_changed_file_names_it(change: Callable[[Path], None], rule: str, tmp_path: Path) -> None:
@@ -64,11 +71,11 @@ def test_audit_of_a_changed_file_names_it(change: Callable[[Path], None], rule: 
     folder = good_run(tmp_path / "run")
     head = kept(folder)
     change(folder)
-    found = audit(folder, head)
+    found = verify_run(folder, head)
 
     assert [finding.rule for finding in found][:1] == [rule]
     assert {str(finding.verdict) for finding in found} == {"fail"}
-    assert rule.startswith("V0") or rule in REASONS
+    assert rule.startswith("V0") or rule in VERIFY_RULES
 
 
 @pytest.mark.slow
@@ -80,8 +87,8 @@ def test_audit_of_a_shortened_run_with_its_head_is_found_elsewhere(tmp_path: Pat
     (folder / JOURNAL).write_bytes(b"".join(lines))
     write_json_atomically(folder / HEAD, build_head(read_events(folder)).document())
 
-    assert {finding.rule for finding in audit(folder, head)} == {"V06"}
-    assert {finding.rule for finding in audit(folder / JOURNAL)} == {"V08"}
+    assert {finding.rule for finding in verify_run(folder, head)} == {"V06"}
+    assert {finding.rule for finding in verify_run(folder / JOURNAL)} == {"V08"}
 
 
 @pytest.mark.slow
@@ -95,7 +102,7 @@ def test_audit_of_a_run_written_anew_is_found_elsewhere(tmp_path: Path) -> None:
     ]
     (folder / JOURNAL).write_bytes(encode_events(forged))
 
-    assert {str(finding.verdict) for finding in audit(folder, head)} == {"fail"}
+    assert {str(finding.verdict) for finding in verify_run(folder, head)} == {"fail"}
 
 
 @pytest.mark.slow
@@ -103,15 +110,15 @@ def test_forged_report_that_nobody_else_vouches_for_is_unknown(tmp_path: Path) -
     """A failed run whose whole folder was written anew as a pass is no proof, and a lie beside a head kept elsewhere."""
     folder = good_run(tmp_path / "run", ledger={**measured()["ledger"], "lost": 1234})
     head = kept(folder)
-    assert json.loads((folder / DOCUMENT).read_text(encoding="utf-8"))["verdict"] == "fail"
-    assert audit(folder, head) == ()
+    assert json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))["verdict"] == "fail"
+    assert verify_run(folder, head) == ()
     shutil.rmtree(folder)
     good_run(folder)
 
-    assert json.loads((folder / DOCUMENT).read_text(encoding="utf-8"))["verdict"] == "pass"
+    assert json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))["verdict"] == "pass"
     for beside in (None, folder / HEAD):
-        assert [(finding.rule, finding.verdict) for finding in audit(folder, beside)] == [("V08", "unknown")]
-    assert "fail" in {finding.verdict for finding in audit(folder, head)}
+        assert [(finding.rule, finding.verdict) for finding in verify_run(folder, beside)] == [("V08", "unknown")]
+    assert "fail" in {finding.verdict for finding in verify_run(folder, head)}
 
 
 @pytest.mark.slow
@@ -120,20 +127,20 @@ def test_audit_with_the_head_only_elsewhere_compares_all(tmp_path: Path) -> None
     folder = good_run(tmp_path / "run")
     head = folder.joinpath(HEAD).rename(tmp_path / "kept.json")
 
-    assert audit(folder, head) == ()
-    assert [(finding.rule, finding.verdict) for finding in audit(folder)] == [("V08", "unknown")]
+    assert verify_run(folder, head) == ()
+    assert [(finding.rule, finding.verdict) for finding in verify_run(folder)] == [("V08", "unknown")]
 
 
 @pytest.mark.slow
 def test_audit_of_a_report_by_another_version_is_unknown(tmp_path: Path) -> None:
     """Other code may say the same in other words: no accusation, but no proof either."""
     folder = good_run(tmp_path / "run")
-    document = json.loads((folder / DOCUMENT).read_text(encoding="utf-8"))
-    (folder / DOCUMENT).write_text(json.dumps({**document, "made_by": "0" * 64}), encoding="utf-8")
-    assert audit(folder, kept(folder)) == ()  # the very same words are proof enough
+    document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
+    (folder / REPORT_JSON).write_text(json.dumps({**document, "made_by": "0" * 64}), encoding="utf-8")
+    assert verify_run(folder, kept(folder)) == ()  # the very same words are proof enough
 
-    (folder / DOCUMENT).write_text(json.dumps({**document, "made_by": "0" * 64, "reasons": []}), encoding="utf-8")
-    assert [(finding.rule, finding.verdict) for finding in audit(folder, kept(folder))] == [("V11", "unknown")]
+    (folder / REPORT_JSON).write_text(json.dumps({**document, "made_by": "0" * 64, "reasons": []}), encoding="utf-8")
+    assert [(finding.rule, finding.verdict) for finding in verify_run(folder, kept(folder))] == [("V11", "unknown")]
 
 
 def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
@@ -143,9 +150,9 @@ def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
         for event in site_lost()[1:]:
             journal.append(EventKind(event.kind), event.row, **event.data)
         write_report(tmp_path / "run", journal.flush())
-    document = json.loads((tmp_path / "run" / DOCUMENT).read_text(encoding="utf-8"))
+    document = json.loads((tmp_path / "run" / REPORT_JSON).read_text(encoding="utf-8"))
 
-    assert audit(tmp_path / "run", tmp_path / "anxi" / "run.head.json") == ()
+    assert verify_run(tmp_path / "run", tmp_path / "anxi" / "run.head.json") == ()
     assert [row["rule"] for row in document["reasons"] if row["verdict"] != "pass"] == ["R05"]
 
 
@@ -153,9 +160,9 @@ def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
 def test_audit_of_nothing_is_invalid(tmp_path: Path) -> None:
     """A folder without a journal and a head that is not there are told, not passed."""
     with pytest.raises(InputInvalid, match="no run"):
-        audit(tmp_path)
+        verify_run(tmp_path)
     with pytest.raises(InputInvalid, match="no such file"):
-        audit(good_run(tmp_path / "run"), tmp_path / "none.json")
+        verify_run(good_run(tmp_path / "run"), tmp_path / "none.json")
 
 
 @pytest.mark.slow
@@ -164,4 +171,4 @@ def test_document_of_a_run_without_attempts_is_no_pass(tmp_path: Path) -> None:
     folder = good_run(tmp_path / "run")
     (folder / ATTEMPTS_FILE).unlink()
 
-    assert document_of(folder)["verdict"] == "fail"
+    assert derive_report(folder)["verdict"] == "fail"

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.evidence.report import publish
+from dr_drills.drills import publish
 from dr_drills.evidence.report.metrics import render_report_metrics
 from govcloud.home import get_state_directory
 from govcloud.parallel import NoAnswer

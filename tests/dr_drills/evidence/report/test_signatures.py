@@ -10,7 +10,7 @@ import pytest
 from dr_drills.evidence.approvals.signing import compute_fingerprint
 from dr_drills.evidence.journal.event import Event, EventKind, build_next_event
 from dr_drills.evidence.report.signatures import verify_approval_signatures
-from tests.dr_drills.evidence.approvals.conftest import CHEN, OFFICE, SupervisedCloud, city, keys, public
+from tests.dr_drills.evidence.approvals.conftest import CHEN, OFFICE, SupervisedCloud, city, keys, read_public_key
 
 __all__ = ["city", "keys"]
 
@@ -37,7 +37,7 @@ def test_approval_by_a_listed_person_passes_and_a_forged_one_fails(
     kind: EventKind, approval: dict[str, Any], city: SupervisedCloud
 ) -> None:
     """The approval's signature, the list's signature and the signer's entry are all checked."""
-    office, stranger = (compute_fingerprint(public(city.keys(who))) or "" for who in (OFFICE, "lin.wei"))
+    office, stranger = (compute_fingerprint(read_public_key(city.keys(who))) or "" for who in (OFFICE, "lin.wei"))
     assert find_violated_rules(build_run(approval, kind), office) == []
     assert find_violated_rules(build_run(approval, kind), stranger) == ["V14"]
 

@@ -15,7 +15,7 @@ from health.probes.http_client import ProbeClient
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
-HOME = "127.0.0.1"
+LOOPBACK = "127.0.0.1"
 
 
 @pytest.fixture(scope="module")
@@ -23,7 +23,9 @@ def member(etcd_program: str, tmp_path_factory: pytest.TempPathFactory) -> Itera
     """Run a member and return its port."""
     folder, client, peer = tmp_path_factory.mktemp("member"), free_port(), free_port()
     with subprocess.Popen(
-        [etcd_program, *member_words(folder, client, peer)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        [etcd_program, *build_member_command(folder, client, peer)],
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
     ) as running:
         try:
             yield client
@@ -35,32 +37,32 @@ def member(etcd_program: str, tmp_path_factory: pytest.TempPathFactory) -> Itera
 def store(member: int, monkeypatch: pytest.MonkeyPatch) -> ProbeClient:
     """Return a client for the member at HOME, which holds no cluster keys."""
     monkeypatch.setattr(etcd, "PORT", member)
-    web, until = ProbeClient(KEYS, 5), time.monotonic() + 20
+    client, until = ProbeClient(KEYS, 5), time.monotonic() + 20
     while True:
         try:
             everything = {"key": etcd.encode_base64("/"), "range_end": etcd.encode_base64("0")}
-            etcd.call_etcd(web, HOME, "kv/deleterange", everything)
+            etcd.call_etcd(client, LOOPBACK, "kv/deleterange", everything)
         except NoAnswer:
             if time.monotonic() > until:
                 raise
             time.sleep(0.1)
         else:
-            return web
+            return client
 
 
-def member_words(folder: Path, client: int, peer: int) -> list[str]:
+def build_member_command(folder: Path, client: int, peer: int) -> list[str]:
     """Return the command line of a single-member etcd."""
-    pair = certified("localhost", HOME)
+    pair = certified("localhost", LOOPBACK)
     for name, text in (("ca", AUTHORITY.certificate), ("host", pair.certificate), ("key", pair.key)):
         (folder / name).write_text(text, encoding="ascii")
     said = {
         "name": "alone",
         "data-dir": folder / "data",
-        "listen-client-urls": f"https://{HOME}:{client}",
-        "advertise-client-urls": f"https://{HOME}:{client}",
-        "listen-peer-urls": f"http://{HOME}:{peer}",
-        "initial-advertise-peer-urls": f"http://{HOME}:{peer}",
-        "initial-cluster": f"alone=http://{HOME}:{peer}",
+        "listen-client-urls": f"https://{LOOPBACK}:{client}",
+        "advertise-client-urls": f"https://{LOOPBACK}:{client}",
+        "listen-peer-urls": f"http://{LOOPBACK}:{peer}",
+        "initial-advertise-peer-urls": f"http://{LOOPBACK}:{peer}",
+        "initial-cluster": f"alone=http://{LOOPBACK}:{peer}",
         "client-cert-auth": "true",
         "trusted-ca-file": folder / "ca",
         "cert-file": folder / "host",

@@ -19,19 +19,21 @@ from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode
 from topology.planning.steps import PlanContext, PlanStep, StepAction, StepRule
 
 SITES = ("donghai", "anxi", "changle")
-CASE = PlanContext(("donghai",), "anxi")
+CONTEXT = PlanContext(("donghai",), "anxi")
 NODES = {
     "donghai": ObservedNode(NodeRole.PRIMARY),
     "anxi": ObservedNode(),
     "changle": ObservedNode(NodeRole.STANDBY_LEADER),
 }
-WELL = ClusterState(
+HEALTHY = ClusterState(
     {site: ObservedSite() for site in SITES}, NODES, ("donghai", "anxi"), "changle", "donghai", frozenset({"anxi"})
 )
-LOST = replace(WELL, nodes={**NODES, "donghai": ObservedNode(NodeRole.UNKNOWN)}).with_site(
+LOST = replace(HEALTHY, nodes={**NODES, "donghai": ObservedNode(NodeRole.UNKNOWN)}).with_site(
     "donghai", reached=Tristate.NO, off=Tristate.UNKNOWN
 )
-TAKEN = replace(LOST, holder="anxi", nodes={**LOST.nodes, "anxi": ObservedNode(NodeRole.PRIMARY)}, copies=frozenset())
+FAILED_OVER = replace(
+    LOST, holder="anxi", nodes={**LOST.nodes, "anxi": ObservedNode(NodeRole.PRIMARY)}, copies=frozenset()
+)
 
 
 def step(rule: StepRule, target: str = "anxi", timeout_s: float = 1.0) -> PlanStep:
@@ -39,14 +41,14 @@ def step(rule: StepRule, target: str = "anxi", timeout_s: float = 1.0) -> PlanSt
 
 
 def tools() -> ActionTools:
-    made = ActionTools.for_service(city.everyone(), "citizen-db", KEYS)
-    made.record_evidence(StepEvidence())
-    return made
+    action_tools = ActionTools.for_service(city.everyone(), "citizen-db", KEYS)
+    action_tools.record_evidence(StepEvidence())
+    return action_tools
 
 
-def looks(*worlds: ClusterState) -> Callable[[], ClusterState]:
+def observe_in_turn(*states: ClusterState) -> Callable[[], ClusterState]:
     """Return an observe function that yields these states in order, then repeats the last."""
-    row: Iterator[ClusterState] = chain(worlds, repeat(worlds[-1]))
+    row: Iterator[ClusterState] = chain(states, repeat(states[-1]))
     return lambda: next(row)
 
 
@@ -76,7 +78,7 @@ class Calls:
 
 
 @contextmanager
-def acting(patch: pytest.MonkeyPatch, action: StepAction, failure: Exception | None = None) -> Iterator[Calls]:
+def replace_action(patch: pytest.MonkeyPatch, action: StepAction, failure: Exception | None = None) -> Iterator[Calls]:
     """Replace an action with a call counter."""
     calls = Calls(failure)
     with patch.context() as inner:

@@ -12,7 +12,7 @@ from dr_drills.failover.actions.diverged import save_diverged_writes
 from dr_drills.failover.actions.errors import NeedsOperator
 from govcloud.parallel import NoAnswer
 from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY
-from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
+from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
 from tests.dr_drills.failover.actions.test_timelines import TEXT
 from topology.planning.dr_rules import SAVE_DIVERGED
 
@@ -27,10 +27,10 @@ class CountingHosts:
     counts: dict[str, Any]
     outcome: dict[str, Any] = field(default_factory=lambda: {"path": "/copy", "size_bytes": 1})
 
-    def run(self, host, words, _seconds):
+    def run(self, host, argv, _seconds):
         if host == REMOTE:
             return TEXT.format(now=3)
-        return json.dumps(self.counts[host] | (self.outcome if "save" in words else {}))
+        return json.dumps(self.counts[host] | (self.outcome if "save" in argv else {}))
 
 
 @pytest.mark.parametrize(
@@ -45,11 +45,11 @@ class CountingHosts:
 )
 def test_each_history_with_commits_is_copied_once(primary, standby, copied):
     """WAL without commits needs no copy, unless part of it is unreadable."""
-    made = tools()
-    made.hosts = CountingHosts({PRIMARY: primary, STANDBY: standby})
-    save_diverged_writes(made, LOST, CASE, step(SAVE_DIVERGED))
+    action_tools = tools()
+    action_tools.hosts = CountingHosts({PRIMARY: primary, STANDBY: standby})
+    save_diverged_writes(action_tools, LOST, CONTEXT, step(SAVE_DIVERGED))
 
-    assert [copy["host"] for copy in made.service_evidence.saved] == copied
+    assert [copy["host"] for copy in action_tools.service_evidence.saved] == copied
 
 
 @pytest.mark.parametrize(
@@ -57,9 +57,9 @@ def test_each_history_with_commits_is_copied_once(primary, standby, copied):
 )
 def test_unfinished_copy_does_not_count_as_saved(outcome, error):
     """A busy host is polled again; one without disk space aborts the plan."""
-    made = tools()
-    made.hosts = CountingHosts({PRIMARY: counted(5, 900), STANDBY: {}}, outcome)
+    action_tools = tools()
+    action_tools.hosts = CountingHosts({PRIMARY: counted(5, 900), STANDBY: {}}, outcome)
 
     with pytest.raises(error, match=PRIMARY):
-        save_diverged_writes(made, LOST, CASE, step(SAVE_DIVERGED))
-    assert made.service_evidence.saved is None
+        save_diverged_writes(action_tools, LOST, CONTEXT, step(SAVE_DIVERGED))
+    assert action_tools.service_evidence.saved is None

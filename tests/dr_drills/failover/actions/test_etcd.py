@@ -26,7 +26,7 @@ from health.probes import etcd as etcd_probe
 from health.probes.etcd import call_etcd, get, put
 from inventories.fleet import Host
 from tests.dr_drills.error_codes import raises_code
-from tests.dr_drills.failover.actions.hostlike import Said
+from tests.dr_drills.failover.actions.fakes import FakeCommandRunner
 from tests.dr_drills.failover.actions.scripted import LOST, SITES, step, tools
 from tests.dr_drills.failover.actions.units import Units, install
 from tests.dr_drills.pretence import AUTHORITY, certified
@@ -40,7 +40,7 @@ CASE = PlanContext(("donghai", "changle"), "anxi")
 
 
 @dataclass
-class Store:
+class EtcdCluster:
     """A real etcd cluster: its hosts by site, their fake systemd units, and the action tools."""
 
     places: dict[str, Host]
@@ -48,13 +48,13 @@ class Store:
     tools: ActionTools
 
     def address(self, site: str) -> str:
-        return str(self.places[site].variables["etcd_address"])
+        return str(self.places[site]._variables["etcd_address"])
 
-    def systemctl(self, site: str, *words: str) -> None:
-        self.units.run(self.places[site].host, ("systemctl", *words, "etcd"), 30)
+    def systemctl(self, site: str, *argv: str) -> None:
+        self.units.run(self.places[site].name, ("systemctl", *argv, "etcd"), 30)
 
     def folder(self, site: str) -> Path:
-        return self.units.folders[self.places[site].host]
+        return self.units.folders[self.places[site].name]
 
     def members(self, site: str) -> set[str]:
         said = call_etcd(self.tools.create_client(3), self.address(site), "cluster/member/list", {})
@@ -62,26 +62,28 @@ class Store:
 
 
 @pytest.fixture
-def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
+def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[EtcdCluster]:
     """Run three members, each on its own loopback address."""
     client, peers = _ports()
     monkeypatch.setattr(etcd_probe, "PORT", client)
     monkeypatch.setattr(etcd, "PEER_PORT", peers)
-    made = tools()
+    action_tools = tools()
     members = tuple(
-        replace(p, variables={**p.variables, "etcd_address": f"127.0.43.{n}"})
-        for n, p in enumerate(made.database.city.members, 1)
+        replace(p, _variables={**p._variables, "etcd_address": f"127.0.43.{n}"})
+        for n, p in enumerate(action_tools.database.city.etcd_hosts, 1)
     )
-    addresses = tuple(str(p.variables["etcd_address"]) for p in members)
-    made.database = replace(made.database, city=replace(made.database.city, members=members, etcd_addresses=addresses))
-    found = Store({p.site: p for p in members}, Units({p.host: tmp_path / p.host for p in members}), made)
-    made.hosts = found.units
-    for place in members:
-        _lay(found.folder(place.site), place, members, etcd_program, client, peers)
+    addresses = tuple(str(p._variables["etcd_address"]) for p in members)
+    action_tools.database = replace(
+        action_tools.database, city=replace(action_tools.database.city, etcd_hosts=members, etcd_addresses=addresses)
+    )
+    found = EtcdCluster({p.site: p for p in members}, Units({p.name: tmp_path / p.name for p in members}), action_tools)
+    action_tools.hosts = found.units
+    for host in members:
+        _set_up_host(found.folder(host.site), host, members, etcd_program, client, peers)
     try:
         for site in found.places:
             found.systemctl(site, "start", "--no-block")
-        _await_majority(found)
+        _await_quorum(found)
         yield found
     finally:
         for site in found.places:
@@ -89,7 +91,7 @@ def store(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
                 found.systemctl(site, "stop")
 
 
-def test_forced_cluster_readmits_both_lost_members(store: Store) -> None:
+def test_forced_cluster_readmits_both_lost_members(store: EtcdCluster) -> None:
     """The data is kept, and a later restart does not force a new cluster again."""
     put(store.tools.create_client(3), store.address("anxi"), "key", "kept")
     for site in CASE.lost:
@@ -121,11 +123,11 @@ def test_forced_cluster_readmits_both_lost_members(store: Store) -> None:
     assert len(store.members("anxi")) == 3
 
 
-def test_site_with_two_members_forces_one_and_readds_other(store: Store) -> None:
+def test_site_with_two_members_forces_one_and_readds_other(store: EtcdCluster) -> None:
     """A five-member cluster has two members at each active site."""
     city = store.tools.database.city
-    moved = tuple(replace(p, site="anxi") if p.site == "changle" else p for p in city.members)
-    store.tools.database = replace(store.tools.database, city=replace(city, members=moved))
+    moved = tuple(replace(p, site="anxi") if p.site == "changle" else p for p in city.etcd_hosts)
+    store.tools.database = replace(store.tools.database, city=replace(city, etcd_hosts=moved))
     store.systemctl("donghai", "stop")
 
     force_new_etcd_cluster(store.tools, LOST, CASE, step(FORCE_ETCD, "anxi"))
@@ -135,7 +137,7 @@ def test_site_with_two_members_forces_one_and_readds_other(store: Store) -> None
     assert len(store.members("changle")) == 3
 
 
-def test_member_with_other_clusters_data_is_not_added(store: Store) -> None:
+def test_member_with_other_clusters_data_is_not_added(store: EtcdCluster) -> None:
     """A member that was not wiped stays out, and the cluster keeps its quorum."""
     for site in CASE.lost:
         store.systemctl(site, "stop")
@@ -148,18 +150,18 @@ def test_member_with_other_clusters_data_is_not_added(store: Store) -> None:
 
 def test_force_is_refused_while_other_site_has_member() -> None:
     """That member and the lost one may still form a quorum."""
-    made = tools()
-    made.hosts = hosts = Said()
+    action_tools = tools()
+    action_tools.hosts = hosts = FakeCommandRunner()
 
     with raises_code(Refused, "etcd-force-unsafe", "changle"):
-        force_new_etcd_cluster(made, LOST, PlanContext(("donghai",), "anxi"), step(FORCE_ETCD, "anxi"))
+        force_new_etcd_cluster(action_tools, LOST, PlanContext(("donghai",), "anxi"), step(FORCE_ETCD, "anxi"))
     assert not hosts.ran
 
 
 def test_force_is_refused_at_site_without_member() -> None:
     """The error differs from the one for members at other surviving sites."""
     action_tools = tools()
-    action_tools.hosts = hosts = Said()
+    action_tools.hosts = hosts = FakeCommandRunner()
 
     with raises_code(Refused, "etcd-member-absent"):
         force_new_etcd_cluster(action_tools, LOST, PlanContext(SITES, "other"), step(FORCE_ETCD, "other"))
@@ -168,16 +170,16 @@ def test_force_is_refused_at_site_without_member() -> None:
 
 def test_initial_cluster_lists_only_current_members() -> None:
     """The new member refuses to start if the list names a member that is not in the cluster."""
-    place = next(p for p in tools().database.city.members if p.site == "changle")
+    host = next(p for p in tools().database.city.etcd_hosts if p.site == "changle")
     rows = [{"name": "quorum-anxi-1", "peerURLs": ["https://a:2380"]}]
 
     assert (
-        build_initial_cluster(rows, place)
-        == f"quorum-anxi-1=https://a:2380,quorum-changle-1={etcd.build_peer_url(place)}"
+        build_initial_cluster(rows, host)
+        == f"quorum-anxi-1=https://a:2380,quorum-changle-1={etcd.build_peer_url(host)}"
     )
 
 
-def _add(store: Store, site: str) -> None:
+def _add(store: EtcdCluster, site: str) -> None:
     """Retry adding the member until the step's timeout, as the executor does."""
     until = time.monotonic() + ADD_MEMBER.timeout_s
     while True:
@@ -191,7 +193,7 @@ def _add(store: Store, site: str) -> None:
             return
 
 
-def _await_majority(store: Store) -> None:
+def _await_quorum(store: EtcdCluster) -> None:
     until = time.monotonic() + 30
     while True:
         try:
@@ -207,19 +209,19 @@ def _await_majority(store: Store) -> None:
         (store.folder(site) / "token").unlink()
 
 
-def _lay(folder: Path, place: Host, members: tuple[Host, ...], program: str, client: int, peers: int) -> None:
+def _set_up_host(folder: Path, host: Host, members: tuple[Host, ...], program: str, client: int, peers: int) -> None:
     """Set up a host as the Ansible role does: settings, key and first-start file."""
     install(folder)
     (folder / "tls").mkdir()
-    address = str(place.variables["etcd_address"])
+    address = str(host._variables["etcd_address"])
     pair = certified("localhost", address)
     for name, text in (("ca.crt", AUTHORITY.certificate), ("host.crt", pair.certificate), ("host.key", pair.key)):
         (folder / "tls" / name).write_text(text, encoding="ascii")
     near, far = f"https://{address}:{client}", f"https://{address}:{peers}"
-    every = ",".join(f"{p.variables['etcd_name']}=https://{p.variables['etcd_address']}:{peers}" for p in members)
+    every = ",".join(f"{p._variables['etcd_name']}=https://{p._variables['etcd_address']}:{peers}" for p in members)
     said = {
         "PROGRAM": program,
-        "ETCD_NAME": place.variables["etcd_name"],
+        "ETCD_NAME": host._variables["etcd_name"],
         "ETCD_DATA_DIR": folder / "data",
         "ETCD_LISTEN_CLIENT_URLS": near,
         "ETCD_ADVERTISE_CLIENT_URLS": near,
@@ -233,9 +235,16 @@ def _lay(folder: Path, place: Host, members: tuple[Host, ...], program: str, cli
         said[f"ETCD_{use}CLIENT_CERT_AUTH"] = "true"
     (folder / "default").write_text("".join(f"{name}={value}\n" for name, value in said.items()), encoding="utf-8")
     (folder / "token").write_text("ETCD_INITIAL_CLUSTER_STATE=new\n", encoding="utf-8")
-    rows = [{"name": p.variables["etcd_name"], "address": p.variables["etcd_address"]} for p in members]
-    told = {"name": place.variables["etcd_name"], "cluster": "city", "members": rows, "data_dir": str(folder / "data")}
-    (folder / "etcd.json").write_text(json.dumps({**told, "client_port": client, "peer_port": peers}), encoding="utf-8")
+    rows = [{"name": p._variables["etcd_name"], "address": p._variables["etcd_address"]} for p in members]
+    result = {
+        "name": host._variables["etcd_name"],
+        "cluster": "city",
+        "members": rows,
+        "data_dir": str(folder / "data"),
+    }
+    (folder / "etcd.json").write_text(
+        json.dumps({**result, "client_port": client, "peer_port": peers}), encoding="utf-8"
+    )
 
 
 _TLS = {"TRUSTED_CA_FILE": "ca.crt", "CERT_FILE": "host.crt", "KEY_FILE": "host.key"}

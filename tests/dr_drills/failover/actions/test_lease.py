@@ -17,8 +17,8 @@ from health.probes.etcd import put
 from health.probes.http_client import ProbeClient
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
-from tests.dr_drills.failover.actions.conftest import HOME
-from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
+from tests.dr_drills.failover.actions.conftest import LOOPBACK
+from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
 from topology.planning.city_rules import RELEASE_LEASE
 from topology.planning.steps import PlanContext
 
@@ -26,24 +26,26 @@ SCOPE = "citizen-db"
 SYNC = {"leader": city.PRIMARY, "sync_standby": city.STANDBY}
 
 
-def hold(web: ProbeClient, scope: str = SCOPE, **keys: Any) -> None:
+def hold(client: ProbeClient, scope: str = SCOPE, **keys: Any) -> None:
     for name, value in keys.items():
-        put(web, HOME, build_key_path(scope, name), value if isinstance(value, str) else json.dumps(value))
+        put(client, LOOPBACK, build_key_path(scope, name), value if isinstance(value, str) else json.dumps(value))
 
 
-def at_home() -> ActionTools:
+def local_tools() -> ActionTools:
     """Return action tools that use the test's etcd member."""
-    made = tools()
-    made.database = replace(made.database, city=replace(made.database.city, etcd_addresses=(HOME,), members=()))
-    return made
+    action_tools = tools()
+    action_tools.database = replace(
+        action_tools.database, city=replace(action_tools.database.city, etcd_addresses=(LOOPBACK,), etcd_hosts=())
+    )
+    return action_tools
 
 
-def take(case: PlanContext = CASE) -> None:
-    release_lease(at_home(), LOST, case, step(RELEASE_LEASE))
+def take(context: PlanContext = CONTEXT) -> None:
+    release_lease(local_tools(), LOST, context, step(RELEASE_LEASE))
 
 
-def held(web: ProbeClient) -> PatroniKeys:
-    return read_patroni_keys(web, HOME, SCOPE)
+def held(client: ProbeClient) -> PatroniKeys:
+    return read_patroni_keys(client, LOOPBACK, SCOPE)
 
 
 def test_release_hands_lease_to_synchronous_standby(store: ProbeClient) -> None:
@@ -128,7 +130,7 @@ def test_transaction_without_a_holder_fails_after_a_change(changed: dict[str, An
     hold(store, **changed)
     before = held(store)
 
-    assert not run_transaction(store, HOME, build_release_transaction(read, city.STANDBY))
+    assert not run_transaction(store, LOOPBACK, build_release_transaction(read, city.STANDBY))
     assert held(store) == before
 
 
@@ -151,7 +153,7 @@ def test_transaction_fails_when_keys_changed(changed: dict[str, Any], store: Pro
     hold(store, **changed)
     before = held(store)
 
-    assert not run_transaction(store, HOME, build_release_transaction(read, city.STANDBY))
+    assert not run_transaction(store, LOOPBACK, build_release_transaction(read, city.STANDBY))
     assert held(store) == before
 
 
@@ -159,7 +161,7 @@ def test_transaction_succeeds_when_keys_are_unchanged(store: ProbeClient) -> Non
     """This is the control case for the previous test."""
     hold(store, leader=city.PRIMARY, sync=SYNC)
 
-    assert run_transaction(store, HOME, build_release_transaction(held(store), city.STANDBY))
+    assert run_transaction(store, LOOPBACK, build_release_transaction(held(store), city.STANDBY))
 
 
 def test_keys_of_cluster_with_same_prefix_are_not_read(store: ProbeClient) -> None:
@@ -174,11 +176,11 @@ def test_keys_of_cluster_with_same_prefix_are_not_read(store: ProbeClient) -> No
 def test_keys_are_read_from_responding_member(store: ProbeClient) -> None:
     """An unreachable member is skipped."""
     hold(store, leader=city.PRIMARY)
-    cluster = replace(at_home().database.city, etcd_addresses=("127.0.0.9", HOME))
+    cluster = replace(local_tools().database.city, etcd_addresses=("127.0.0.9", LOOPBACK))
 
-    told = read_from_all_members(store, (cluster,), 5)[SCOPE]
-    assert isinstance(told, PatroniKeys)
-    assert told.leader == city.PRIMARY
+    result = read_from_all_members(store, (cluster,), 5)[SCOPE]
+    assert isinstance(result, PatroniKeys)
+    assert result.leader == city.PRIMARY
 
 
 def test_attached_cluster_becomes_standby_without_leader(store: ProbeClient) -> None:
@@ -186,9 +188,9 @@ def test_attached_cluster_becomes_standby_without_leader(store: ProbeClient) -> 
     hold(store, config={"ttl": 20}, leader=city.PRIMARY, failover={"leader": "x"}, sync=SYNC)
     read = held(store)
 
-    assert run_transaction(store, HOME, build_attach_transaction(read, {"host": "10.0.0.3"}))
+    assert run_transaction(store, LOOPBACK, build_attach_transaction(read, {"host": "10.0.0.3"}))
     after = held(store)
     assert after.get_json("config") == {"ttl": 20, "standby_cluster": {"host": "10.0.0.3"}}
     assert after.is_standby_cluster
     assert set(after.entries) == {"config", "sync"}
-    assert not run_transaction(store, HOME, build_attach_transaction(read, {"host": "10.0.0.4"}))
+    assert not run_transaction(store, LOOPBACK, build_attach_transaction(read, {"host": "10.0.0.4"}))

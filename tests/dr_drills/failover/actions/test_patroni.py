@@ -17,7 +17,7 @@ from govcloud.parallel import NoAnswer
 from health.probes import patroni as probe
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
-from tests.dr_drills.failover.actions.scripted import CASE, LOST, WELL, step, tools
+from tests.dr_drills.failover.actions.scripted import CONTEXT, HEALTHY, LOST, step, tools
 from tests.dr_drills.pretence import certified, serving
 from topology.planning.city_rules import SWITCH
 from topology.planning.dr_rules import DEMOTE_DR, PROMOTE_DR
@@ -27,25 +27,27 @@ SYNC = f'{{"leader": "{city.PRIMARY}", "sync_standby": "{city.STANDBY}"}}'
 
 
 @contextmanager
-def at_home(patch: pytest.MonkeyPatch, status: int = 200) -> Iterator[tuple[ActionTools, list[tuple[str, str, Any]]]]:
+def local_patroni(
+    patch: pytest.MonkeyPatch, status: int = 200
+) -> Iterator[tuple[ActionTools, list[tuple[str, str, Any]]]]:
     """Yield action tools whose servers all point to one local server, and the requests that it receives."""
-    asked: list[tuple[str, str, Any]] = []
+    requests: list[tuple[str, str, Any]] = []
 
     def handle(method: str, path: str, body: Any) -> tuple[int, Any]:
         if method == "GET":
             return 200, {"role": "primary", "state": "running"}
-        asked.append((method, path, body))
+        requests.append((method, path, body))
         return status, "because"
 
-    made = tools()
-    database = made.database
+    action_tools = tools()
+    database = action_tools.database
     assert database.dr is not None
-    here = [replace(c, places=tuple(replace(p, address="127.0.0.1") for p in c.places)) for c in database.clusters]
-    made.database = replace(database, city=here[0], dr=here[1])
+    here = [replace(c, servers=tuple(replace(p, address="127.0.0.1") for p in c.servers)) for c in database.clusters]
+    action_tools.database = replace(database, city=here[0], dr=here[1])
     with serving(handle, certified("127.0.0.1"), client=True) as port:
         patch.setattr(patroni, "PORT", port)
         patch.setattr(probe, "PORT", port)
-        yield made, asked
+        yield action_tools, requests
 
 
 def held(leader: str = city.PRIMARY) -> PatroniKeys:
@@ -54,22 +56,22 @@ def held(leader: str = city.PRIMARY) -> PatroniKeys:
 
 def test_dr_promotion_removes_standby_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
     """Earlier timeline comparisons are discarded, because a new timeline begins."""
-    with at_home(monkeypatch) as (made, asked):
-        made.record_evidence(made.service_evidence.with_fork_result(forked=False))
-        patroni.promote_dr(made, LOST, CASE, step(PROMOTE_DR, "changle"))
+    with local_patroni(monkeypatch) as (action_tools, requests):
+        action_tools.record_evidence(action_tools.service_evidence.with_fork_result(forked=False))
+        patroni.promote_dr(action_tools, LOST, CONTEXT, step(PROMOTE_DR, "changle"))
 
-    assert asked == [
+    assert requests == [
         ("PATCH", "/config", {"standby_cluster": None, "slots": {"citizen_db_city": {"type": "physical"}}})
     ]
-    assert made.service_evidence.forked is None
+    assert action_tools.service_evidence.forked is None
 
 
 def test_dr_demotion_restores_declared_standby_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
     """It replicates from all servers at the active sites, through a slot."""
-    with at_home(monkeypatch) as (made, asked):
-        patroni.demote_dr(made, LOST, CASE, step(DEMOTE_DR, "changle"))
+    with local_patroni(monkeypatch) as (action_tools, requests):
+        patroni.demote_dr(action_tools, LOST, CONTEXT, step(DEMOTE_DR, "changle"))
 
-    source = asked[0][2]["standby_cluster"]
+    source = requests[0][2]["standby_cluster"]
     assert (source["port"], source["primary_slot_name"]) == (5432, "citizen_db_changle")
     assert len(source["host"].split(",")) == 2
 
@@ -79,19 +81,19 @@ def test_patroni_error_is_reported_with_its_message(
     status: int, failure: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A rejection is final, but after a server error the outcome is unknown."""
-    with at_home(monkeypatch, status) as (made, _), pytest.raises(failure, match="because"):
-        patroni.promote_dr(made, LOST, CASE, step(PROMOTE_DR, "changle"))
+    with local_patroni(monkeypatch, status) as (action_tools, _), pytest.raises(failure, match="because"):
+        patroni.promote_dr(action_tools, LOST, CONTEXT, step(PROMOTE_DR, "changle"))
 
 
 @pytest.mark.parametrize(("leader", "wanted"), [(city.PRIMARY, 1), (city.STANDBY, 0)])
 def test_switchover_names_leader_and_candidate_once(leader: str, wanted: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """No request is sent once the target site is primary."""
     monkeypatch.setattr(patroni, "read_from_first_member", lambda *_: ("", held(leader)))
-    with at_home(monkeypatch) as (made, asked):
-        patroni.switch_over(made, WELL, PlanContext((), "anxi"), step(SWITCH))
+    with local_patroni(monkeypatch) as (action_tools, requests):
+        patroni.switch_over(action_tools, HEALTHY, PlanContext((), "anxi"), step(SWITCH))
 
     order = {"leader": city.PRIMARY, "candidate": city.STANDBY}
-    assert asked == [("POST", "/switchover", order)] * wanted
+    assert requests == [("POST", "/switchover", order)] * wanted
 
 
 def test_candidate_without_synchronous_standby_is_refused() -> None:

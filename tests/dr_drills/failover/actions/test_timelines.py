@@ -15,10 +15,10 @@ from dr_drills.failover.actions.timelines import (
 from govcloud.parallel import NoAnswer
 from health.probes.http_client import ProbeClient
 from tests.dr_drills import city
-from tests.dr_drills.failover.actions.conftest import HOME
-from tests.dr_drills.failover.actions.hostlike import Cloud, Said
-from tests.dr_drills.failover.actions.scripted import CASE, LOST, step, tools
-from tests.dr_drills.failover.actions.test_lease import at_home, held, hold
+from tests.dr_drills.failover.actions.conftest import LOOPBACK
+from tests.dr_drills.failover.actions.fakes import FakeCommandRunner, FakePower
+from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
+from tests.dr_drills.failover.actions.test_lease import held, hold, local_tools
 from topology.planning.cluster_state import Tristate
 from topology.planning.dr_rules import COMPARE_FORKS
 
@@ -67,34 +67,39 @@ def test_divergence_is_found_by_position_and_timeline(server: TimelineHistory, *
 @pytest.mark.parametrize(("now", "wanted"), [(2, Tristate.NO), (3, Tristate.YES)])
 def test_compared_forks_are_recorded_as_evidence(now: int, wanted: Tristate) -> None:
     """The next observation includes the result."""
-    made = tools()
+    action_tools = tools()
     behind = "".join(TEXT.partition("## 00000003")[0]) + f"Latest checkpoint's TimeLineID:       {now}\n"
-    made.hosts = Said({city.PRIMARY: behind, city.STANDBY: behind, city.REMOTE: TEXT.format(now=3)})
-    compare_timelines(made, LOST, CASE, step(COMPARE_FORKS, "changle"))
+    action_tools.hosts = FakeCommandRunner(
+        {city.PRIMARY: behind, city.STANDBY: behind, city.REMOTE: TEXT.format(now=3)}
+    )
+    compare_timelines(action_tools, LOST, CONTEXT, step(COMPARE_FORKS, "changle"))
 
-    assert made.service_evidence.forked is (wanted is Tristate.YES)
+    assert action_tools.service_evidence.forked is (wanted is Tristate.YES)
 
 
-@pytest.mark.parametrize("hosts", [Said(dark=frozenset({city.PRIMARY})), Said()])
-def test_comparison_without_history_files_is_no_answer(hosts: Said) -> None:
+@pytest.mark.parametrize("hosts", [FakeCommandRunner(unreachable=frozenset({city.PRIMARY})), FakeCommandRunner()])
+def test_comparison_without_history_files_is_no_answer(hosts: FakeCommandRunner) -> None:
     """An unreachable server or an empty DR response leaves the result unknown."""
-    made = tools()
-    made.hosts = hosts
+    action_tools = tools()
+    action_tools.hosts = hosts
 
     with pytest.raises(NoAnswer):
-        compare_timelines(made, LOST, CASE, step(COMPARE_FORKS, "changle"))
-    assert made.service_evidence.forked is None
+        compare_timelines(action_tools, LOST, CONTEXT, step(COMPARE_FORKS, "changle"))
+    assert action_tools.service_evidence.forked is None
 
 
 def test_powered_off_server_starts_with_cluster_paused(store: ProbeClient) -> None:
     """A paused Patroni starts no database, which prevents a second primary."""
-    made, cloud = at_home(), Cloud(is_off=True)
-    made.hosts, made.power = Said(dark=frozenset({city.PRIMARY, city.STANDBY})), cloud
+    action_tools, cloud = local_tools(), FakePower(is_off=True)
+    action_tools.hosts, action_tools.power = (
+        FakeCommandRunner(unreachable=frozenset({city.PRIMARY, city.STANDBY})),
+        cloud,
+    )
     hold(store, config={"ttl": 20})
     with pytest.raises(NoAnswer):
-        compare_timelines(made, LOST, CASE, step(COMPARE_FORKS))
+        compare_timelines(action_tools, LOST, CONTEXT, step(COMPARE_FORKS))
 
     assert held(store).get_json("config") == {"ttl": 20, "pause": True}
     assert not cloud.is_off
-    assert run_transaction(store, HOME, build_attach_transaction(held(store), {"host": "10.0.0.3"}))
+    assert run_transaction(store, LOOPBACK, build_attach_transaction(held(store), {"host": "10.0.0.3"}))
     assert held(store).get_json("config") == {"ttl": 20, "standby_cluster": {"host": "10.0.0.3"}}

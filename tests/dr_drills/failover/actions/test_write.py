@@ -33,10 +33,8 @@ pytestmark = [
 ]
 
 
-def run(*words: str | Path) -> None:
-    subprocess.run(
-        [str(word) for word in words], check=True, timeout=120, user="postgres", cwd="/", capture_output=True
-    )
+def run(*argv: str | Path) -> None:
+    subprocess.run([str(word) for word in argv], check=True, timeout=120, user="postgres", cwd="/", capture_output=True)
 
 
 @pytest.fixture(scope="module")
@@ -82,8 +80,8 @@ def test_write_is_acknowledged_and_names_its_server(server: tuple[Path, int]) ->
 
 def test_write_advances_wal_and_leaves_no_row(server: tuple[Path, int]) -> None:
     """It gets a transaction id, like a client's write."""
-    words = f"host=127.0.0.1 port={server[1]} user={USER} password=secret dbname={USER}"
-    with psycopg.connect(words, autocommit=True) as connection:
+    argv = f"host=127.0.0.1 port={server[1]} user={USER} password=secret dbname={USER}"
+    with psycopg.connect(argv, autocommit=True) as connection:
         count = "SELECT pg_snapshot_xmax(pg_current_snapshot())::text::bigint"
         before = connection.execute(count).fetchone()
         make_test_write(login(server[1]), KEYS, 5)
@@ -131,13 +129,13 @@ def test_database_without_application_is_written_over_ssh(server, monkeypatch):
     folder, port = server
 
     class Here:
-        def run(self, host, words, seconds):
+        def run(self, host, argv, seconds):
             environ = {**os.environ, "PGHOST": str(folder), "PGPORT": str(port)}
-            return subprocess.check_output(words, env=environ, cwd="/", text=True, timeout=seconds)
+            return subprocess.check_output(argv, env=environ, cwd="/", text=True, timeout=seconds)
 
     monkeypatch.setattr(ActionTools, "app_hosts", ())
-    made = tools()
-    made.hosts = Here()
-    verify_write(made, LOST, PlanContext(("donghai",), "anxi"), step(VERIFY_WRITE, "anxi"))
+    action_tools = tools()
+    action_tools.hosts = Here()
+    verify_write(action_tools, LOST, PlanContext(("donghai",), "anxi"), step(VERIFY_WRITE, "anxi"))
 
-    assert made.service_evidence.wrote == VerifiedWrite("anxi", 1)
+    assert action_tools.service_evidence.wrote == VerifiedWrite("anxi", 1)

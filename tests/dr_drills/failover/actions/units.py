@@ -49,10 +49,10 @@ class Units:
 
     folders: Mapping[str, Path]
 
-    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
+    def run(self, host: str, argv: Sequence[str], seconds: float) -> str:
         folder = self.folders[host]
         done = subprocess.run(
-            self._command(folder, words),
+            self._command(folder, argv),
             env={**os.environ, "PATH": f"{folder / 'bin'}:{os.environ['PATH']}"},
             capture_output=True,
             text=True,
@@ -63,20 +63,20 @@ class Units:
             raise OutsideFailed(Text(f"it failed ({done.returncode}): {done.stderr.strip()}", "执行失败"), where=host)
         return done.stdout
 
-    def _command(self, folder: Path, words: Sequence[str]) -> list[str]:
-        if words[0] == "/usr/bin/python3":
-            return [sys.executable, "-c", RUN_TOOL, str(TOOLS), str(folder), *words[2:]]
-        places = {
+    def _command(self, folder: Path, argv: Sequence[str]) -> list[str]:
+        if argv[0] == "/usr/bin/python3":
+            return [sys.executable, "-c", RUN_TOOL, str(TOOLS), str(folder), *argv[2:]]
+        hosts = {
             "/etc/default/etcd": folder / "default",
             "/var/lib/govcloud/etcd-first-start": folder / "token",
             "/var/lib/etcd/?*": f"{folder}/?*",
             "/etc/systemd/system": folder / "units",
             "/var/lib/postgresql/15/main": folder / "main",
         }
-        told = list(words)
-        for there, here in places.items():
-            told = [word.replace(there, str(here)) for word in told]
-        return told
+        result = list(argv)
+        for there, here in hosts.items():
+            result = [word.replace(there, str(here)) for word in result]
+        return result
 
 
 def install(folder: Path, unit: str = UNIT) -> None:

@@ -76,9 +76,9 @@ def test_two_observers_agree_on_a_lost_site_within_two_seconds() -> None:
     ]
     began = time.monotonic()
     with SiteMonitor([replace(observer, probe=delay_probe(observer.probe)) for observer in inside]) as monitor:
-        while is_site_lost(monitor.heard(lost)) is not Tristate.YES and time.monotonic() - began < 5:
+        while is_site_lost(monitor.get_reports(lost)) is not Tristate.YES and time.monotonic() - began < 5:
             time.sleep(0.05)
-        is_lost = is_site_lost(monitor.heard(lost))
+        is_lost = is_site_lost(monitor.get_reports(lost))
 
     assert is_lost is Tristate.YES
     assert 0.8 <= time.monotonic() - began < 2.0

@@ -13,14 +13,14 @@ from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from tests.dr_drills.error_codes import raises_code
-from tests.dr_drills.failover.actions.hostlike import Cloud
+from tests.dr_drills.failover.actions.fakes import FakePower
 from topology.model import PowerOff
 
 HOST = "db-1"
 
 
 @dataclass
-class UnreachableCloud(Cloud):
+class UnreachableCloud(FakePower):
     """A cloud whose API does not respond."""
 
     def off(self, host: str) -> bool:
@@ -72,7 +72,7 @@ def test_successful_command_alone_does_not_prove_power_off(tmp_path: Path) -> No
 
 def test_site_command_is_not_used_when_nova_works(tmp_path: Path) -> None:
     """Nova both stops and starts the server."""
-    cloud = Cloud()
+    cloud = FakePower()
     power = FallbackPowerControl(cloud, {HOST: build_commands(tmp_path, "", "")})
 
     assert power.shut_off(HOST)

@@ -125,7 +125,7 @@ def test_unreachable_database_host_fails_the_fence(fences: HostFirewallFencer, h
 
 def test_fully_unreachable_site_is_left_out_of_a_fence(fences: HostFirewallFencer, hosts: NamespaceHosts) -> None:
     """The fence's state is read from the remaining sites."""
-    hosts.unreachable |= {host.host for host in city.everyone().hosts if host.site == "changle"}
+    hosts.unreachable |= {host.name for host in city.everyone().hosts if host.site == "changle"}
     fences.fence("donghai")
 
     assert read_fence_states(fences, "donghai") == {True}
@@ -134,6 +134,6 @@ def test_fully_unreachable_site_is_left_out_of_a_fence(fences: HostFirewallFence
 
 def test_fence_fails_if_no_host_responds(fences: HostFirewallFencer, hosts: NamespaceHosts) -> None:
     """A fence that no host applied does not count."""
-    hosts.unreachable |= {host.host for host in city.everyone().hosts}
+    hosts.unreachable |= {host.name for host in city.everyone().hosts}
     with raises_code(OutsideFailed, "fence-change-failed"):
         fences.fence("donghai")

@@ -32,7 +32,7 @@ from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal
 
 CITY, DR = "citizen-db", "citizen-db-changle"
 SYNC = {"leader": city.PRIMARY, "sync_standby": city.STANDBY, "quorum": 0}
-QUORUM = {p.site: p.etcd.name for p in city.everyone().running(Component.ETCD) if "quorum" in p.host}
+QUORUM = {p.site: p.etcd.name for p in city.everyone().running(Component.ETCD) if "quorum" in p.name}
 ALL = tuple(QUORUM.values())
 UNFENCED = {
     site: {other: False for other in ("donghai", "anxi", "changle") if other != site}
@@ -235,7 +235,7 @@ def test_route_is_unknown_if_proxies_disagree() -> None:
 def test_proxy_at_a_fenced_site_is_ignored_for_the_route() -> None:
     """It has no backend, whatever its configuration."""
     readings = city.well()
-    inside = {p.host: ProxyReading({"citizen-db-write": ()}) for p in city.everyone().hosts if p.site == "donghai"}
+    inside = {p.name: ProxyReading({"citizen-db-write": ()}) for p in city.everyone().hosts if p.site == "donghai"}
     apart = city.swapped(
         read_proxy, {host: values for host, values in inside.items() if host in readings.of(read_proxy)}
     )

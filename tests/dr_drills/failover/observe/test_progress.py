@@ -18,8 +18,8 @@ from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, R
 from dr_drills.failover.step import BoundAction, run_step
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
 from tests.dr_drills.city import STANDBY, well
-from tests.dr_drills.drills.stand import A_LOST, FAST, SERVICE, Done, Stand
-from tests.dr_drills.failover.actions.scripted import CASE, LOST, TAKEN, step
+from tests.dr_drills.drills.simulated_cloud import A_LOST, FAST, SERVICE, FakeStepResult, SimulatedCloud
+from tests.dr_drills.failover.actions.scripted import CONTEXT, FAILED_OVER, LOST, step
 from tests.operations.maintenance.test_restart_order import STOPPED, ScriptedCoordinator, build_restart_state
 from topology.planning.city_rules import AWAIT_LEASE
 from topology.planning.cluster_state import Tristate
@@ -120,14 +120,14 @@ def test_step_outlasts_its_timeout_only_with_progress(before, polls, answer, mon
     """The standby needs many times the timeout to be promoted."""
     monkeypatch.setattr("dr_drills.failover.step.POLL_INTERVAL_S", 0.02)
     action = BoundAction(lambda _: None, progress=Advancing(polls))
-    states = iter([*[before] * 20, TAKEN])
+    states = iter([*[before] * 20, FAILED_OVER])
 
-    result = run_step(step(AWAIT_LEASE, timeout_s=0.05), CASE, action, lambda: next(states))
+    result = run_step(step(AWAIT_LEASE, timeout_s=0.05), CONTEXT, action, lambda: next(states))
 
     assert (result.answer is Tristate.YES) == (answer is Tristate.YES)
 
 
-def carry_out_failover(cloud: Stand, **changes) -> None:
+def carry_out_failover(cloud: SimulatedCloud, **changes) -> None:
     """Run a failover on the simulated cloud, with some of its methods replaced."""
     vars(cloud).update(changes)
     with cloud.begin(FAST) as journal:
@@ -138,7 +138,7 @@ def carry_out_failover(cloud: Stand, **changes) -> None:
 @pytest.mark.parametrize("polls", [0, 20])
 def test_closed_guard_is_waited_for_until_progress_ends(polls, tmp_path):
     """The limit counts from the last progress."""
-    cloud = Stand(tmp_path, "b")
+    cloud = SimulatedCloud(tmp_path, "b")
     states, began = {SERVICE: replace(cloud.observe_services()[SERVICE], copies=None)}, cloud.now
 
     def sleep(_seconds: float) -> None:
@@ -156,7 +156,8 @@ def test_final_step_failure_is_not_retried(is_final, attempts, tmp_path):
 
     with pytest.raises(OutcomeUnknown):
         carry_out_failover(
-            Stand(tmp_path, "b"), run_step=lambda *_: calls.append(1) or Done(Tristate.UNKNOWN, is_final=is_final)
+            SimulatedCloud(tmp_path, "b"),
+            run_step=lambda *_: calls.append(1) or FakeStepResult(Tristate.UNKNOWN, is_final=is_final),
         )
     assert len(calls) == attempts
 

@@ -24,38 +24,41 @@ def without_lab(place: LabLayout, seat: str = "") -> tuple[str, ...]:
 
 
 @dataclass(frozen=True)
-class Duty:
+class OnCallOperator:
     """An operator who runs `recover`. `people` holds the approvers' private keys."""
 
     govcloud: Govcloud
     topology: Path
     people: Mapping[str, Path]
 
-    def look(self) -> dict[str, Any]:
+    def plan_recovery(self) -> dict[str, Any]:
         """Return the JSON document of `recover --plan-only`."""
         ended = self.govcloud.run("recover", self.topology, "--plan-only", "--json", expect=None)
         assert ended.code in {0, 1}, ended.text
         return ended.document
 
-    def way_out(self) -> dict[str, Any]:
+    def wait_for_recovery_plan(self) -> dict[str, Any]:
         """Wait until `recover` has observed enough to offer a recovery plan, and return the plan."""
         until = time.monotonic() + BACK_S
-        while (told := self.look())["way_out"] is None:
+        while (told := self.plan_recovery())["way_out"] is None:
             assert time.monotonic() < until, told
         found: dict[str, Any] = told["way_out"]
         return found
 
     def recover(self, code: int, *off: str, signed: bool = False) -> dict[str, Any]:
         """Run `recover`, with attestations for the sites in `off` and an approval of data loss if needed."""
-        way = self.way_out() if off or signed else {}
-        words = self._signed(way["plan_sha256"], off) if way else ()
+        way = self.wait_for_recovery_plan() if off or signed else {}
+        words = self._sign_plan(way["plan_sha256"], off) if way else ()
         ended = self.govcloud.run("recover", self.topology, "--yes", "--json", *words, expect=None, limit=LIMIT_S)
         assert ended.code == code, ended.text
         for run in ended.document["runs"]:
-            print(f"  {run['run']}: {run['verdict']}, {run['rows']}, {_times(Path(run['folder']))}", flush=True)
+            print(
+                f"  {run['run']}: {run['verdict']}, {run['rows']}, {_format_step_times(Path(run['folder']))}",
+                flush=True,
+            )
         return ended.document
 
-    def _signed(self, plan: str, off: tuple[str, ...]) -> tuple[str | Path, ...]:
+    def _sign_plan(self, plan: str, off: tuple[str, ...]) -> tuple[str | Path, ...]:
         folder, words = self.topology.parent, list[str | Path]()
         for site, (who, key) in zip(off, cycle(self.people.items()), strict=False):
             word = folder / f"{site}.off"
@@ -67,7 +70,7 @@ class Duty:
         return (*words, "--plan", plan, "--approval", signed, "--allow-data-loss")
 
 
-def _times(run: Path) -> str:
+def _format_step_times(run: Path) -> str:
     """Return the predicted and measured durations of a run's steps."""
     steps = [one for one in json.loads((run / "report.json").read_text())["steps"] if one["began_t"] is not None]
     told = ", ".join(f"{one['rule']} {one['measured_s']:.1f}" for one in steps)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from dr_drills.failover.repair.guards import StartBlocker, check_database_start, check_etcd_start, is_takeover_active
-from dr_drills.failover.repair.state import (
+from dr_drills.repair.guards import StartBlocker, check_database_start, check_etcd_start, is_takeover_active
+from dr_drills.repair.state import (
     CATCHUP_UNIT,
     ETCD_UNIT,
     PATRONI_UNIT,
@@ -37,8 +37,10 @@ def diagnose_services(state: CloudState, host: HostState, report: HostReport) ->
             yield from _diagnose_database(state, host, unit, report.database)
         elif name == CHRONY and "S74" not in state.list_failing_rules(host.name):
             continue  # a host without declared time servers may get its time from its hypervisor
-        elif found := _diagnose_unit(host, name, unit):
-            yield withhold_repair(found, check_etcd_start(state, host) if name == ETCD_UNIT and found.repair else None)
+        elif finding := _diagnose_unit(host, name, unit):
+            yield withhold_repair(
+                finding, check_etcd_start(state, host) if name == ETCD_UNIT and finding.repair else None
+            )
 
 
 def withhold_repair(finding: RepairFinding, hold: StartBlocker | None) -> RepairFinding:
@@ -58,8 +60,8 @@ def _diagnose_unit(host: HostState, name: str, unit: UnitState) -> RepairFinding
         return RepairFinding(id_, FailedComponent.SERVICE, host.name, cause, name, repair, f"journalctl -u {name}")
 
     if unit.is_stopped and unit.file == "masked":
-        found = build_finding("service-masked", "is masked", "已被屏蔽")
-        return replace(found, command=f"systemctl unmask {name}", needs_operator=True)
+        finding = build_finding("service-masked", "is masked", "已被屏蔽")
+        return replace(finding, command=f"systemctl unmask {name}", needs_operator=True)
     if unit.active == "failed":
         return build_finding("service-failed", f"has failed{log.en}", f"运行失败{log.zh}", RepairAction.START_SERVICE)
     if unit.is_stopped:
@@ -73,7 +75,7 @@ def _diagnose_unit(host: HostState, name: str, unit: UnitState) -> RepairFinding
 
 
 def _diagnose_database(
-    state: CloudState, host: HostState, unit: UnitState, seen: DatabaseHostState
+    state: CloudState, host: HostState, unit: UnitState, database: DatabaseHostState
 ) -> Iterator[RepairFinding]:
     def build_finding(id_: str, en: str, zh: str) -> RepairFinding:
         return RepairFinding(
@@ -81,50 +83,52 @@ def _diagnose_database(
         )
 
     is_behind = bool(REPLICA_RULES & state.list_failing_rules(host.name))
-    if seen.kept_down and unit.is_stopped:
-        found = build_finding(
+    if database.kept_down and unit.is_stopped:
+        finding = build_finding(
             "database-kept-down",
             "Patroni was stopped and disabled for a takeover; only a recovery plan starts it",
             "Patroni 因接管而被停止并禁用；只有恢复方案可以启动它",
         )
-        yield replace(found, command="")
-    elif seen.reseeding and is_behind:
-        found = build_finding(
+        yield replace(finding, command="")
+    elif database.reseeding and is_behind:
+        finding = build_finding(
             "replica-reseeding", "the replica is catching up or being re-seeded", "副本正在追赶或重建"
         )
-        yield replace(found, command=f"journalctl -u {CATCHUP_UNIT}")
+        yield replace(finding, command=f"journalctl -u {CATCHUP_UNIT}")
     elif stopped := _diagnose_unit(host, PATRONI_UNIT, unit):
         yield withhold_repair(stopped, check_database_start(state, host) if stopped.repair else None)
-    elif seen.boot_wait:
-        why = seen.boot_wait
+    elif database.boot_wait:
+        why = database.boot_wait
         yield build_finding(
             "database-waiting", f"the boot guard is delaying Patroni: {why}", f"开机检查正在推迟 Patroni 启动：{why}"
         )
-    elif is_behind and seen.replay_error:
-        why = seen.reseed_error or seen.replay_error
-        found = build_finding(
+    elif is_behind and database.replay_error:
+        why = database.reseed_error or database.replay_error
+        finding = build_finding(
             "replica-cannot-follow", f"the replica cannot follow the primary: {why}", f"副本无法跟随主库：{why}"
         )
-        found = replace(found, command=f"journalctl -u {PATRONI_UNIT} -u {CATCHUP_UNIT}")
-        world = state.worlds.get(host.place.service)
-        if world and find_primary_site(world) != NO_SITE:
-            found = replace(found, repair=Repair(RepairAction.RESEED_REPLICA, host.name, CATCHUP_UNIT))
-        yield withhold_repair(found, check_database_start(state, host))
+        finding = replace(finding, command=f"journalctl -u {PATRONI_UNIT} -u {CATCHUP_UNIT}")
+        cluster_state = state.worlds.get(host.host.service)
+        if cluster_state and find_primary_site(cluster_state) != NO_SITE:
+            finding = replace(finding, repair=Repair(RepairAction.RESEED_REPLICA, host.name, CATCHUP_UNIT))
+        yield withhold_repair(finding, check_database_start(state, host))
 
 
 def _diagnose_empty_member(state: CloudState, host: HostState) -> RepairFinding:
     lost = Text("the etcd member has lost its data", "etcd 成员的数据已丢失")
-    found = RepairFinding("etcd-data-lost", FailedComponent.SERVICE, host.name, lost, ETCD_UNIT)
+    finding = RepairFinding("etcd-data-lost", FailedComponent.SERVICE, host.name, lost, ETCD_UNIT)
     if any(is_takeover_active(state, service) for service in state.worlds):
-        return withhold_repair(found, StartBlocker.TAKEOVER)
-    names = {member.name for member in host.place.etcd.members} - {host.name}
+        return withhold_repair(finding, StartBlocker.TAKEOVER)
+    names = {member.name for member in host.host.etcd.members} - {host.name}
     others = [other for other in state.hosts if other.name in names]
     # etcd would remove the old member and then refuse the new one while any other member is down.
-    if down := ", ".join(one.name for one in others if not one.report or "S13" in state.list_failing_rules(one.name)):
+    if down := ", ".join(
+        member.name for member in others if not member.report or "S13" in state.list_failing_rules(member.name)
+    ):
         cause = Text(
             f"{lost.en}; it can be replaced once these members are healthy: {down}",
             f"{lost.zh}；须待以下成员恢复正常后方可替换：{down}",
         )
-        are_empty = any(one.report and one.report.etcd_has_data is False for one in others)
-        return replace(found, cause=cause, command="govcloud deploy TOPOLOGY" * are_empty, needs_operator=are_empty)
-    return replace(found, repair=Repair(RepairAction.REPLACE_ETCD_MEMBER, host.name, ETCD_UNIT))
+        are_empty = any(member.report and member.report.etcd_has_data is False for member in others)
+        return replace(finding, cause=cause, command="govcloud deploy TOPOLOGY" * are_empty, needs_operator=are_empty)
+    return replace(finding, repair=Repair(RepairAction.REPLACE_ETCD_MEMBER, host.name, ETCD_UNIT))

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from dr_drills.failover.repair.guards import StartBlocker, check_database_start, check_etcd_start
-from dr_drills.failover.repair.services import diagnose_services, withhold_repair
-from dr_drills.failover.repair.state import (
+from dr_drills.repair.guards import StartBlocker, check_database_start, check_etcd_start
+from dr_drills.repair.services import diagnose_services, withhold_repair
+from dr_drills.repair.state import (
     CloudState,
     FailedComponent,
     HostReport,
@@ -65,20 +65,20 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
     for host in state.hosts:
         if host.report:
             causes += [*_diagnose_resources(host, host.report), *diagnose_services(state, host, host.report)]
-        elif host.place.site not in lost:
+        elif host.host.site not in lost:
             causes += _diagnose_server(state, host)
-    explained = {one.where for one in causes} | {host.name for host in state.hosts if host.place.site in lost}
-    checks = [_describe_check(row, state) for row in state.checks]
-    named = {(one.component, one.where) for one in causes}
+    explained = {cause.where for cause in causes} | {host.name for host in state.hosts if host.host.site in lost}
+    checks = [_describe_check(check, state) for check in state.checks]
+    named = {(cause.component, cause.where) for cause in causes}
     rest = [
-        one
-        for one in checks
-        if one.where not in explained or (one.needs_operator and (one.component, one.where) not in named)
+        cause
+        for cause in checks
+        if cause.where not in explained or (cause.needs_operator and (cause.component, cause.where) not in named)
     ]
     clients = [
-        RepairFinding("clients-not-served", FailedComponent.SERVICE, one.service, one.detail)
-        for one in state.clients
-        if one.served is not Tristate.YES
+        RepairFinding("clients-not-served", FailedComponent.SERVICE, cause.service, cause.detail)
+        for cause in state.clients
+        if cause.served is not Tristate.YES
     ]
     return (*causes, *rest, *clients)
 
@@ -86,7 +86,7 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
 def _find_lost_sites(state: CloudState) -> set[str]:
     """Return the sites where neither OpenStack nor any host answers."""
     alive = {
-        host.place.site
+        host.host.site
         for host in state.hosts
         if host.report or host.server or "S71" not in state.list_failing_rules(host.name)
     }
@@ -117,42 +117,42 @@ def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[RepairFinding
 
 def _diagnose_server(state: CloudState, host: HostState) -> Iterator[RepairFinding]:
     """Yield the reason why a host does not accept SSH; nothing if it still passes every check of `status`."""
-    found = RepairFinding("host-unreachable", FailedComponent.HOST, host.name, _explain_ssh_failure(host))
+    finding = RepairFinding("host-unreachable", FailedComponent.HOST, host.name, _explain_ssh_failure(host))
     if host.server == "DELETED":
         cause = Text("the host's server does not exist in Nova", "Nova 中不存在该主机的云服务器")
-        yield replace(found, id="server-deleted", cause=cause, command=DEPLOY_COMMAND, needs_operator=True)
+        yield replace(finding, id="server-deleted", cause=cause, command=DEPLOY_COMMAND, needs_operator=True)
     elif host.server == "SHUTOFF":
         yield _diagnose_stopped_server(state, host)
     elif verb := SERVER_VERBS.get(host.server):
         cause = Text(f"Nova reports its server as {host.server}", f"Nova 报告其云服务器状态为 {host.server}")
         hold = _check_server_start(state, host)
-        found = replace(found, id="server-not-running", cause=cause, needs_operator=True)
-        yield withhold_repair(found, hold) if hold else replace(found, command=_format_server_command(verb, host))
+        finding = replace(finding, id="server-not-running", cause=cause, needs_operator=True)
+        yield withhold_repair(finding, hold) if hold else replace(finding, command=_format_server_command(verb, host))
     elif state.list_failing_rules(host.name):
         is_hung = host.server == "ACTIVE" and "S71" in state.list_failing_rules(host.name)
-        yield replace(found, command=_format_server_command("reboot", host) if is_hung else "")
+        yield replace(finding, command=_format_server_command("reboot", host) if is_hung else "")
 
 
 def _diagnose_stopped_server(state: CloudState, host: HostState) -> RepairFinding:
     cause, hold = Text("the server is shut off", "云服务器已关机"), _check_server_start(state, host)
-    found = RepairFinding(
+    finding = RepairFinding(
         "server-off", FailedComponent.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name)
     )
-    if hold is StartBlocker.TAKEOVER and host.is_database and state.worlds[host.place.service].forced == NO_SITE:
+    if hold is StartBlocker.TAKEOVER and host.is_database and state.worlds[host.host.service].forced == NO_SITE:
         cause = Text(
             "the server is shut off, and the DR site has taken over. Start it manually when you want to fail back; "
             "its database stays stopped until the failback plan starts it",
             "其云服务器已关机，且灾备中心已接管。准备回切时请自行启动；其数据库将等待回切方案",
         )
         command = _format_server_command("start", host)
-        return replace(found, cause=cause, repair=None, command=command, needs_operator=True)
-    return withhold_repair(found, hold)
+        return replace(finding, cause=cause, repair=None, command=command, needs_operator=True)
+    return withhold_repair(finding, hold)
 
 
 def _check_server_start(state: CloudState, host: HostState) -> StartBlocker | None:
     if host.is_database:
         return check_database_start(state, host)
-    return check_etcd_start(state, host) if host.place.runs(Component.ETCD) else None
+    return check_etcd_start(state, host) if host.host.runs(Component.ETCD) else None
 
 
 def _format_server_command(verb: str, host: HostState) -> str:
@@ -195,16 +195,16 @@ def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[RepairF
         )
 
 
-def _describe_check(row: CheckResult, state: CloudState) -> RepairFinding:
+def _describe_check(check: CheckResult, state: CloudState) -> RepairFinding:
     # While a standby rejoins, commits wait for no standby, as they do if an operator has changed the setting. One
     # observation cannot distinguish the two, so the finding is shown but does not end the wait.
-    may_clear = row.rule == "S08" and "S02" in state.list_failing_rules(row.where)
+    may_clear = check.rule == "S08" and "S02" in state.list_failing_rules(check.where)
     return RepairFinding(
-        "cluster-paused" if row.rule == "S07" else "check-failed",
-        RULE_COMPONENTS.get(row.rule, FailedComponent.SERVICE),
-        row.where or row.subject,
-        row.message,
-        command=OPERATOR_RULES.get(row.rule, "") if row.verdict == "fail" else "",
-        needs_operator=row.rule in OPERATOR_RULES and row.verdict == "fail" and not may_clear,
-        rule=row.rule,
+        "cluster-paused" if check.rule == "S07" else "check-failed",
+        RULE_COMPONENTS.get(check.rule, FailedComponent.SERVICE),
+        check.where or check.subject,
+        check.message,
+        command=OPERATOR_RULES.get(check.rule, "") if check.verdict == "fail" else "",
+        needs_operator=check.rule in OPERATOR_RULES and check.verdict == "fail" and not may_clear,
+        rule=check.rule,
     )

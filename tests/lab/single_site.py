@@ -9,7 +9,7 @@ import pytest
 
 from tests.lab import census, town
 from tests.lab.census import Census
-from tests.lab.command import Ended, Govcloud, Started
+from tests.lab.command import CommandResult, Govcloud, RunningCommand
 from topology.model import Cloud
 
 LAB = [
@@ -24,7 +24,7 @@ def active_sites(cloud: Cloud) -> tuple[str, ...]:
     return tuple(name for name, site in cloud.sites.items() if site.role == "active")
 
 
-class Yard:
+class SingleSiteDeployment:
     """A site with its own state directory, where topologies are deployed one after another."""
 
     def __init__(self, folder: Path, clouds_file: Path, lab: Cloud, site: str) -> None:
@@ -35,12 +35,12 @@ class Yard:
         self.connection = census.connect(lab.sites[site].openstack, clouds_file)
         self.before = census.take(self.connection)
 
-    def start(self, content: town.Topology, *words: str) -> Started:
+    def start(self, content: town.Topology, *words: str) -> RunningCommand:
         """Write the topology and start its deployment."""
         town.write(self.folder, content)
         return self.govcloud.start("deploy", self.path, "--site", self.site, "--yes", *words)
 
-    def deploy(self, content: town.Topology, *words: str, expect: int | None = 0) -> Ended:
+    def deploy(self, content: town.Topology, *words: str, expect: int | None = 0) -> CommandResult:
         """Deploy the topology at the site and wait for the result."""
         town.write(self.folder, content)
         return self.govcloud.run("deploy", self.path, "--site", self.site, "--yes", *words, expect=expect)
@@ -53,16 +53,16 @@ class Yard:
     def destroy(self) -> None:
         """Destroy what was deployed, if anything was."""
         if self.govcloud.home.exists():
-            self._destroyed()
+            self._run_destroy()
 
-    def _destroyed(self) -> Ended:
+    def _run_destroy(self) -> CommandResult:
         return self.govcloud.run("destroy", self.path, "--site", self.site, "--yes")
 
     def census(self) -> Census:
         """Return what was built here, with the site's name written as SITE."""
         return census.neutral(census.minus(census.take(self.connection), self.before), self.site)
 
-    def lost(self) -> list[str]:
+    def list_missing(self) -> list[str]:
         """Return the resources that existed before the first deployment and are now missing."""
         gone = census.minus(self.before, census.take(self.connection))
         return [f"{kind}: {name}" for kind, names in gone.items() for name in names]

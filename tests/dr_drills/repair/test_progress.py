@@ -5,19 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from dr_drills.failover.repair.progress import BOOT_TIMEOUT_S, STALL_S, RecoveryProgress
-from dr_drills.failover.repair.state import (
-    CloudState,
-    DatabaseHostState,
-    FailedComponent,
-    HostReport,
-    HostState,
-    RepairFinding,
-)
-from tests.dr_drills.failover.repair.model import SILENT, Failure, list_places
+from dr_drills.repair.progress import BOOT_TIMEOUT_S, STALL_S, RecoveryProgress
+from dr_drills.repair.state import CloudState, DatabaseHostState, FailedComponent, HostReport, HostState, RepairFinding
+from tests.dr_drills.repair.model import SILENT, Failure, list_places
 
 HOST = list_places()[0]
-BEHIND = RepairFinding("check-failed", FailedComponent.SERVICE, HOST.host, SILENT, rule="S04")
+BEHIND = RepairFinding("check-failed", FailedComponent.SERVICE, HOST.name, SILENT, rule="S04")
 HOUR = 3600
 
 
@@ -35,7 +28,7 @@ def measure_wait(observe: Callable[[int], tuple[CloudState, list[RepairFinding]]
 
 def build_state(copied: int, lag: int | None = None, process: str = "1") -> CloudState:
     host = HostState(HOST, HostReport({}, database=DatabaseHostState(copied={process: copied << 20})))
-    return CloudState((host,), lag_bytes={} if lag is None else {HOST.host: lag})
+    return CloudState((host,), lag_bytes={} if lag is None else {HOST.name: lag})
 
 
 def test_replica_is_awaited_while_it_copies_or_catches_up() -> None:
@@ -64,7 +57,7 @@ def test_server_that_was_started_gets_time_to_boot() -> None:
     """It gets longer than a host that is only unreachable."""
     unreachable = CloudState(()), [replace(BEHIND, id="host-unreachable")]
 
-    assert (measure_wait(lambda _: unreachable, Failure(HOST.host)), measure_wait(lambda _: unreachable)) == (
+    assert (measure_wait(lambda _: unreachable, Failure(HOST.name)), measure_wait(lambda _: unreachable)) == (
         BOOT_TIMEOUT_S,
         STALL_S,
     )

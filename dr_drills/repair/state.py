@@ -66,7 +66,7 @@ class HostReport:
 class HostState:
     """One host. Without a `report`, `error` says why and `server` is Nova's status, empty if Nova did not answer."""
 
-    place: Host
+    host: Host
     report: HostReport | None
     server: str = ""
     error: str = ""
@@ -74,11 +74,11 @@ class HostState:
 
     @property
     def name(self) -> str:
-        return self.place.host
+        return self.host.name
 
     @property
     def is_database(self) -> bool:
-        return self.place.runs(Component.PATRONI)
+        return self.host.runs(Component.PATRONI)
 
     @property
     def is_off(self) -> bool:
@@ -120,10 +120,10 @@ class CloudState:
     lag_bytes: Mapping[str, int] = field(default_factory=dict)
 
     def list_database_hosts(self, service: str) -> tuple[HostState, ...]:
-        return tuple(host for host in self.hosts if host.is_database and host.place.service == service)
+        return tuple(host for host in self.hosts if host.is_database and host.host.service == service)
 
     def list_failing_rules(self, host: str) -> set[str]:
-        return {row.rule for row in self.checks if row.where == host}
+        return {check.rule for check in self.checks if check.where == host}
 
 
 class FailedComponent(StrEnum):

@@ -8,15 +8,15 @@ from typing import Self
 
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
-from dr_drills.workloads.measure import Counted, compute_measurements
+from dr_drills.workloads.measure import MeasurementInput, compute_measurements
 from dr_drills.workloads.workload_runner import WorkloadRunner
-from tests.lab.serve.cityhall import CityHall
+from tests.lab.serve.deployed_city import DeployedCity
 
 HZ, HOLD_S = 10.0, 3.0
 
 
 @dataclass(frozen=True)
-class Noticed:
+class ClientImpact:
     """The impact on clients. `seconds` runs from the first failed attempt until all were served steadily again."""
 
     seconds: float
@@ -24,12 +24,12 @@ class Noticed:
     lost: int
 
 
-class Outside:
+class BackgroundClients:
     """Test clients that run for the duration of a `with` block, starting before any fault."""
 
-    def __init__(self, town: CityHall, name: str) -> None:
-        self._clients = build_test_clients(town.fleet, town.keys, name)
-        self._markers = MarkerTables(town.fleet, town.keys, name)
+    def __init__(self, town: DeployedCity, name: str) -> None:
+        self._clients = build_test_clients(town.fleet, town.credentials, name)
+        self._markers = MarkerTables(town.fleet, town.credentials, name)
         self._record = town.folder / f"{name}.attempts"
         self._watch = WorkloadRunner(self._clients, HZ, self._record)
 
@@ -44,13 +44,13 @@ class Outside:
         time.sleep(2 * HOLD_S)
         self._watch.__exit__(*error)
 
-    def noticed(self) -> Noticed:
+    def measure_impact(self) -> ClientImpact:
         """Return the impact on all clients, and delete their marker rows."""
-        present = self._markers.present()
-        counted = Counted(self._record, None, self._began_s, HOLD_S, None, 0.0, present, None)
+        present = self._markers.read_markers()
+        counted = MeasurementInput(self._record, None, self._began_s, HOLD_S, None, 0.0, present, None)
         found = compute_measurements(self._clients, counted)
-        self._markers.forget()
+        self._markers.delete_markers()
         whole, ledger = found["whole"], found["ledger"]
         assert whole["held"], whole
         began_s = self._began_s if whole["first_failure_s"] is None else whole["first_failure_s"]
-        return Noticed(max(0.0, whole["back_s"] - began_s), ledger["acknowledged"], ledger["lost"])
+        return ClientImpact(max(0.0, whole["back_s"] - began_s), ledger["acknowledged"], ledger["lost"])

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from dr_drills.failover.repair.diagnosis import diagnose_cloud
-from dr_drills.failover.repair.guards import is_plan_needed
-from dr_drills.failover.repair.state import (
+from dr_drills.repair.diagnosis import diagnose_cloud
+from dr_drills.repair.guards import is_plan_needed
+from dr_drills.repair.state import (
     ETCD_UNIT,
     PATRONI_UNIT,
     ClientImpact,
@@ -22,7 +22,7 @@ from dr_drills.failover.repair.state import (
     UnitState,
 )
 from health.verdicts import CheckResult, Verdict
-from tests.dr_drills.failover.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host, list_failures
+from tests.dr_drills.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host, list_failures
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.test_recovery import HEALTHY, STATES
 from topology.planning.cluster_state import Tristate

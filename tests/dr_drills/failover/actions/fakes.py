@@ -14,25 +14,25 @@ OTHERS = {"donghai": ("anxi", "changle"), "anxi": ("donghai", "changle"), "chang
 
 
 @dataclass
-class Said:
+class FakeCommandRunner:
     """A fake command runner. `dark` hosts are unreachable, commands on `failing` ones fail, others print `said`."""
 
-    said: Mapping[str, str] = field(default_factory=dict)
-    dark: frozenset[str] = frozenset()
+    outputs: Mapping[str, str] = field(default_factory=dict)
+    unreachable: frozenset[str] = frozenset()
     failing: frozenset[str] = frozenset()
     ran: list[tuple[str, str]] = field(default_factory=list)
 
-    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
-        if host in self.dark:
+    def run(self, host: str, argv: Sequence[str], seconds: float) -> str:
+        if host in self.unreachable:
             raise NoAnswer(Text("no route", "无路由"))
-        self.ran.append((host, words[-1]))
+        self.ran.append((host, argv[-1]))
         if host in self.failing:
             raise OutsideFailed(Text("it failed (1)", "执行失败"))
-        return self.said.get(host, "")
+        return self.outputs.get(host, "")
 
 
 @dataclass
-class Cloud:
+class FakePower:
     """A fake power control. If `stuck` is set, shutting off has no effect."""
 
     is_off: bool = False
@@ -50,7 +50,7 @@ class Cloud:
 
 
 @dataclass
-class Rules:
+class FakeFencer:
     """A fake fencer. The firewalls of `deaf` sites ignore all changes."""
 
     deaf: frozenset[str] = frozenset()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
-from dr_drills.failover.repair.state import CloudState, Repair, RepairAction, RepairFinding
+from dr_drills.repair.state import CloudState, Repair, RepairAction, RepairFinding
 
 STALL_S = 120.0
 """How long to wait without progress: longer than a lease and the hosts' link and backup reporting intervals."""
@@ -33,8 +33,8 @@ class RecoveryProgress:
         self._copied: Mapping[tuple[str, str], int] = {}
 
     def record_observation(self, state: CloudState, findings: Sequence[RepairFinding], now: float) -> None:
-        failing = {one.where for one in findings}
-        keys = {(one.id, one.rule, one.where, one.unit) for one in findings}
+        failing = {finding.where for finding in findings}
+        keys = {(finding.id, finding.rule, finding.where, finding.unit) for finding in findings}
         cleared = self._open - keys - self._cleared
         lower = {
             host: lag
@@ -63,10 +63,10 @@ class RecoveryProgress:
 
     def select_due(self, findings: Sequence[RepairFinding], now: float) -> list[RepairFinding]:
         """Return the findings whose repair has attempts left and was not tried just now."""
-        tried = [(one, self._attempts.get(one.repair, [])) for one in findings if one.repair]
+        tried = [(finding, self._attempts.get(finding.repair, [])) for finding in findings if finding.repair]
         return [
-            one
-            for one, times in tried
+            finding
+            for finding, times in tried
             if not times or (len(times) < MAX_REPAIR_ATTEMPTS and now - times[-1] >= RETRY_DELAY_S)
         ]
 
@@ -83,17 +83,23 @@ class RecoveryProgress:
         if not findings:
             # The database state is read separately from the checks, so it can briefly lag behind them.
             return now - self._progress_at < CONFIRM_S
-        if all(one.needs_operator for one in findings):
+        if all(finding.needs_operator for finding in findings):
             return False
         if self._is_booting(findings, now):
             return True
-        if any(one.needs_operator for one in findings):
+        if any(finding.needs_operator for finding in findings):
             return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
         # A re-seed continues long after it is started, so it is judged by its progress and not by its attempts.
-        starts = (one.repair for one in findings if one.repair and one.repair.action is not RepairAction.RESEED_REPLICA)
+        starts = (
+            finding.repair
+            for finding in findings
+            if finding.repair and finding.repair.action is not RepairAction.RESEED_REPLICA
+        )
         has_failed = any(len(self._attempts.get(repair, ())) >= MAX_REPAIR_ATTEMPTS for repair in starts)
         return now - self._progress_at < (BLOCKED_STALL_S if has_failed else STALL_S)
 
     def _is_booting(self, findings: Sequence[RepairFinding], now: float) -> bool:
-        silent = (Repair(RepairAction.START_SERVER, one.where) for one in findings if one.id == "host-unreachable")
+        silent = (
+            Repair(RepairAction.START_SERVER, finding.where) for finding in findings if finding.id == "host-unreachable"
+        )
         return any(now - self._attempts[repair][-1] < BOOT_TIMEOUT_S for repair in silent if repair in self._attempts)

@@ -10,17 +10,12 @@ import pytest
 
 from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
 from dr_drills.evidence.journal.file import read_events
-from dr_drills.failover.repair.execute import (
-    close_interrupted_repair,
-    list_interrupted_repairs,
-    lock_for_repairs,
-    run_repairs,
-)
-from dr_drills.failover.repair.state import FailedComponent, RepairFinding
+from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs, run_repairs
+from dr_drills.repair.state import FailedComponent, RepairFinding
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.locks import hold_cloud_lock
-from tests.dr_drills.failover.repair.model import SILENT, Failure
+from tests.dr_drills.repair.model import SILENT, Failure
 
 FINDINGS = [
     RepairFinding("server-off", FailedComponent.HOST, host, SILENT, repair=Failure(host).repair) for host in ("a", "b")
@@ -61,7 +56,7 @@ def test_journal_of_a_killed_controller_is_closed_as_unknown(
     def die(*_: object) -> None:
         raise SystemExit
 
-    monkeypatch.setattr("dr_drills.failover.repair.execute.call_parallel", die)
+    monkeypatch.setattr("dr_drills.repair.execute.call_parallel", die)
     with pytest.raises(SystemExit):
         run_repairs(FINDINGS, cloud, cloud, state_directory)
     (folder,) = list_interrupted_repairs(state_directory)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 
-def enlist(folder: Path, topology: Path, names: Iterable[str]) -> dict[str, Path]:
+def create_approvers(folder: Path, topology: Path, names: Iterable[str]) -> dict[str, Path]:
     """Make a key for each name, write the list of approvers beside the topology, and return the private keys."""
     people = {who: folder / who for who in names}
     for key in people.values():

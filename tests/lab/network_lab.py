@@ -57,7 +57,7 @@ LINES = (
 
 
 @dataclass(frozen=True)
-class Town:
+class NetworkOnlyLab:
     """A lab without OpenStack. `neutrons` holds each site's fake Neutron; hosts `h1` and `h2` are connected."""
 
     cloud: Cloud
@@ -84,12 +84,12 @@ class Town:
         )
         LabMachine(self.sites[site].namespace, self.sites[site].folder / HOSTS_DIR / spec.uuid).save(spec)
 
-    def raise_network(self) -> bool:
+    def start_network(self) -> bool:
         return network.start_network(self.cloud, self.place, tuple(self.sites.values()))
 
 
 @contextmanager
-def raised_town(home: Path) -> Iterator[Town]:
+def network_only_lab(home: Path) -> Iterator[NetworkOnlyLab]:
     """Yield a network-only lab of three sites with two hosts each."""
     cloud = Cloud.model_validate(topology())
     place = LabLayout(cloud.name, home / "lab" / cloud.name, home / "cache", RUN_DIR / cloud.name, home / "clouds.yaml")
@@ -99,7 +99,7 @@ def raised_town(home: Path) -> Iterator[Town]:
     tear_down_lab(cloud.name, place)
     sites = {site.name: site for site in plan_sites(cloud, place, SLOT, {})}
     neutrons = {name: small_site(name, number) for number, name in enumerate(sites, 1)}
-    made = Town(cloud, place, sites, neutrons)
+    made = NetworkOnlyLab(cloud, place, sites, neutrons)
     try:
         place.root.mkdir(parents=True)
         ensure_passwords(place.root)
@@ -110,7 +110,7 @@ def raised_town(home: Path) -> Iterator[Town]:
                 folder.mkdir(parents=True)
             network.connect_control_plane(site)
             neutrons[site.name].serve(site.namespace, site.address)
-        assert made.raise_network()
+        assert made.start_network()
         for number, name in enumerate(sites, 1):
             made.boot(name, "h1", f"10.96.{number}.2")
             made.boot(name, "h2", f"10.96.{number}.3")

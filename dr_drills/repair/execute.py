@@ -16,7 +16,7 @@ from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
-from dr_drills.failover.repair.state import PATRONI_UNIT, Repair, RepairAction, RepairFinding
+from dr_drills.repair.state import PATRONI_UNIT, Repair, RepairAction, RepairFinding
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory
 from govcloud.parallel import Unknown, call_parallel
@@ -67,16 +67,19 @@ def run_repairs(
     findings: Sequence[RepairFinding], hosts: CommandRunner, power: PowerControl, home: StateDirectory
 ) -> list[RepairResult]:
     """Execute the repairs of these findings in parallel, recorded in one journal."""
-    causes = {one.repair: one.cause for one in findings if one.repair}
+    causes = {finding.repair: finding.cause for finding in findings if finding.repair}
     name = f"repair-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     folder = home.folder / REPAIRS_DIRECTORY / name
     with Journal.begin(folder, name, {"cloud": home.cloud, **describe_operator()}) as journal:
         for repair, cause in causes.items():
             journal.append(EventKind.STEP_INTENT, repair.action, **repair.document(), cause=cause._asdict())
         answers = call_parallel(
-            {one: partial(apply_repair, one, hosts, power) for one in causes}, REPLACE_TIMEOUT_S + COMMAND_TIMEOUT_S
+            {finding: partial(apply_repair, finding, hosts, power) for finding in causes},
+            REPLACE_TIMEOUT_S + COMMAND_TIMEOUT_S,
         )
-        errors = {repair: one.reason if isinstance(one, Unknown) else None for repair, one in answers.items()}
+        errors = {
+            repair: finding.reason if isinstance(finding, Unknown) else None for repair, finding in answers.items()
+        }
         for repair, error in errors.items():
             kind = EventKind.STEP_DOUBT if error else EventKind.STEP_DONE
             journal.append(kind, repair.action, **repair.document(), error=error and error._asdict())
@@ -101,15 +104,15 @@ def apply_repair(repair: Repair, hosts: CommandRunner, power: PowerControl) -> N
 
 def list_interrupted_repairs(home: StateDirectory) -> list[Path]:
     """Return the folders of repairs whose controller died. A damaged journal is left as evidence and blocks nothing."""
-    found = []
+    folders = []
     for path in sorted((home.folder / REPAIRS_DIRECTORY).glob(f"*/{JOURNAL}")):
         try:
             events = read_events(path)
         except InputInvalid:
             continue
         if events and events[-1].kind != EventKind.RUN_ENDED:
-            found.append(path.parent)
-    return found
+            folders.append(path.parent)
+    return folders
 
 
 def close_interrupted_repair(folder: Path) -> None:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import topology
 from dr_drills.drills.cloud import build_fleet
-from dr_drills.failover.repair.state import (
+from dr_drills.repair.state import (
     ETCD_UNIT,
     PATRONI_UNIT,
     CloudState,
@@ -20,13 +20,13 @@ from dr_drills.failover.repair.state import (
     RepairAction,
     UnitState,
 )
-from dr_drills.failover.repair.units import list_units
+from dr_drills.repair.units import list_units
 from govcloud.text import Text
 from health.verdicts import CheckResult, Verdict
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from tests.topology.planning.sites import DR, OPERATOR, SITES
-from tests.topology.planning.truth import Truth
+from tests.topology.planning.truth import SimulatedCloud
 from tests.topology.planning.walks import settle
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
@@ -59,7 +59,7 @@ def list_places() -> tuple[Host, ...]:
 
 @cache
 def get_host(kind: str, site: str) -> str:
-    return next(host.host for host in list_places() if (host.kind, host.site) == (kind, site))
+    return next(host.name for host in list_places() if (host.kind, host.site) == (kind, site))
 
 
 @cache
@@ -69,19 +69,19 @@ def get_units(host: Host) -> tuple[str, ...]:
 
 
 def list_failures() -> list[Failure]:
-    return [Failure(host.host, unit) for host in list_places() for unit in ("", *get_units(host))]
+    return [Failure(host.name, unit) for host in list_places() for unit in ("", *get_units(host))]
 
 
 @dataclass(frozen=True)
 class ModelCloud:
     """A simulated cloud. `truth.stopped` and `truth.wiped` include failures; `kept_down` is what a plan stopped."""
 
-    truth: Truth
+    truth: SimulatedCloud
     failures: frozenset[Failure] = frozenset()
     kept_down: frozenset[str] = frozenset()
 
     @classmethod
-    def from_truth(cls, truth: Truth) -> ModelCloud:
+    def from_truth(cls, truth: SimulatedCloud) -> ModelCloud:
         return cls(truth, kept_down=truth.stopped)
 
     def fail(self, *failures: Failure) -> ModelCloud:
@@ -135,9 +135,9 @@ class ModelCloud:
     def _observe_host(self, host: Host) -> HostState:
         if not self.truth.linked(OPERATOR, host.site):
             return HostState(host, None)
-        if Failure(host.host) in self.failures:
+        if Failure(host.name) in self.failures:
             return HostState(host, None, "SHUTOFF")
-        stopped = {failure.unit for failure in self.failures if failure.host == host.host}
+        stopped = {failure.unit for failure in self.failures if failure.host == host.name}
         database = None
         if host.kind == "postgresql":
             database = DatabaseHostState(self.truth.runs(host.site), kept_down=host.site in self.kept_down)
@@ -151,6 +151,6 @@ def _build_units(host: Host, stopped: frozenset[str]) -> dict[str, UnitState]:
 
 
 @cache
-def _settle(truth: Truth) -> Truth:
+def _settle(truth: SimulatedCloud) -> SimulatedCloud:
     """Let the cluster react; this checks after every event that there is one writer and no lost write."""
     return settle(truth, [])

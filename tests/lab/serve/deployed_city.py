@@ -31,7 +31,7 @@ DEPLOY_SECONDS = 900.0
 
 
 @dataclass(frozen=True)
-class CityHall:
+class DeployedCity:
     """A deployed test cloud. `folder` holds its copy of the `source` topology, its lab, state and clouds.yaml."""
 
     folder: Path
@@ -50,7 +50,7 @@ class CityHall:
         return load_cloud(self.path)
 
     @property
-    def place(self) -> LabLayout:
+    def layout(self) -> LabLayout:
         return LabLayout(
             cloud=self.cloud.name,
             root=self.folder / "lab" / self.cloud.name,
@@ -64,13 +64,13 @@ class CityHall:
         places = {"GOVCLOUD_LAB_ROOT": str(self.folder / "lab"), "LOGNAME": "wang.fang"}
         return Govcloud(self.home, self.folder / "clouds.yaml", **places)
 
-    def lay_out(self) -> None:
+    def copy_topology(self) -> None:
         """Copy the topology and its image recipe where they can be changed."""
         self.folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(self.source, self.path)
         shutil.copytree(Path(topology.__path__[0]) / "images", self.folder / "images", dirs_exist_ok=True)
 
-    def short(self, name: str) -> Path:
+    def write_short_scenario(self, name: str) -> Path:
         """Write a copy of a built-in scenario with a shorter hold time, and return its path."""
         path = self.folder / f"{name}.yaml"
         path.write_text((SCENARIOS / path.name).read_text().replace("hold: 10s", "hold: 3s"))
@@ -82,7 +82,7 @@ class CityHall:
         return Fleet.from_variables(open_inventory(self.path, environ, lambda _: None).inventory.variables)
 
     @cached_property
-    def keys(self) -> ProbeCredentials:
+    def credentials(self) -> ProbeCredentials:
         found = issue_operator_credentials(
             get_state_directory(self.cloud.name, self.govcloud.environ), self.govcloud.environ, lambda _: None
         )
@@ -91,7 +91,7 @@ class CityHall:
 
     @cached_property
     def web(self) -> ProbeClient:
-        return ProbeClient(self.keys, 3.0)
+        return ProbeClient(self.credentials, 3.0)
 
     def connect(self, site: str) -> openstack.connection.Connection:
         """Return a connection to a site as its administrator."""

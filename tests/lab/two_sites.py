@@ -13,16 +13,16 @@ import yaml
 
 from tests.lab import census, town
 from tests.lab.census import Connection
-from tests.lab.command import Ended, Govcloud, Started
+from tests.lab.command import CommandResult, Govcloud, RunningCommand
 from tests.lab.conftest import TestCity
 from tests.lab.fault_proxy import FaultProxy
-from tests.lab.yard import active_sites
+from tests.lab.single_site import active_sites
 from topology.model import Cloud
 
 STATE_SIZE = "64m"
 
 
-class Twin:
+class TwoSiteDeployment:
     """One topology deployed at two sites: `near` is behind the proxy, `far` is not. The state has its own disk."""
 
     def __init__(self, folder: Path, clouds_file: Path, lab: Cloud, name: str, address: str) -> None:
@@ -67,10 +67,10 @@ class Twin:
         self.content = town.changed(self.content, *dotted)
         town.write(self.folder, self.content)
 
-    def start(self, *words: str) -> Started:
+    def start(self, *words: str) -> RunningCommand:
         return self.govcloud.start("deploy", self.path, "--yes", "--json", *words)
 
-    def deploy(self, *words: str, expect: int | None = 0) -> Ended:
+    def deploy(self, *words: str, expect: int | None = 0) -> CommandResult:
         return self.govcloud.run("deploy", self.path, "--yes", "--json", *words, expect=expect)
 
     def destroy(self) -> None:
@@ -95,7 +95,7 @@ class Twin:
         assert census.doubled(near) == {}
         assert near["orphans"] == []
 
-    def far_is_done(self, ended: Ended) -> bool:
+    def far_is_done(self, ended: CommandResult) -> bool:
         """Return whether the far site's part of the deployment completed."""
         stacks = ended.document["sites"][self.far]["stacks"]
         return bool(stacks["done"] and not stacks["failed"] and not stacks["skipped"])
@@ -120,9 +120,9 @@ def small_disk(folder: Path) -> Iterator[None]:
 
 
 @contextmanager
-def raised(testcity: TestCity, folder: Path, name: str, address: str) -> Iterator[Twin]:
+def two_site_deployment(testcity: TestCity, folder: Path, name: str, address: str) -> Iterator[TwoSiteDeployment]:
     """Yield a two-site deployment with its proxy running, and destroy what it deployed afterwards."""
-    twin = Twin(folder, testcity.clouds_yaml, testcity.cloud, name, address)
+    twin = TwoSiteDeployment(folder, testcity.clouds_yaml, testcity.cloud, name, address)
     with small_disk(twin.govcloud.home), twin.proxy:
         try:
             yield twin

@@ -9,7 +9,7 @@ from functools import partial
 from dr_drills.failover.actions.write import TEST_WRITE_SQL, make_test_write
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.observe.services import DatabaseTopology, find_databases
-from dr_drills.failover.repair.state import ClientImpact
+from dr_drills.repair.state import ClientImpact
 from dr_drills.workloads.markers import build_proxy_login
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
@@ -51,7 +51,7 @@ def _list_probes(
 ) -> Iterator[tuple[ClientImpact, ClientRoutes]]:
     client = ProbeClient(keys, PROBE_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S)
     for name, database in find_databases(fleet).items():
-        owned = {app_database.name for app_database in database.places[0].patroni.databases}
+        owned = {app_database.name for app_database in database.servers[0].patroni.databases}
         apps = [host for host in fleet.running(Component.APP) if host.app.database in owned]
         impact = ClientImpact(name, "postgresql", Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
         yield impact, _list_proxy_routes(apps[0], keys) if apps else _list_local_routes(database, hosts)
@@ -74,7 +74,7 @@ def _list_local_routes(database: DatabaseTopology, hosts: CommandRunner | None) 
     """Return probes that write on the database hosts: without an application, there is no login for the proxies."""
     psql = ("timeout", f"{PROBE_TIMEOUT_S:g}", "runuser", "-u", "postgres", "--", "psql", "-XAtc", TEST_WRITE_SQL)
     return (
-        {host.host: partial(hosts.run, host.host, psql, PROBE_TIMEOUT_S) for host in database.places} if hosts else {}
+        {host.name: partial(hosts.run, host.name, psql, PROBE_TIMEOUT_S) for host in database.servers} if hosts else {}
     )
 
 
@@ -85,7 +85,7 @@ def _list_application_routes(fleet: Fleet, instances: list[Host], client: ProbeC
         for host in fleet.running(Component.DNS)
         if any(name.service == instance.service for name in host.dns.names)
     ]
-    return {server.host: partial(_request_by_name, client, server, instance) for server in servers}
+    return {server.name: partial(_request_by_name, client, server, instance) for server in servers}
 
 
 def _request_by_name(client: ProbeClient, server: Host, instance: Host) -> None:

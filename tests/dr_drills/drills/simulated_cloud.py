@@ -27,26 +27,26 @@ from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.failover.step import StepResult
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
-from dr_drills.workloads.measure import Counted
+from dr_drills.workloads.measure import MeasurementInput
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import NOTHING, Text
 from tests.topology.planning.sites import CITY, DR, SITES
-from tests.topology.planning.truth import Truth
-from tests.topology.planning.walks import guard_invariants, settle
+from tests.topology.planning.truth import SimulatedCloud as Truth
+from tests.topology.planning.walks import check_invariants, settle
 from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.steps import PlanContext, PlanKind, PlanStep, RequiredApproval
 
 SERVICE = "citizen-db"
 RUN = "run-1"
 TICK_S = 0.5
-SAID = ApprovalStatement("test", "0" * 64, "0" * 64, "second", "2026-11-22T00:00:00+00:00", "0" * 32)
-SECOND = VerifiedApproval(Approval(SAID.text, "signature"), "SHA256:test", ("second",))
-TOGETHER = RunApprovals("operator", SECOND, allow_data_loss=True)
+STATEMENT = ApprovalStatement("test", "0" * 64, "0" * 64, "second", "2026-11-22T00:00:00+00:00", "0" * 32)
+SECOND_APPROVAL = VerifiedApproval(Approval(STATEMENT.text, "signature"), "SHA256:test", ("second",))
+FULL_APPROVALS = RunApprovals("operator", SECOND_APPROVAL, allow_data_loss=True)
 
 
 @dataclass(frozen=True)
-class Done:
+class FakeStepResult:
     """The fields of a `StepResult` that the executor reads."""
 
     answer: Tristate
@@ -57,17 +57,17 @@ class Done:
 
 
 @dataclass
-class Stand:
+class SimulatedCloud:
     """A simulated cloud that plays every part of a `RunEnvironment`. It saves each change to `folder`."""
 
     folder: Path
-    seat: str = "b"
+    controller_site: str = "b"
     now: float = 100.0
     truth: Truth = field(default_factory=lambda: settle(Truth(), []))
     applied: frozenset[ActiveFault] = frozenset()
-    tried: list[Attempt] = field(default_factory=list)
+    client_attempts: list[Attempt] = field(default_factory=list)
     unhealthy: tuple[str, ...] = ()
-    stubborn: bool = False
+    refuses_healing: bool = False
     blind: frozenset[str] = frozenset()
     seeing: frozenset[str] = frozenset()
     after_act: Callable[[], None] = lambda: None
@@ -75,7 +75,7 @@ class Stand:
     objects: None = None
 
     @classmethod
-    def again(cls, folder: Path, seat: str = "b") -> Stand:
+    def load(cls, folder: Path, seat: str = "b") -> SimulatedCloud:
         """Load the simulated cloud from its last saved state."""
         now, truth, applied = pickle.loads((folder / "world").read_bytes())
         return cls(folder, seat, now + 60.0, truth, applied)
@@ -83,7 +83,7 @@ class Stand:
     def save(self, truth: Truth, applied: frozenset[ActiveFault] | None = None) -> None:
         self.truth = truth
         self.applied = self.applied if applied is None else applied
-        guard_invariants(truth, [])
+        check_invariants(truth, [])
         (self.folder / "world").write_bytes(pickle.dumps((self.now, self.truth, self.applied)))
 
     def inject(self, fault: str, kind: str, name: str) -> None:
@@ -91,7 +91,7 @@ class Stand:
         self.after_act()
 
     def heal(self, fault: str, kind: str, name: str) -> None:
-        if self.stubborn:
+        if self.refuses_healing:
             raise OutsideFailed(Text("it does not want to", "无法撤除"))
         self.save(self._reached(kind, name, there=True), self.applied - {ActiveFault(fault, kind, name)})
         self.after_act()
@@ -108,10 +108,10 @@ class Stand:
     def stop_databases(self, site: str) -> None:
         self.save(replace(self.truth, stopped=self.truth.stopped | {site}, minds=self.truth.minds - {site}))
 
-    def is_shut_out(self, site: str) -> bool:
+    def is_fenced(self, site: str) -> bool:
         return any(shut == site for _, shut in self.truth.fences)
 
-    def let_in(self, site: str) -> None:
+    def unfence(self, site: str) -> None:
         self.save(replace(self.truth, fences=frozenset(one for one in self.truth.fences if one[1] != site)))
 
     def prepare(self) -> None:
@@ -119,17 +119,17 @@ class Stand:
             raise NoAnswer(Text("no way leads to a primary", "没有通往主库的途径"))
 
     def observe_services(self) -> Mapping[str, ClusterState]:
-        return {SERVICE: self.truth.observe(self.seat)}
+        return {SERVICE: self.truth.observe(self.controller_site)}
 
-    def run_step(self, _service: str, step: PlanStep, case: PlanContext) -> StepResult:
-        after = self.truth.act(step, case, self.seat)
-        if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(case.to):
-            after = replace(after, excused=after.excused | (after.acked - set(after.log(case.to))))
+    def run_step(self, _service: str, step: PlanStep, context: PlanContext) -> StepResult:
+        after = self.truth.act(step, context, self.controller_site)
+        if step.rule.consent is RequiredApproval.SECOND_PERSON and after.acknowledges(context.to):
+            after = replace(after, excused=after.excused | (after.acked - set(after.log(context.to))))
         self.save(after)
         self.after_act()
         self.sleep(1.0)
-        state = self.truth.observe(self.seat)
-        return StepResult(step.rule.done(state, case, step.target), 0.1, NOTHING, state, acted=True)
+        state = self.truth.observe(self.controller_site)
+        return StepResult(step.rule.done(state, context, step.target), 0.1, NOTHING, state, acted=True)
 
     def check_requirements(self, _service: str, _steps: Iterable[PlanStep]) -> None:
         """Accept every step."""
@@ -146,7 +146,7 @@ class Stand:
     def delete_markers(self) -> None:
         """Do nothing: the simulated clients store no markers."""
 
-    def measure(self, inputs: Counted) -> Mapping[str, Any]:
+    def measure(self, inputs: MeasurementInput) -> Mapping[str, Any]:
         return {"outages": [], "whole": None, "ledger": None, "rejoin_s": inputs.rejoin_s, "fault_s": inputs.fault_s}
 
     def compute_verdict(self, _events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
@@ -156,8 +156,8 @@ class Stand:
         return self.now
 
     def list_findings(self) -> Sequence[str]:
-        world = self.truth.observe(self.seat)
-        dark = [site for site in SITES if world.sites[site].reached is not Tristate.YES or self.truth.cut & {site}]
+        state = self.truth.observe(self.controller_site)
+        dark = [site for site in SITES if state.sites[site].reached is not Tristate.YES or self.truth.cut & {site}]
         return (
             *self.unhealthy,
             *dark,
@@ -174,7 +174,9 @@ class Stand:
             if served:
                 self.truth = self.truth.write(served)
             outcome = AttemptOutcome.ACKNOWLEDGED if served else AttemptOutcome.REFUSED
-            self.tried.append(Attempt("writer", f"m{len(self.tried)}", self.now - 0.1, self.now, outcome, served))
+            self.client_attempts.append(
+                Attempt("writer", f"m{len(self.client_attempts)}", self.now - 0.1, self.now, outcome, served)
+            )
         if self.truth.minds != before:
             self.save(self.truth)
         self.on_sleep()
@@ -184,25 +186,25 @@ class Stand:
 
     def attempts(self, name: str) -> Sequence[Attempt]:
         assert name == "writer"
-        return self.tried
+        return self.client_attempts
 
     @contextmanager
-    def run_clients(self, _record: Path) -> Iterator[Stand]:
+    def run_clients(self, _record: Path) -> Iterator[SimulatedCloud]:
         yield self
 
     @contextmanager
-    def observe_sites(self, _sites: Sequence[str]) -> Iterator[Stand]:
+    def observe_sites(self, _sites: Sequence[str]) -> Iterator[SimulatedCloud]:
         yield self
 
-    def heard(self, site: str) -> Sequence[ObserverReport]:
+    def get_reports(self, site: str) -> Sequence[ObserverReport]:
         """Return the observers' reports. Observers in `blind` never reach the site; those in `seeing` always do."""
         there = ("operator", *(other for other in SITES if other != site and other not in self.truth.cut))
-        return [self._word(place, site) for place in there]
+        return [self._word(host, site) for host in there]
 
-    def _word(self, place: str, site: str) -> ObserverReport:
-        sees = place in self.seeing or (place not in self.blind and site not in self.truth.cut)
+    def _word(self, host: str, site: str) -> ObserverReport:
+        sees = host in self.seeing or (host not in self.blind and site not in self.truth.cut)
         return ObserverReport(
-            "test", place, Tristate.YES if sees else Tristate.NO, 0 if sees else 3, 0.0 if sees else 1.1
+            "test", host, Tristate.YES if sees else Tristate.NO, 0 if sees else 3, 0.0 if sees else 1.1
         )
 
     def build_environment(self, listener: RunListener | None = None) -> RunEnvironment:
@@ -212,24 +214,24 @@ class Stand:
     def clock(self) -> JournalClock:
         return JournalClock(lambda: self.now)
 
-    def begin(self, script: ResolvedScenario) -> Journal:
+    def begin(self, resolved: ResolvedScenario) -> Journal:
         self.save(self.truth)
-        return Journal.begin(self.folder / RUN, RUN, {"script": script.document()}, self.clock())
+        return Journal.begin(self.folder / RUN, RUN, {"script": resolved.document()}, self.clock())
 
     def resume(self) -> Journal:
         return Journal.resume(self.folder / RUN, {}, self.clock())
 
-    def rehearse(
+    def run_drill(
         self,
-        script: ResolvedScenario,
+        resolved: ResolvedScenario,
         journal: Journal,
-        tell: Callable[[Event], None] = lambda _: None,
-        consents: RunApprovals = TOGETHER,
+        on_event: Callable[[Event], None] = lambda _: None,
+        approvals: RunApprovals = FULL_APPROVALS,
     ) -> str:
-        return RunController(script, self.build_environment(RunListener(tell)), journal, consents).run()
+        return RunController(resolved, self.build_environment(RunListener(on_event)), journal, approvals).run()
 
 
-def script(
+def build_scenario(
     name: str, cut: Sequence[str], courses: Sequence[PlanRequest], afterwards: Sequence[PlanRequest] = ()
 ) -> ResolvedScenario:
     """Return a resolved scenario that cuts off the given simulated sites."""
@@ -248,42 +250,42 @@ def script(
 
 
 A_LOST = PlanContext(("a",), "b")
-BY_LEASE = script(
+BY_LEASE = build_scenario(
     "site-network-loss",
     ("a",),
     [PlanRequest(PlanKind.FAILOVER_BY_LEASE, A_LOST)],
     [PlanRequest(PlanKind.REPROTECT, A_LOST)],
 )
-FAST = script(
+FAST = build_scenario(
     "site-network-loss-fast",
     ("a",),
     [PlanRequest(PlanKind.FAILOVER, A_LOST)],
     [PlanRequest(PlanKind.REPROTECT, A_LOST)],
 )
-CITY_LOST = script(
+CITY_LOST = build_scenario(
     "both-active-lost",
     CITY,
     [PlanRequest(PlanKind.CITY_FAILOVER, PlanContext(CITY, DR))],
     [PlanRequest(PlanKind.FAILBACK, PlanContext(CITY, "a"))],
 )
 ALONE = PlanContext(("a", DR), "b")
-SURVIVOR = script(
+SURVIVOR = build_scenario(
     "survivor-alone", ("a", DR), [PlanRequest(PlanKind.TAKEOVER, ALONE)], [PlanRequest(PlanKind.TAKE_BACK, ALONE)]
 )
-THERE_AND_BACK = script(
+THERE_AND_BACK = build_scenario(
     "switchover-and-back",
     (),
     [PlanRequest(PlanKind.SWITCHOVER, PlanContext((), "b"))],
     [PlanRequest(PlanKind.SWITCHOVER, PlanContext((), "a"))],
 )
-SEATS = {"both-active-lost": DR, "failback": DR}
+CONTROLLER_SITES = {"both-active-lost": DR, "failback": DR}
 
 
-def stand(folder: Path, script: ResolvedScenario) -> Stand:
-    return Stand(folder, SEATS.get(script.scenario.scenario, "b"))
+def build_cloud(folder: Path, resolved: ResolvedScenario) -> SimulatedCloud:
+    return SimulatedCloud(folder, CONTROLLER_SITES.get(resolved.scenario.scenario, "b"))
 
 
-def copied(folder: Path, script: ResolvedScenario, moment: str, truth: Truth | None = None) -> list[Path]:
+def snapshot_run(folder: Path, resolved: ResolvedScenario, moment: str, truth: Truth | None = None) -> list[Path]:
     """Run once, and return a copy of the files after each event or action, as a killed run would leave them.
 
     `truth` is the initial state if it is not the healthy one.
@@ -296,13 +298,13 @@ def copied(folder: Path, script: ResolvedScenario, moment: str, truth: Truth | N
         left.append(folder / str(number))
         shutil.copytree(whole, left[-1])
 
-    cloud = stand(whole, script)
+    cloud = build_cloud(whole, resolved)
     cloud.truth = truth or cloud.truth
-    run_with(cloud, script, moment, copy)
+    run_with_hook(cloud, resolved, moment, copy)
     return left
 
 
-def run_with(cloud: Stand, script: ResolvedScenario, moment: str, act: Callable[[int], None]) -> None:
+def run_with_hook(cloud: SimulatedCloud, resolved: ResolvedScenario, moment: str, act: Callable[[int], None]) -> None:
     number = count(1)
 
     def happened(*_: object) -> None:
@@ -310,5 +312,5 @@ def run_with(cloud: Stand, script: ResolvedScenario, moment: str, act: Callable[
 
     if moment == "act":
         cloud.after_act = happened
-    with cloud.begin(script) as journal:
-        cloud.rehearse(script, journal, happened if moment == "event" else lambda _: None)
+    with cloud.begin(resolved) as journal:
+        cloud.run_drill(resolved, journal, happened if moment == "event" else lambda _: None)

@@ -15,9 +15,9 @@ from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts
 from dr_drills.drills.recovery import list_fenced_sites, observe_stable_states
 from dr_drills.failover.actions.servers import STOP_DROP_IN
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
-from dr_drills.failover.repair.client_probes import judge_object_stores, probe_clients
-from dr_drills.failover.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
-from dr_drills.failover.repair.units import list_units
+from dr_drills.repair.client_probes import judge_object_stores, probe_clients
+from dr_drills.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
+from dr_drills.repair.units import list_units
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
@@ -48,24 +48,26 @@ class CloudInspector:
         )
         self.hosts = opened.hosts or build_ssh_hosts(inventory)
         self._ids = inventory.deployed.servers
-        entries = {place.host: cloud.sites[place.site].openstack for place in opened.fleet.hosts}
+        entries = {server.name: cloud.sites[server.site].openstack for server in opened.fleet.hosts}
         self.nova = NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in self._ids.items()})
         self._unconfirmed_apis = {name: site.openstack for name, site in cloud.sites.items()}
 
     def observe(self) -> CloudState:
         """Return the state of the cloud now. Changes nothing."""
-        opened = self.opened
+        cloud = self.opened
         with ThreadPoolExecutor() as pool:
-            health = pool.submit(check_health, opened.cloud, opened.variables, opened.keys, cloud_budget(opened.cloud))
-            probes = pool.submit(probe_clients, opened.fleet, opened.keys, self.hosts)
+            health = pool.submit(
+                check_health, cloud.cloud, cloud.variables, cloud.credentials, cloud_budget(cloud.cloud)
+            )
+            probes = pool.submit(probe_clients, cloud.fleet, cloud.credentials, self.hosts)
             api_errors = pool.submit(self._probe_apis)
             hosts = self._inspect_hosts()
-            if opened.hosts is None and any(host.report and host.is_database for host in hosts):
+            if cloud.hosts is None and any(host.report and host.is_database for host in hosts):
                 self.opened = self._reopen()
-            worlds = observe_stable_states(self.opened)
+            states = observe_stable_states(self.opened)
         report = health.result()
         clients = (*probes.result(), *judge_object_stores(report))
-        unreachable = {row.where for row in report.findings if row.rule == "S71"}
+        unreachable = {finding.where for finding in report.findings if finding.rule == "S71"}
         if not any(host.report or host.server or host.name not in unreachable for host in hosts):
             # The fault may be this machine's own network.
             clients = tuple(
@@ -74,7 +76,7 @@ class CloudInspector:
         replicas = [copy for one in report.views if isinstance(one.view, DatabaseView) for copy in one.view.members]
         lag = {copy.host: copy.lag_bytes for copy in replicas if copy.lag_bytes is not None}
         fenced = list_fenced_sites(self.opened)
-        return CloudState(hosts, worlds, report.findings, fenced, api_errors.result(), clients, lag)
+        return CloudState(hosts, states, report.findings, fenced, api_errors.result(), clients, lag)
 
     def _probe_apis(self) -> dict[str, Text]:
         """Return the API errors by site. Sites that have responded once, or have no credentials here, are skipped."""
@@ -86,47 +88,47 @@ class CloudInspector:
         return down
 
     def _inspect_hosts(self) -> tuple[HostState, ...]:
-        places = self.opened.fleet.hosts
-        self.hosts.open(place.host for place in places)
+        servers = self.opened.fleet.hosts
+        self.hosts.open(server.name for server in servers)
         unreachable = self.hosts.list_login_failures()
-        calls = {place: partial(self._inspect_host, place, unreachable.get(place.host)) for place in places}
+        calls = {server: partial(self._inspect_host, server, unreachable.get(server.name)) for server in servers}
         results = call_parallel(calls, REPORT_TIMEOUT_S + NOVA_TIMEOUT_S)
         return tuple(
-            HostState(place, None, error=one.reason.en) if isinstance(one, Unknown) else one
-            for place, one in results.items()
+            HostState(server, None, error=one.reason.en) if isinstance(one, Unknown) else one
+            for server, one in results.items()
         )
 
     def _inspect_host(self, place: Host, error: Text | None) -> HostState:
         if error is None:
             try:
                 return HostState(
-                    place, parse_host_report(self.hosts.run(place.host, build_report_command(place), REPORT_TIMEOUT_S))
+                    place, parse_host_report(self.hosts.run(place.name, build_report_command(place), REPORT_TIMEOUT_S))
                 )
             except OutsideFailed as failure:
                 error = failure.what
-        server = call_parallel({place: partial(self.nova.read_status, place.host)}, NOVA_TIMEOUT_S)[place]
+        server = call_parallel({place: partial(self.nova.read_status, place.name)}, NOVA_TIMEOUT_S)[place]
         status = "" if isinstance(server, Unknown) else server
-        return HostState(place, None, status, error.en.removeprefix(f"{place.host}: "), self._ids.get(place.host, ""))
+        return HostState(place, None, status, error.en.removeprefix(f"{place.name}: "), self._ids.get(place.name, ""))
 
 
-def build_report_command(place: Host) -> tuple[str, ...]:
+def build_report_command(server: Host) -> tuple[str, ...]:
     """Return the command that prints a host's report. It includes the script, so it works with any deployed version."""
-    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", place.disk.path or "/var/lib"]
-    request = {"units": list_units(place), "paths": paths, "kept_down": STOP_DROP_IN}
+    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", server.disk.path or "/var/lib"]
+    request = {"units": list_units(server), "paths": paths, "kept_down": STOP_DROP_IN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)
 
 
 def parse_host_report(output: str) -> HostReport:
-    found = json.loads(output)
-    units: Mapping[str, UnitState] = {name: UnitState(**unit) for name, unit in found["units"].items()}
-    end = found["certificate_end"]
+    document = json.loads(output)
+    units: Mapping[str, UnitState] = {name: UnitState(**unit) for name, unit in document["units"].items()}
+    end = document["certificate_end"]
     return HostReport(
         units,
-        found["free_bytes"],
-        tuple(found["read_only"]),
+        document["free_bytes"],
+        tuple(document["read_only"]),
         None if end is None else (end - time.time()) / DAY_S,
-        found["etcd_has_data"],
-        found["database"] and DatabaseHostState(**found["database"]),
+        document["etcd_has_data"],
+        document["database"] and DatabaseHostState(**document["database"]),
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from dr_drills.failover.repair.state import CloudState, HostState
+from dr_drills.repair.state import CloudState, HostState
 from govcloud.text import Text
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, Tristate
 from topology.planning.recovery import find_primary_site
@@ -29,14 +29,14 @@ class StartBlocker(Enum):
 
 def check_database_start(state: CloudState, host: HostState) -> StartBlocker | None:
     """Return why the server or the Patroni of a database host must not be started, None if it may."""
-    cluster = state.worlds.get(host.place.service)
+    cluster = state.worlds.get(host.host.service)
     if cluster is None:
         return StartBlocker.UNKNOWN
     if host.is_kept_down or _was_declared_lost(state, cluster, host):
         return StartBlocker.TAKEOVER
-    if host.place.site == cluster.dr:
+    if host.host.site == cluster.dr:
         return _check_dr_start(state, cluster, host)
-    if find_primary_site(cluster) != NO_SITE or host.place.site == cluster.forced:
+    if find_primary_site(cluster) != NO_SITE or host.host.site == cluster.forced:
         return None
     dr_follows = not cluster.dr or cluster.following(ClusterSide.DR) is Tristate.YES
     is_known = cluster.following(ClusterSide.CITY) is Tristate.YES or (cluster.one_store is Tristate.YES and dr_follows)
@@ -47,7 +47,7 @@ def check_etcd_start(state: CloudState, host: HostState) -> StartBlocker | None:
     """Return why an etcd member must not be started, or None: restoring quorum could let an old primary write again."""
     for service, cluster in state.worlds.items():
         for database in state.list_database_hosts(service):
-            members = {member.name for member in database.place.patroni.etcd_members}
+            members = {member.name for member in database.host.patroni.etcd_members}
             if host.name in members and _was_declared_lost(state, cluster, database) and _may_be_running(database):
                 return StartBlocker.TAKEOVER
     return None
@@ -60,7 +60,9 @@ def is_takeover_active(state: CloudState, service: str) -> bool:
     """
     if state.worlds[service].forced == NO_SITE:
         return False
-    return bool(state.fenced) or any(not one.report or one.is_kept_down for one in state.list_database_hosts(service))
+    return bool(state.fenced) or any(
+        not server.report or server.is_kept_down for server in state.list_database_hosts(service)
+    )
 
 
 def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
@@ -72,7 +74,7 @@ def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
     if kind not in {PlanKind.RESTART, PlanKind.REPROTECT} or state.fenced:
         return True
     databases = [host.report.database for host in hosts if host.report and host.report.database]
-    return any(one.kept_down or one.boot_wait_s > BOOT_GUARD_S for one in databases)
+    return any(server.kept_down or server.boot_wait_s > BOOT_GUARD_S for server in databases)
 
 
 def _check_dr_start(state: CloudState, cluster: ClusterState, host: HostState) -> StartBlocker | None:
@@ -85,16 +87,16 @@ def _check_dr_start(state: CloudState, cluster: ClusterState, host: HostState) -
     if find_primary_site(cluster) != NO_SITE:
         return None
     # An active site that took over alone would have stopped this server first, so each one's state must be known.
-    city = [one for one in state.list_database_hosts(host.place.service) if one.place.site in cluster.city]
-    is_known = all(one.report or one.is_off or one.place.site in state.fenced for one in city)
+    city = [server for server in state.list_database_hosts(host.host.service) if server.host.site in cluster.city]
+    is_known = all(server.report or server.is_off or server.host.site in state.fenced for server in city)
     return None if is_known and cluster.dr not in state.fenced else StartBlocker.UNKNOWN
 
 
 def _was_declared_lost(state: CloudState, cluster: ClusterState, host: HostState) -> bool:
-    if is_takeover_active(state, host.place.service):
-        return host.place.site != cluster.forced
+    if is_takeover_active(state, host.host.service):
+        return host.host.site != cluster.forced
     dr_took_over = bool(cluster.dr) and cluster.following(ClusterSide.DR) is Tristate.NO
-    return dr_took_over and host.place.site in cluster.city and cluster.following(ClusterSide.CITY) is not Tristate.YES
+    return dr_took_over and host.host.site in cluster.city and cluster.following(ClusterSide.CITY) is not Tristate.YES
 
 
 def _may_be_running(host: HostState) -> bool:
