@@ -1,4 +1,4 @@
-"""The table of docs/assess.md that holds predictions against drills; `python -m tests.docs.assess` brings it up to date."""
+"""Renders the table in docs/assess.md that compares predictions with drills; `python -m tests.docs.assess` writes it."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ PART = re.compile(r"<!-- made: measured -->\n.*?<!-- /made -->", re.DOTALL)
 FILE = Path(ROOT / "topology" / "quanzhou.yaml")
 CITY, DR = ("donghai", "anxi"), "changle"
 SITES = {"site": CITY[:1], "other-site": CITY[1:], "active-sites": CITY, "dr-site": (DR,)}
-"""What the words of scenarios mean when donghai is struck."""
+"""The sites that a scenario's target names refer to when the fault is injected at donghai."""
 PRIMARY = "primary-host"
 
 
 class Drill(NamedTuple):
-    """What drills of one scenario showed (docs/drills.md), the primary at donghai.
+    """The measured result of one scenario, starting with the primary at donghai.
 
-    `leader` is who led at the end, `quorum` whether the city's store kept a majority, `lost` whether acknowledged rows
-    were. `seconds` without service are those of each run, or the median of `n`. `as_if`: what is gone in the model,
-    where the scenario breaks something else.
+    `leader` is the primary's site at the end, `quorum` whether etcd kept its quorum, and `lost` whether acknowledged
+    writes were lost. `seconds` is the outage of each run, or the median of `n` runs. `as_if` lists the components that
+    fail in the model, if the scenario's fault has no direct equivalent there.
     """
 
     leader: str
@@ -60,22 +60,22 @@ DRILLS: dict[str, Drill] = {
     "carrier-loss": Drill("donghai", (0,), 3),
     "dr-isolated": Drill("donghai", (0,), 9),
     "survivor-alone": Drill("anxi", (12.3,), quorum=False),
-    # outages count from the first fault, and the sites went dark 10 s after it: 18.1, 16.2, 16.2 s
+    # The reports count from the first fault (18.1, 16.2, 16.2 s), but the sites failed 10 s after it.
     "both-active-lost": Drill("changle", (8.1, 6.2, 6.2), quorum=False, lost=True),
     "api-outage": Drill("donghai", (0,), as_if=()),
 }
 OUTSIDE = {
-    "clock-step": "a process is killed and comes back",
-    "primary-crash": "a process is killed and comes back",
-    "site-network-loss-unattended": "the assessment counts the lease, which the failover agents fall back to",
-    "slow-direct-line": "lines are slow, not cut",
-    "sync-lost-then-site-lost": "a site comes back while another is gone",
+    "clock-step": "a process is killed and restarts",
+    "primary-crash": "a process is killed and restarts",
+    "site-network-loss-unattended": "the assessment assumes lease expiry, the fallback of the failover agents",
+    "slow-direct-line": "links are slow, not cut",
+    "sync-lost-then-site-lost": "one site returns while another is down",
 }
-"""Scenarios that are no loss of parts; those without any fault are left out."""
+"""The scenarios with faults that the assessment does not predict, each with the reason."""
 
 
 def predicted(scenario: str) -> GradedOutcome:
-    """Return what the assessment says of the citizens' database in a scenario that strikes donghai."""
+    """Return the predicted outcome for citizen-db when the scenario's fault is injected at donghai."""
     cloud = load_cloud(FILE)
     lines = {name: frozenset(line.between) for name, line in link_names(cloud).items()}
     active = frozenset({"donghai", "anxi"})
@@ -91,17 +91,17 @@ def predicted(scenario: str) -> GradedOutcome:
     known = DRILLS[scenario].as_if
     gone = SCENARIO_REQUIREMENTS[scenario].gone if known is None else known
     hits = [ServerSlot("database", "donghai")] if PRIMARY in gone else []
-    struck = [effects[aim] for aim in gone if aim != PRIMARY]
-    dark = frozenset[str]().union(*(effect.sites for effect in struck))
-    cut = frozenset[str]().union(*(effect.lines for effect in struck))
+    applied = [effects[aim] for aim in gone if aim != PRIMARY]
+    lost_sites = frozenset[str]().union(*(effect.sites for effect in applied))
+    cut = frozenset[str]().union(*(effect.lines for effect in applied))
     subject = next(one for one in list_subjects(cloud) if one.name == "citizen-db")
-    return FailureSearch(cloud, (), {}).grade_failure(subject, FailureEffect(dark, cut), hits)
+    return FailureSearch(cloud, (), {}).grade_failure(subject, FailureEffect(lost_sites, cut), hits)
 
 
 def outage(scenario: str) -> tuple[float, float]:
-    """Return the usual seconds without service, and those if somebody has to go and look.
+    """Return the predicted outage in seconds: the usual value, and the value with a manual power-off check.
 
-    Where the drill acts, they are the planner's for its plan, after the second in which the drill notices the fault.
+    If the drill runs a recovery plan, the prediction is the detection time plus the planner's estimate for that plan.
     """
     recovery = load_named_scenario(scenario).recovery
     if recovery.by != "plan":
@@ -127,32 +127,32 @@ def outage(scenario: str) -> tuple[float, float]:
 
 
 def measured() -> str:
-    """Return the table: what was said, and what was seen."""
-    heads = ("scenario", "leads: said, seen", "majority", "rows lost", "seconds: said", "seen")
+    """Return the table of predicted and observed results."""
+    heads = ("Scenario", "Primary", "Quorum", "Writes lost", "Predicted outage (s)", "Measured outage (s)")
     return table(heads, (_row(name, drill) for name, drill in DRILLS.items()))
 
 
 def _row(name: str, drill: Drill) -> tuple[str, ...]:
     judged, (usual, most) = predicted(name), outage(name)
-    said = "whoever led" if len(judged.leaders) > 1 else judged.leaders[0]
-    seconds = f"{usual:.0f}" if usual == most else f"{usual:.0f}; {most:.0f} if somebody has to look"
-    seen_s = ", ".join(f"{one:g}" for one in drill.seconds)
+    primary = "unchanged" if len(judged.leaders) > 1 else judged.leaders[0]
+    seconds = f"{usual:.0f}" if usual == most else f"{usual:.0f}, or {most:.0f} with a manual check"
+    observed_s = ", ".join(f"{one:g}" for one in drill.seconds)
     return (
         f"`{name}`",
-        f"{said}, {drill.leader}",
-        f"{_yes(bool(judged.fate.quorum))}, {_yes(drill.quorum)}",
-        f"{_yes(judged.fate.loss != 'none')}, {_yes(drill.lost)}",
+        f"{primary}, {drill.leader}",
+        f"{_yes(bool(judged.prediction.quorum))}, {_yes(drill.quorum)}",
+        f"{_yes(judged.prediction.loss != 'none')}, {_yes(drill.lost)}",
         seconds,
-        f"{seen_s} (n={drill.n})" if drill.n else seen_s,
+        f"{observed_s} (n={drill.n})" if drill.n else observed_s,
     )
 
 
-def _yes(fact: bool) -> str:  # noqa: FBT001 - a word for a fact
+def _yes(fact: bool) -> str:  # noqa: FBT001 - formats a boolean
     return "yes" if fact else "no"
 
 
 def refreshed(text: str) -> str:
-    """Return the page with its table as the assessment is now."""
+    """Return the page with a regenerated table."""
     return PART.sub(lambda _: f"<!-- made: measured -->\n{measured()}\n<!-- /made -->", text)
 
 

@@ -1,4 +1,4 @@
-"""The table of docs/examples.md; `python -m tests.docs.examples` brings it up to date."""
+"""Renders the table in docs/examples.md; `python -m tests.docs.examples` writes it."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from topology.review.context import ReviewContext
 PAGE = ROOT / "docs" / "examples.md"
 PART = re.compile(r"<!-- made: clouds -->\n.*?<!-- /made -->", re.DOTALL)
 CLOUDS = {
-    "quanzhou.yaml": "two active sites in one city and a remote one; the file that explains every section",
-    "quanzhou-data.yaml": "five data stores, each with its own promise; a zone for each of four kinds of user",
-    "guizhou.yaml": "seven clouds on one base",
-    "hangzhou.yaml": "a database for each system, all backed up to another city",
-    "zhejiang": "a folder: 3,340 offices, and a portal that loses nothing",
-    "cma.yaml": "measurements without pause, a network for the instruments, read-mostly services",
-    "jinan.yaml": "small servers that are paid by use",
-    "zhoushan.yaml": "two networks on one base, four databases that all share, quotas by department",
-    "ouhai.yaml": "a district of fixed size: three templates, one site; the file to begin with",
+    "quanzhou.yaml": "Two active sites in one city and a DR site, with a comment on every section",
+    "quanzhou-data.yaml": "Five data stores with different objectives, and a zone for each of four kinds of user",
+    "guizhou.yaml": "Seven departmental clouds on one shared platform",
+    "hangzhou.yaml": "One database per system, each backed up to another city",
+    "zhejiang": "A topology directory with 3,340 offices, and a portal with RPO 0",
+    "cma.yaml": "Continuous measurement data, a network for instruments, and read-mostly services",
+    "jinan.yaml": "Small pay-per-use servers",
+    "zhoushan.yaml": "Two networks on one platform, four shared databases, and quotas per department",
+    "ouhai.yaml": "A district of fixed size with three templates and one site; the simplest example",
 }
-"""What each shows, by its path under topology/."""
+"""The description of each example, by its path under topology/."""
 
 
 def clouds() -> str:
-    """Return the table: what each cloud shows, how large it is, what `govcloud assess` says of it."""
-    heads = ("cloud", "shows", "active + DR sites", "departments", "servers", "survives, of all single failures")
+    """Return the table with each example's description, size and assessment."""
+    heads = ("Cloud", "Demonstrates", "Active + DR sites", "Departments", "Servers", "Single failures survived")
     return table(heads, (_row(name, shows) for name, shows in CLOUDS.items()))
 
 
@@ -56,7 +56,7 @@ def _survives(cloud: Cloud) -> str:
     ends = [row["parts"] for row in found["failures"] if row["grade"] != "kept"]
     lost = [f"the {parts[0]['kind']} {parts[0]['name']}" for parts in ends if parts[0]["kind"] != "host"]
     alone = sum(map(_servers, (parts[0] for parts in ends if parts[0]["kind"] == "host")))
-    lost += [f"any of {alone:,} servers that are alone"] * bool(alone)
+    lost += [f"any of {alone:,} non-redundant servers"] * bool(alone)
     return f"{singles['kept']:,} of {singles['total']:,}; not the loss of {', or of '.join(lost)}"
 
 
@@ -65,7 +65,7 @@ def _servers(host: dict[str, Any]) -> int:
 
 
 def refreshed(text: str) -> str:
-    """Return the page with its table as the clouds are now."""
+    """Return the page with a regenerated table."""
     return PART.sub(lambda _: f"<!-- made: clouds -->\n{clouds()}\n<!-- /made -->", text)
 
 

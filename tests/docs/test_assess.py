@@ -1,4 +1,4 @@
-"""The page about assessments says what the assessment says now, and that agrees with what was measured."""
+"""docs/assess.md shows the current predictions, and they agree with the measured drills."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named
 from tests.docs.assess import DRILLS, OUTSIDE, PAGE, outage, predicted, refreshed
 
 
-def test_assess_page_has_its_table_as_the_assessment_is_now() -> None:
-    """`make docs` brings it up to date."""
+def test_assess_page_has_the_current_table() -> None:
+    """Run `make docs` to update the table."""
     text = PAGE.read_text(encoding="utf-8")
 
     assert refreshed(text) == text
@@ -20,16 +20,16 @@ def test_assess_page_has_its_table_as_the_assessment_is_now() -> None:
 
 @pytest.mark.parametrize("scenario", DRILLS)
 def test_prediction_of_a_scenario_is_what_drills_measured(scenario: str) -> None:
-    """Who leads, whether a majority is left, whether rows are lost."""
+    """The primary's site, the etcd quorum and the loss of writes are as predicted."""
     judged, drill = predicted(scenario), DRILLS[scenario]
 
     assert drill.leader in judged.leaders
-    assert (judged.fate.quorum, judged.fate.loss != "none") == (drill.quorum, drill.lost)
+    assert (judged.prediction.quorum, judged.prediction.loss != "none") == (drill.quorum, drill.lost)
 
 
 @pytest.mark.parametrize("scenario", DRILLS)
 def test_usual_outage_of_a_scenario_is_near_what_drills_measured(scenario: str) -> None:
-    """The median lies within two thirds and one and a half times of it; what nobody noticed is said to be so."""
+    """The measured median is between 2/3 and 3/2 of the prediction, so a predicted 0 requires a measured 0."""
     usual, most = outage(scenario)
     seen = median(DRILLS[scenario].seconds)
 
@@ -38,6 +38,6 @@ def test_usual_outage_of_a_scenario_is_near_what_drills_measured(scenario: str) 
 
 
 def test_every_scenario_with_faults_is_predicted_or_named_as_outside() -> None:
-    """No drill that the lab can inject is passed over."""
+    """Each scenario that injects a fault is in the table or listed as an exception."""
     assert {name for name in list_scenario_names() if load_named_scenario(name).faults} == set(DRILLS) | set(OUTSIDE)
     assert all(name in PAGE.read_text(encoding="utf-8") for name in OUTSIDE)

@@ -1,4 +1,4 @@
-"""The pipelines that users copy, line by line, on a change that harms nothing and on one that does."""
+"""Runs the example CI pipelines and the pre-commit hooks on a harmless and a harmful topology change."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ import pytest
 import yaml
 
 from tests.house.sources import ROOT
-from tests.topology.language.test_revision import WHO, git
-from tests.topology.town import town
+from tests.topology.language.test_revision import GIT_IDENTITY, git
+from tests.topology.town import write_town
 
 PIPELINES = ROOT / "docs" / "ci"
 PORTAL = "portal: {template: small, tier: standard, count: 2}"
@@ -40,15 +40,15 @@ else:
     number = address.rpartition("/")[2] if "PATCH" in sys.argv else str(len(known) + 1)
     comments.write_text(json.dumps(known | {{number: Path(file).read_text()}}))
 """
-"""Stands for GitHub's own program: keeps comments in a file."""
+"""A fake `gh` command that stores comments in a file."""
 
 
 @pytest.fixture
 def repository(tmp_path: Path) -> Path:
-    """Return a repository whose topology has a warning and keeps its promises, on a branch that main has left behind."""
+    """Return a repository, on the branch `change`, whose topology has one warning and meets its objectives."""
     folder = tmp_path / "clouds"
     (folder / "topology").mkdir(parents=True)
-    town(folder / "topology", (PORTAL, SAFE), ("latency_ms: 0.5", "latency_ms: 0.01"), name="mycity.yaml")
+    write_town(folder / "topology", (PORTAL, SAFE), ("latency_ms: 0.5", "latency_ms: 0.01"), name="mycity.yaml")
     git(folder, "init", "-q", "-b", "main")
     git(folder, "add", "-A")
     git(folder, "commit", "-q", "-m", "first")
@@ -67,7 +67,7 @@ def commit(repository: Path, change: tuple[str, str]) -> None:
 def run(repository: Path, script: str, settings: Mapping[str, str]) -> int:
     """Run a script as a runner does, with this tree's govcloud installed, and return its exit code."""
     path = f"{repository.parent}:{Path(sys.executable).parent}:/usr/bin:/bin"
-    known = {"PATH": path, "HOME": str(repository.parent), "LC_ALL": "C.UTF-8", **settings}
+    known = {"PATH": path, "HOME": str(repository.parent), "LC_ALL": "C.UTF-8", "PYTHONPATH": str(ROOT), **settings}
     words = ["bash", "-eo", "pipefail", "-c", script]
     done = subprocess.run(words, cwd=repository, env=known, capture_output=True, text=True, check=False, timeout=120)
     print(done.stdout, done.stderr)
@@ -80,7 +80,7 @@ def github(repository: Path) -> tuple[int, list[str]]:
     job = workflow["jobs"]["topology"]
     comments = repository.parent / "comments.json"
     if not comments.exists():
-        comments.write_text('{"1": "a comment of somebody"}', encoding="utf-8")
+        comments.write_text('{"1": "an unrelated comment"}', encoding="utf-8")
     gh = repository.parent / "gh"
     gh.write_text(GH.format(python=sys.executable, comments=str(comments)), encoding="utf-8")
     gh.chmod(0o755)
@@ -97,12 +97,12 @@ def github(repository: Path) -> tuple[int, list[str]]:
 
 
 class Notes(BaseHTTPRequestHandler):
-    """Stands for GitLab: keeps the notes of a merge request."""
+    """A fake GitLab API that stores the notes of a merge request."""
 
     kept: dict[int, str]
 
     def log_message(self, *_: Any) -> None:
-        """Say nothing."""
+        """Suppress the request log."""
 
     def do_GET(self) -> None:
         self.answer([{"id": number, "body": body} for number, body in self.kept.items()])
@@ -127,7 +127,7 @@ class Notes(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def notes() -> Iterator[ThreadingHTTPServer]:
-    Notes.kept = {1: "a comment of somebody"}
+    Notes.kept = {1: "an unrelated comment"}
     with ThreadingHTTPServer(("127.0.0.1", 0), Notes) as server:
         Thread(target=server.serve_forever, daemon=True).start()
         yield server
@@ -135,7 +135,7 @@ def notes() -> Iterator[ThreadingHTTPServer]:
 
 
 def gitlab(repository: Path, notes: ThreadingHTTPServer) -> tuple[int, list[str]]:
-    """Run the job on the branch, then what follows in any case, and return the exit code and all comments."""
+    """Run the job on the branch, then its after_script, and return the exit code and all comments."""
     job = yaml.safe_load((PIPELINES / "gitlab.yaml").read_text(encoding="utf-8"))["govcloud"]
     base = subprocess.check_output(["git", "merge-base", "main", "change"], cwd=repository, text=True, timeout=30)
     given = {
@@ -156,7 +156,7 @@ def gitlab(repository: Path, notes: ThreadingHTTPServer) -> tuple[int, list[str]
 def test_pipeline_passes_a_harmless_change_and_fails_a_harmful_one(
     host: str, repository: Path, notes: ThreadingHTTPServer
 ) -> None:
-    """The warning that was there before fails nobody; the one comment of the request is brought up to date."""
+    """An existing warning does not fail the pipeline, and a second run updates the same comment."""
     commit(repository, HARMLESS)
     code, comments = github(repository) if host == "github" else gitlab(repository, notes)
     assert code == 0
@@ -167,15 +167,15 @@ def test_pipeline_passes_a_harmless_change_and_fails_a_harmful_one(
     commit(repository, HARMFUL)
     code, comments = github(repository) if host == "github" else gitlab(repository, notes)
     assert code == 1
-    assert comments[0] == "a comment of somebody"
+    assert comments[0] == "an unrelated comment"
     assert len(comments) == 2
-    assert "❌ **this change breaks what a tier promises**" in comments[1]
+    assert "❌ **this change would violate a tier's objectives**" in comments[1]
     assert "portal" in comments[1]
 
 
 @pytest.mark.slow
 def test_hooks_of_pre_commit_judge_a_commit(repository: Path) -> None:
-    """The real program refuses the commit that harms, and does not start for one that touches no topology."""
+    """The real pre-commit accepts a commit that leaves the topology unchanged and rejects a harmful one."""
     program = shutil.which("pre-commit")
     if program is None:
         pytest.skip("no pre-commit on PATH: pip install pre-commit")
@@ -185,10 +185,10 @@ def test_hooks_of_pre_commit_judge_a_commit(repository: Path) -> None:
     config = {"repos": [{"repo": "local", "hooks": [hook | given for hook in hooks]}]}
     (repository / ".pre-commit-config.yaml").write_text(yaml.safe_dump(config), encoding="utf-8")
     git(repository, "add", "-A")
-    settings = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+    settings = {**os.environ, "PYTHONPATH": str(ROOT), "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
 
     def committed() -> tuple[int, str]:
-        words = ["git", *WHO, "commit", "-a", "-m", "change"]
+        words = ["git", *GIT_IDENTITY, "commit", "-a", "-m", "change"]
         done = subprocess.run(
             words, cwd=repository, env=settings, capture_output=True, text=True, check=False, timeout=120
         )
@@ -200,4 +200,4 @@ def test_hooks_of_pre_commit_judge_a_commit(repository: Path) -> None:
     path.write_text(path.read_text(encoding="utf-8").replace(*HARMFUL), encoding="utf-8")
     code, told = committed()
     assert code == 1
-    assert "this change breaks what a tier promises" in told
+    assert "this change would violate a tier's objectives" in told
