@@ -85,7 +85,9 @@ def call_parallel(calls: Mapping[Key, Callable[[], Value]], timeout_s: float) ->
     # Each value is wrapped in a tuple, so that an error which a call returns is not mistaken for one that it raised.
     results = BackgroundCalls({key: partial(_call_into_tuple, call) for key, call in calls.items()}).collect(timeout_s)
     timed_out = Unknown(Text(f"no response within {timeout_s:g} s", f"{timeout_s:g} 秒内没有应答"))
-    outcomes = {key: convert_failure(results.get(key, timed_out)) for key in calls}
+    outcomes: dict[Key, tuple[Value] | Unknown] = dict.fromkeys(calls, timed_out)
+    for key, result in results.items():
+        outcomes[key] = _describe_failure(result) if isinstance(result, Exception) else result
     return {key: outcome[0] if isinstance(outcome, tuple) else outcome for key, outcome in outcomes.items()}
 
 
@@ -95,11 +97,13 @@ def _call_into_tuple(call: Callable[[], Value]) -> tuple[Value]:
 
 def convert_failure(result: Value | Exception) -> Value | Unknown:
     """Return a call's result unchanged, or Unknown with the reason if it is an exception."""
-    if isinstance(result, GovcloudError):
-        return Unknown(result.what, isinstance(result, NoAnswer) and result.is_refused)
-    if isinstance(result, Exception):
-        return Unknown(describe_unexpected(result))
-    return result
+    return _describe_failure(result) if isinstance(result, Exception) else result
+
+
+def _describe_failure(error: Exception) -> Unknown:
+    if isinstance(error, GovcloudError):
+        return Unknown(error.what, isinstance(error, NoAnswer) and error.is_refused)
+    return Unknown(describe_unexpected(error))
 
 
 def describe_unexpected(error: Exception) -> Text:

@@ -1,4 +1,4 @@
-"""What the documentation shows is what the tool does."""
+"""The documentation matches the tool: help texts, command lines, links, settings and exit codes."""
 
 from __future__ import annotations
 
@@ -12,18 +12,27 @@ from typer.main import get_command
 import cli
 import failures
 from tests.docs.pages import examples, pages, real_helps, shown_help
-from tests.house.sources import ROOT, modules, tracked
+from tests.house.sources import ROOT, modules
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 SETTING = re.compile(r"\bGOVCLOUD_[A-Z_]+\b")
 LINK = re.compile(r"\]\((?!https?:|#|mailto:)([^)#\s]+)")
-PACKAGES = ("topology", "stacks", "lab")
+ANCHOR_LINK = re.compile(r"\]\(([\w./-]*\.md|)#([^)\s]+)\)")
+SOURCE_PATH = re.compile(
+    r"`((?:govcloud|topology|stacks|inventories|playbooks|health|dr_drills|operations|lab|commands|tests)/[\w/]+\.py)`"
+)
 
 
 def text_of(page: Path) -> str:
     return page.read_text(encoding="utf-8")
+
+
+def list_anchors(page: Path) -> set[str]:
+    """Return the anchors of a page's headings, as GitHub derives them."""
+    headings = re.findall(r"^#+ (.+)$", text_of(page), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
 def commands() -> set[str]:
@@ -35,7 +44,7 @@ def commands() -> set[str]:
 
 
 def parse(line: str) -> None:
-    """Parse a command line without running it; raise what a user would be told."""
+    """Parse a command line without running it; raise the usage error that a user would get."""
     entry, context, words = get_command(cli.app), None, shlex.split(line)
     while True:
         context = entry.make_context(words[0], words[1:], parent=context)
@@ -75,8 +84,8 @@ def test_command_line_with_fault_is_refused(line: str) -> None:
 
 
 @pytest.mark.parametrize("page", pages(), ids=lambda page: page.stem)
-def test_links_in_page_lead_somewhere(page: Path) -> None:
-    """Every link to a file of this tree has a file at its end."""
+def test_links_in_page_have_a_target(page: Path) -> None:
+    """Every relative link points to an existing file."""
     missing = [link for link in LINK.findall(text_of(page)) if not (page.parent / link).exists()]
 
     assert missing == []
@@ -92,20 +101,46 @@ def test_settings_in_code_are_in_operations_page() -> None:
 def test_exit_codes_in_operations_page_are_those_of_failures() -> None:
     """The table of exit codes names every failure with its code."""
     rows = re.findall(r"^\| (\d+) \| ([\w, `]+) \|", text_of(ROOT / "docs" / "operations.md"), re.MULTILINE)
-    told = {name.strip(" `"): int(code) for code, names in rows for name in names.split(",") if name.strip(" `-")}
+    documented = {name.strip(" `"): int(code) for code, names in rows for name in names.split(",") if name.strip(" `-")}
     kinds = {
         name: kind.exit_code
         for name, kind in vars(failures).items()
         if isinstance(kind, type) and issubclass(kind, failures.GovcloudError) and kind is not failures.GovcloudError
     }
 
-    assert told == kinds
+    assert documented == kinds
 
 
-@pytest.mark.parametrize("package", PACKAGES)
-def test_package_with_code_has_its_page(package: str) -> None:
-    """Each package that holds code has a page of its name, linked from the index."""
-    index = text_of(ROOT / "docs" / "index.md")
+def test_index_links_to_every_page() -> None:
+    """No page can be found only by listing the directory."""
+    linked = {(ROOT / "docs" / link).resolve() for link in LINK.findall(text_of(ROOT / "docs" / "index.md"))}
 
-    assert any(source.package == package for source in tracked())
-    assert f"({package}" in index
+    assert {page.name for page in set(pages()) - linked} == {"README.md", "index.md"}
+
+
+@pytest.mark.parametrize("page", pages(), ids=lambda page: page.stem)
+def test_links_to_headings_have_a_target(page: Path) -> None:
+    """A renamed heading does not leave a link that opens the top of the page."""
+    links = ANCHOR_LINK.findall(text_of(page))
+    missing = [
+        f"{file}#{name}" for file, name in links if name not in list_anchors(page.parent / file if file else page)
+    ]
+
+    assert missing == []
+
+
+@pytest.mark.parametrize("page", pages(), ids=lambda page: page.stem)
+def test_source_files_named_in_page_exist(page: Path) -> None:
+    """A path in backticks is a file of this repository. `K` is the placeholder for a service kind."""
+    paths = SOURCE_PATH.findall(text_of(page))
+
+    assert [path for path in paths if "/K." not in path and not (ROOT / path).exists()] == []
+
+
+def test_python_api_example_runs(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    """The example loads Quanzhou."""
+    (example,) = re.findall(r"```python\n(.*?)```", text_of(ROOT / "docs" / "python-api.md"), re.DOTALL)
+    monkeypatch.chdir(ROOT)
+    exec(example, {})
+
+    assert capsys.readouterr().out.startswith("quanzhou ['anxi', 'changle', 'donghai']")

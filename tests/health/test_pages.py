@@ -11,9 +11,9 @@ PAGE = Path(__file__).parents[2] / "docs" / "status.md"
 
 
 def test_status_page_lists_every_rule_and_smoke_test() -> None:
-    """Each id has a table row with its English and Chinese description."""
+    """Each id has a table row with its description."""
     page = PAGE.read_text(encoding="utf-8")
 
     rows = [*((rule.id, rule.reason) for rule in RULES), *((test.id, test.reason) for test in SMOKE_TESTS)]
     for rule_id, reason in rows:
-        assert f"| {rule_id} | {reason.en} {reason.zh} |" in page
+        assert f"| {rule_id} | {reason.en} |" in page

@@ -31,6 +31,7 @@ from topology.model import Zone
 
 pytestmark = [
     pytest.mark.lab,
+    pytest.mark.lab_internals,
     # openstacksdk warns of what openstacksdk itself still does.
     pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK50Warning"),
     pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK60Warning"),

@@ -13,7 +13,7 @@ from lab.openstack.template import openstack_environment
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 
-pytestmark = LAB
+pytestmark = [*LAB, pytest.mark.lab_internals]
 
 REPLACED = """
 import inspect, json

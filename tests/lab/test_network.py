@@ -33,7 +33,7 @@ from tests.lab.echo import echo
 from tests.lab.network_lab import SLOT, NetworkOnlyLab, network_only_lab, topology
 from tests.lab.wires import answers, devices, eventually, ip, latency, silent
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.lab, pytest.mark.lab_internals, pytest.mark.timeout(120)]
 
 ROOM_MS = 35.0
 """How much later than declared an echo may be on a machine that does other things too."""

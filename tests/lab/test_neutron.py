@@ -16,7 +16,7 @@ from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 from tests.lab.wires import answers, devices, eventually, ip, latency, plug, silent, sync
 
-pytestmark = [*LAB, pytest.mark.timeout(240)]
+pytestmark = [*LAB, pytest.mark.lab_internals, pytest.mark.timeout(240)]
 
 INNER, OUTER = "10.80.1", "172.30.0"
 

@@ -12,7 +12,7 @@ import pytest
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 
-pytestmark = LAB
+pytestmark = [*LAB, pytest.mark.lab_internals]
 Document = dict[str, Any]
 
 

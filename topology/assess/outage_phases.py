@@ -55,11 +55,11 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     ),
     TAKE_OVER: PhaseDescription(
         Text("the standby acquires the lease and is promoted", "备库取得租约并提升为主库"),
-        Text("measured (docs/benchmarks.md, n=20)", "实测（docs/drills.md，20 次）"),
+        Text("measured (docs/benchmarks.md, n=20)", "实测（docs/benchmarks.md，20 次）"),
     ),
     STANDBY_LOSS: PhaseDescription(
         Text("commits wait until the failed synchronous standby is dropped", "提交等待，直至剔除失效的同步备库"),
-        Text("measured (docs/benchmarks.md, city-partition, n=3)", "实测（docs/drills.md，city-partition，3 次）"),
+        Text("measured (docs/benchmarks.md, city-partition, n=3)", "实测（docs/benchmarks.md，city-partition，3 次）"),
     ),
     DNS_UPDATE: PhaseDescription(
         Text(
@@ -69,7 +69,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
         Text("the DNS TTL plus the 1 s health check interval", "DNS 的 TTL，加上 1 秒的健康检查间隔"),
     ),
 }
-_STEP_SOURCE = Text("the planner's step durations (docs/benchmarks.md)", "规划器的步骤时长（docs/drills.md）")
+_STEP_SOURCE = Text("the planner's step durations (docs/drill-reference.md)", "规划器的步骤时长（docs/drill-reference.md）")
 _RULES = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
 
 

@@ -283,7 +283,8 @@ def _find_low_bandwidth_links(context: ReviewContext) -> Iterator[Problem]:
         hours = replicated * GIB_TO_MBIT / link.bandwidth_mbps / 3600
         if hours > MAX_REBUILD_HOURS:
             message = Text(
-                f"rebuilding {replicated:,} GiB of replicas at {link.bandwidth_mbps} Mbit/s takes {hours / 24:.0f} days",
+                f"rebuilding {replicated:,} GiB of replicas at {link.bandwidth_mbps} Mbit/s "
+ f"takes {hours / 24:.0f} days",
                 f"{link.bandwidth_mbps} Mbit/s 重建 {replicated:,} GiB 副本约需 {hours / 24:.0f} 天",
             )
             fix = Text("correct the value, or increase the link's bandwidth", "请更正数值，或扩容线路")

@@ -32,7 +32,7 @@ from tests.lab.login import Operator, host_keys, wait_until
 from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.test_lab import traces
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.lab, pytest.mark.lab_internals, pytest.mark.timeout(900)]
 
 ADDRESS = "10.96.7.10"
 CLOUD = "hostyard"

@@ -8,6 +8,7 @@ from itertools import cycle, pairwise
 from threading import Event, Thread
 from typing import Self
 
+from inventories.components import Component
 from govcloud.parallel import NoAnswer
 from health.probes.application import look_up_receipt, submit_form
 from health.probes.credentials import ProbeCredentials
