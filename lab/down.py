@@ -5,9 +5,9 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import time
 from pathlib import Path
 
+from govcloud.polling import wait_until
 from lab import check, clouds
 from lab.commands import run_command
 from lab.hosts import cgroups, disks
@@ -59,9 +59,9 @@ def _stop_databases(layout: LabLayout) -> None:
     for pid in pids:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGTERM)
-    end = time.monotonic() + SHUTDOWN_GRACE_S
-    while any(lock_holder(data_lock(data)) for data in layout.sites.glob("*/db")) and time.monotonic() < end:
-        time.sleep(0.05)
+    wait_until(
+        lambda: not any(lock_holder(data_lock(data)) for data in layout.sites.glob("*/db")), SHUTDOWN_GRACE_S, 0.05
+    )
 
 
 def _kill_all(layout: LabLayout) -> None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
 from govcloud.errors import GateRefused
+from govcloud.polling import poll
 from govcloud.text import Text
 from lab.processes import lock_holder
 
@@ -22,15 +22,12 @@ def file_lock(path: Path, seconds: float = 0.0) -> Iterator[None]:
     The holder may delete the file; a waiting process then locks the newly created one.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
-    end = time.monotonic() + seconds
-    while True:
+    for _ in poll(seconds, 0.1):
         with path.open("a+b") as file:
             if _try_lock(file, path):
                 yield
                 return
-        if time.monotonic() >= end:
-            raise _lock_held_error(path)
-        time.sleep(0.1)
+    raise _lock_held_error(path)
 
 
 def _try_lock(file: BinaryIO, path: Path) -> bool:

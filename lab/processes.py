@@ -11,6 +11,8 @@ import time
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
+from govcloud.polling import wait_until
+
 FLOCK = "@hhqqi4x"  # struct flock: type, whence, start, length, pid
 PROC = Path("/proc")
 ROOT = Path("/")
@@ -112,6 +114,4 @@ def kill_processes(targets: Collection[int], *, seconds: float = 5.0) -> None:
     for pid in targets:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
-    end = time.monotonic() + seconds
-    while any(is_alive(pid) for pid in targets) and time.monotonic() < end:
-        time.sleep(0.02)
+    wait_until(lambda: not any(is_alive(pid) for pid in targets), seconds, 0.02)

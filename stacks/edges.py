@@ -2,11 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
+
 from stacks import names
 from stacks.inputs import EdgeNetworkInput, NetworkInput, ProvidedEdge
-from stacks.vlans import edge_vlans
 from topology.addressing.addresses import AddressPlan, edge_gateway, edge_pool
+from topology.addressing.server_slots import find_free_slot
 from topology.model import Cloud, External
+
+FIRST_VLAN, LAST_VLAN = 100, 3900
+"""The VLAN range that a site's physical network `public` must offer. Lower ids are often used by the site itself."""
+
+
+def edge_vlans(cloud: str, zones: Iterable[str]) -> Mapping[str, int]:
+    """Return the VLAN of each edge zone. Collisions between clouds on one OpenStack are rare, and are rejected."""
+    taken: dict[int, str] = {}
+    for zone in zones:
+        taken[find_free_slot(f"{cloud}/{zone}", LAST_VLAN - FIRST_VLAN + 1, taken)] = zone
+    return {zone: FIRST_VLAN + number for number, zone in taken.items()}
 
 
 def external_networks(

@@ -11,11 +11,12 @@ from dr_drills.drills.monitor import SiteObservers
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.run_log import RunLog
-from dr_drills.failover.detection.site_loss import REQUIRED_OBSERVERS, ObserverReport, is_site_lost
+from dr_drills.failover.detection.site_loss import ObserverReport, is_site_lost
 from dr_drills.time_source import TimeSource
 from dr_drills.workloads.waiting import ClientWaiter
 from govcloud.errors import GateRefused
 from govcloud.text import Text
+from topology.derived.timings import REQUIRED_OBSERVERS
 from topology.planning.cluster_state import Tristate
 from topology.planning.steps import PlanKind
 

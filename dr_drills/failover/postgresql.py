@@ -22,8 +22,7 @@ from dr_drills.failover.actions import (
     write,
 )
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.hosts.fencer import SiteFencer
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network
 
 from stacks import duties
+from stacks.edges import edge_vlans
 from stacks.inputs import DepartmentInputs, FlavorInput, FoundationInputs, NetworkInput
 from stacks.names import zone_network
 from stacks.rollout.records import BuildRecord, BuildResult
 from stacks.shards import Shard
-from stacks.vlans import edge_vlans
 from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud, External, Image, RoleName, Site
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import os
-import time
 from collections.abc import Iterator
 from pathlib import Path
+
+from govcloud.polling import wait_until
 
 CGROUP_ROOT = Path("/sys/fs/cgroup")
 IS_CGROUP_V2_ONLY = (CGROUP_ROOT / "cgroup.controllers").exists()
@@ -70,12 +71,7 @@ def kill(name: str, seconds: float = 5.0) -> bool:
 
 def wait_until_empty(name: str, seconds: float) -> bool:
     """Wait until the cgroup is empty; return False if it is not after `seconds`."""
-    end = time.monotonic() + seconds
-    while is_populated(name):
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.02)
-    return True
+    return bool(wait_until(lambda: not is_populated(name), seconds, 0.02))
 
 
 def freeze(name: str, *, frozen: bool) -> None:

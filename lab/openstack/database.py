@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import subprocess
-import time
 from pathlib import Path
 
 from govcloud.errors import OutsideFailed
+from govcloud.polling import poll
 from govcloud.text import Text
 from lab.commands import COMMAND_TIMEOUT_S, run_command
 from lab.processes import lock_holder
@@ -82,8 +82,7 @@ def start_mariadb(data: Path, socket: Path, log: Path, namespace: str | None = N
 
 def wait_for_mariadb(data: Path, socket: Path, log: Path) -> None:
     """Wait until MariaDB accepts queries; on timeout raise OutsideFailed, which names the log file."""
-    end = time.monotonic() + START_TIMEOUT_S
-    while time.monotonic() < end:
+    for _ in poll(START_TIMEOUT_S, 0.05):
         if socket.exists():
             try:
                 run_sql(socket, "select 1")
@@ -91,7 +90,6 @@ def wait_for_mariadb(data: Path, socket: Path, log: Path) -> None:
                 pass
             else:
                 return
-        time.sleep(0.05)
     raise OutsideFailed(
         Text(f"MariaDB did not start within {START_TIMEOUT_S:.0f} s", f"MariaDB 在 {START_TIMEOUT_S:.0f} 秒内没有启动"),
         code="lab-database-start-timeout",

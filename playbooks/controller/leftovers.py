@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 import signal
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from govcloud.polling import poll
 from inventories.runtime import remove_directory
 
 RUN_FOLDER_VARIABLE = "RUN_FOLDER_OF_ANSIBLE"
@@ -29,13 +29,14 @@ def clear_leftovers(folder: Path) -> None:
 
 def clean_up_run(run: Path) -> None:
     """Kill the processes of one run and remove its folder."""
-    until, empty = time.monotonic() + KILL_TIMEOUT_S, 0
-    while empty < EMPTY_SCANS_REQUIRED and time.monotonic() < until:
+    empty = 0
+    for _ in poll(KILL_TIMEOUT_S, 0.05):
         found = tuple(find_run_processes(run))
         for pid in found:
             _kill(pid)
         empty = 0 if found else empty + 1
-        time.sleep(0.05)
+        if empty >= EMPTY_SCANS_REQUIRED:
+            break
     remove_directory(run)
 
 

@@ -1,12 +1,18 @@
-"""Detects drift between a cloud object and its resource in the stack's state."""
+"""Detects drift between cloud objects and a stack's state, and refreshes the state to match them."""
 
 from __future__ import annotations
 
+import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from stacks.engine.deployment import Resource
-from stacks.engine.provider import Properties
-from stacks.engine.providers import ProviderConnection
+from govcloud.errors import GovcloudError
+from stacks.engine.deletes import owns_cloud_object
+from stacks.engine.deployment import Resource, utc_timestamp
+from stacks.engine.events import Op, ResourceChange
+from stacks.engine.provider import ApiRejected, Properties, ResponseLost, Unsupported
+from stacks.engine.providers import ProviderConnection, ProviderRegistry
+from stacks.engine.record import ResourceError, ResourceSkipped, RunRecord, make_change
 from stacks.engine.values import has_secret, mark_secret, mark_secret_outputs, reveal_secrets
 
 
@@ -47,3 +53,44 @@ def _find_drifted_inputs(
     return {
         key: mark_secret(actual[key]) if has_secret(inputs[key]) else actual[key] for key in changed if key in actual
     }
+
+
+class StackRefresher:
+    """Reads every object of a stack, removes missing ones from the state and records drift."""
+
+    def __init__(self, record: RunRecord, providers: ProviderRegistry) -> None:
+        self._record, self._providers = record, providers
+
+    def run(self) -> None:
+        resources = [resource for resource in self._record.state.live.values() if owns_cloud_object(resource)]
+        with ThreadPoolExecutor(self._record.request.parallel, "refresh") as pool:
+            list(pool.map(self._try_refresh, resources))
+
+    def _try_refresh(self, sealed: Resource) -> None:
+        started = time.monotonic()
+        try:
+            self._record.check_cancel()
+            change = self._refresh_resource(self._record.state.secrets.decrypt(sealed))
+        except ResourceSkipped:
+            return
+        except (ResourceError, ApiRejected, ResponseLost, Unsupported) as err:
+            self._record.report_failure(
+                make_change(Op.READ, sealed), str(err), seconds=time.monotonic() - started, cause=err
+            )
+        except GovcloudError as err:
+            self._record.report_failure(make_change(Op.READ, sealed), err.say("en"), cause=err)
+        else:
+            self._record.report_done(change, time.monotonic() - started)
+
+    def _refresh_resource(self, resource: Resource) -> ResourceChange:
+        seen, state = (
+            observe_resource(self._providers.get_connection(resource["provider"]), resource),
+            self._record.state,
+        )
+        if seen is None:
+            state.record_deleted(resource)
+            return make_change(Op.FORGET, resource)
+        if not seen.keys:
+            return make_change(Op.SAME, resource)
+        state.put({**seen.resource, "modified": utc_timestamp()}, sync=False)
+        return ResourceChange(Op.UPDATE, resource["urn"], resource["type"], resource["id"], seen.keys)

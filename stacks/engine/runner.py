@@ -9,13 +9,13 @@ from govcloud.errors import GovcloudError, OutsideFailed
 from stacks.engine.adopt import AdoptExecutor
 from stacks.engine.deletes import ResourceDeleter
 from stacks.engine.deployment import utc_timestamp
+from stacks.engine.drift import StackRefresher
 from stacks.engine.events import Op, ResourceChange, RunOutcome
 from stacks.engine.executors import ApplyExecutor, PreviewExecutor, TaskExecutor
 from stacks.engine.monitor import AlreadyReported, ResourceMonitor
 from stacks.engine.providers import ProviderRegistry
 from stacks.engine.record import LOG, RunRecord
 from stacks.engine.recovery import IntentRecovery
-from stacks.engine.refresh import StackRefresher
 from stacks.engine.request import RunRequest
 from stacks.engine.sdk import run_program
 from stacks.engine.state import StackState

@@ -10,10 +10,11 @@ import pytest
 
 import cli
 from commands.registration import run_cli
-from dr_drills.evidence.journal.file import HEAD, JOURNAL
+from dr_drills.evidence.journal.file import HEAD
 from dr_drills.evidence.journal.head_archive import HeadArchive
 from dr_drills.evidence.journal.head_replicator import put_head
 from dr_drills.evidence.journal.heads import read_head
+from dr_drills.evidence.journal.local import JOURNAL
 from tests.dr_drills.evidence.report.folders import good_run
 from tests.dr_drills.evidence.report.runs import measured
 

@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 import openstack
+import pytest
 
 from lab.commands import run_command
 from lab.openstack.install import venv_path

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 import topology
-from stacks.vlans import edge_vlans
+from stacks.edges import edge_vlans
 from tests.lab import census, town
 from tests.lab.command import CommandResult, Govcloud
 from tests.lab.conftest import TestCity

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stacks.vlans import FIRST_VLAN, LAST_VLAN, edge_vlans
+from stacks.edges import FIRST_VLAN, LAST_VLAN, edge_vlans
 from topology.addressing.server_slots import find_free_slot
 
 names = st.from_regex(r"[a-z][a-z0-9-]{0,20}", fullmatch=True)

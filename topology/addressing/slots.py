@@ -211,7 +211,7 @@ def _too_small_finding(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Find
     else:
         what = Text(
             f"{zone.cidr} fits {max_departments} departments ({per} each, 8 site blocks), "
- f"but there are {len(cloud.departments)}",
+            f"but there are {len(cloud.departments)}",
             f"{zone.cidr} 每个中心只能容纳 {max_departments} 个部门（每个 {per}），现有 {len(cloud.departments)} 个",
         )
     fix = Text(f"widen cidr to /{prefix} or larger", f"请将 cidr 扩大到 /{prefix} 或更大")

@@ -69,7 +69,9 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
         Text("the DNS TTL plus the 1 s health check interval", "DNS 的 TTL，加上 1 秒的健康检查间隔"),
     ),
 }
-_STEP_SOURCE = Text("the planner's step durations (docs/drill-reference.md)", "规划器的步骤时长（docs/drill-reference.md）")
+_STEP_SOURCE = Text(
+    "the planner's step durations (docs/drill-reference.md)", "规划器的步骤时长（docs/drill-reference.md）"
+)
 _RULES = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
 
 

@@ -16,7 +16,7 @@ from topology.assess.evidence import DrillEvidence, find_last_passed_drill
 from topology.assess.grading import Grade
 from topology.standards import gbt22239, recovery_levels
 from topology.standards.levels import LossScope, RequirementResult, TierLevel, evaluate_gbt22239, grade_tiers
-from topology.standards.source import StandardSource
+from topology.standards.requirement import StandardSource
 
 DRILL_TARGET_BY_LOSS = {LossScope.SITE: "site", LossScope.CITY: "active-sites"}
 """For each scope of loss, the component that a drill must fail to count as evidence."""

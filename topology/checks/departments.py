@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import Path, ValidationRule
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud
 
 # A host name has at most 63 characters, of which a dash and a two-digit server number take three.

@@ -6,8 +6,7 @@ from collections.abc import Iterator
 from zoneinfo import available_timezones
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import ValidationRule
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.language.suggestions import suggest_value
 from topology.language.time_zones import find_time_zone

@@ -7,8 +7,7 @@ from ipaddress import IPv4Address, IPv4Network
 
 from govcloud.text import Text
 from topology.addressing.addresses import AddressRange, edge_gateway, edge_pool
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import Path, ValidationRule, format_path
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule, format_path
 from topology.model import Cloud, External
 
 

@@ -6,8 +6,7 @@ from collections.abc import Iterator
 from pathlib import PurePosixPath
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import Path, ValidationRule
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud, FlavorSize, Image
 
 

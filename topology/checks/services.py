@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
 from topology.derived.service_kind import ServiceDependency
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import ValidationRule
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud
 
 

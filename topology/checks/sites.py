@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import ValidationRule
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud, SiteRole
 
 MAX_POWER_OFF_TIMEOUT_S = 120

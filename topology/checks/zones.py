@@ -8,8 +8,7 @@ from ipaddress import IPv4Network
 from govcloud.text import Text
 from topology.addressing.slots import AddressLedger, find_allocation_errors
 from topology.checks.provider import list_external_networks, list_floating_pools
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import Path, ValidationRule
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud
 
 LINK_NETWORK = IPv4Network("198.18.0.0/15")

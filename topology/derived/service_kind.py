@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from topology.assess.failure_models import FailureModel
     from topology.assess.failure_state import ServerSlot
     from topology.assess.hosts import HostGroup
-    from topology.diagnostics.check import TopologyCheck
+    from topology.diagnostics.rules import TopologyCheck
     from topology.model import Cloud
     from topology.review.context import ReviewRule
 

@@ -1,11 +1,14 @@
-"""Validation rules, each with an ID and a rationale, and helpers to format their findings."""
+"""Validation rules, each with an ID and a rationale, and the checks that find their violations."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding, Place, Severity
+from topology.model import Cloud
 
 # Validation stops at this many findings, which bounds the cost of a malicious file.
 MAX_FINDINGS = 1000
@@ -42,3 +45,23 @@ def format_value(value: object) -> str:
     """Format a value for a message in YAML notation: at most 60 characters, all printable."""
     text = _YAML_LITERALS.get(repr(value), repr(value))
     return text if len(text) <= 60 else f"{text[:57]}..."
+
+
+class Problem(NamedTuple):
+    """One violation of a rule: its topology path, a message and a suggested fix."""
+
+    path: Path
+    message: Text
+    fix: Text
+
+
+@dataclass(frozen=True)
+class TopologyCheck:
+    """A topology rule and the function that yields its violations. `run` does no I/O and never raises.
+
+    A check with `needs_all` runs only on a fully valid cloud; otherwise it would report dropped entries as missing.
+    """
+
+    rule: ValidationRule
+    run: Callable[[Cloud], Iterator[Problem]]
+    needs_all: bool = False

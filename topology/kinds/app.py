@@ -11,7 +11,7 @@ from topology.assess.hosts import HostGroup, get_full_placement, get_placement, 
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import MANAGEMENT, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import DNS_CHECK_SECONDS
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.kinds.postgresql import build_database_model
 from topology.model import Cloud, SiteRole
 from topology.review.context import ReviewContext, error_rule, warning_rule

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import ANY, MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.language.values import duration
 from topology.model import Cloud
 from topology.review.context import ReviewContext, warning_rule

@@ -11,7 +11,7 @@ from topology.assess.hosts import HostGroup, get_full_placement, group_hosts
 from topology.derived.distances import round_trips
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
 from topology.derived.timings import MAX_ELECTION_MS, compute_etcd_timings
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.model import Cloud, Service
 from topology.review.context import ReviewContext, error_rule, warning_rule
 

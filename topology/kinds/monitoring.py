@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.service_kind import MANAGEMENT, SERVICE, TENANTS, KindIngressRule, ServiceKindSpec
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.model import Cloud
 from topology.review.context import ReviewContext, warning_rule
 

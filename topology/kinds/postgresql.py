@@ -12,8 +12,7 @@ from topology.assess.hosts import HostGroup, get_full_placement, get_placement, 
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import MIN_RTO, MIN_TTL, SAFE_RTO, compute_patroni_timings
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import ValidationRule
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.language.postgresql_parameters import PARAMETER_CHECKS
 from topology.language.values import duration
 from topology.model import Cloud, SiteRole

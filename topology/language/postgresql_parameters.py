@@ -6,8 +6,7 @@ import re
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem, TopologyCheck
-from topology.diagnostics.rules import ValidationRule
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud, Service
 
 RESERVED_CONNECTIONS = 10

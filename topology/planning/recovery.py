@@ -102,8 +102,8 @@ def _fill_site_names(template: Text, state: ClusterState) -> Text:
     unreachable = [name for name, site in state.sites.items() if site.reached is not Tristate.YES]
     names = {"leader": state.holder, "forced": state.forced, "dr": state.dr or "-"}
     return Text(
-        template.en.format(dark=" and ".join(unreachable) or "-", **names),
-        template.zh.format(dark="、".join(unreachable) or "-", **names),
+        template.en.format(sites=" and ".join(unreachable) or "-", **names),
+        template.zh.format(sites="、".join(unreachable) or "-", **names),
     )
 
 
@@ -214,7 +214,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "dr-leads-alone",
         _dr_has_primary,
-        Text("the primary is at {dr}; {dark} cannot be reached", "主库位于 {dr}；无法连接 {dark}"),
+        Text("the primary is at {dr}; {sites} cannot be reached", "主库位于 {dr}；无法连接 {sites}"),
         _BY_DR,
     ),
     DiagnosisRule(
@@ -239,7 +239,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "survivor-alone",
         lambda state: state.forced != NO_SITE,
-        Text("{forced} took over alone; {dark} cannot be reached", "{forced} 已独自接管；无法连接 {dark}"),
+        Text("{forced} took over alone; {sites} cannot be reached", "{forced} 已独自接管；无法连接 {sites}"),
         _NO_REDUNDANCY,
     ),
     DiagnosisRule(
@@ -267,7 +267,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "site-lost",
         lambda state: _city_has_primary(state) and not _are_reachable(state, *state.city),
-        Text("the primary is at {leader}; {dark} cannot be reached", "主库位于 {leader}；无法连接 {dark}"),
+        Text("the primary is at {leader}; {sites} cannot be reached", "主库位于 {leader}；无法连接 {sites}"),
         _NO_REDUNDANCY,
     ),
     DiagnosisRule(
@@ -300,7 +300,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "city-lost",
         lambda state: not any(_are_reachable(state, site) for site in state.city),
-        Text("all city sites are unreachable: {dark}", "无法连接同城所有中心：{dark}"),
+        Text("all city sites are unreachable: {sites}", "无法连接同城所有中心：{sites}"),
         _INTERRUPTED,
         ((PlanKind.CITY_FAILOVER, _dr_failover_contexts),),
     ),
@@ -320,7 +320,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "primary-lost",
         lambda state: state.quorum is Tristate.YES,
-        Text("there is no primary; {dark} cannot be reached", "没有主库；无法连接 {dark}"),
+        Text("there is no primary; {sites} cannot be reached", "没有主库；无法连接 {sites}"),
         _INTERRUPTED,
         ((PlanKind.FAILOVER, _city_failover_contexts), (PlanKind.RESTART, _restart_contexts)),
     ),
@@ -328,8 +328,8 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         "majority-lost",
         lambda _: True,
         Text(
-            "there is no primary, and etcd has lost its quorum; {dark} cannot be reached",
-            "没有主库，且失去仲裁多数派；无法连接 {dark}",
+            "there is no primary, and etcd has lost its quorum; {sites} cannot be reached",
+            "没有主库，且失去仲裁多数派；无法连接 {sites}",
         ),
         _INTERRUPTED,
         ((PlanKind.TAKEOVER, _takeover_contexts), (PlanKind.CITY_FAILOVER, _dr_failover_contexts)),

@@ -10,8 +10,7 @@ from govcloud.text import Text
 from topology.addressing.addresses import allocation_pool, edge_pool, fixed_range
 from topology.addressing.slots import SITE_BITS
 from topology.derived.service_kind import list_ingress_rules
-from topology.diagnostics.check import Problem
-from topology.diagnostics.rules import Path
+from topology.diagnostics.rules import Path, Problem
 from topology.model import Cloud, External
 from topology.review.context import ReviewContext, ServerSet, error_rule, sum_resources, warning_rule
 

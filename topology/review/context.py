@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
-from topology.diagnostics.check import Problem
 from topology.diagnostics.findings import Severity
-from topology.diagnostics.rules import Path, ValidationRule
+from topology.diagnostics.rules import Path, Problem, ValidationRule
 from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
 
 if TYPE_CHECKING:

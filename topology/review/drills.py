@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from itertools import islice, pairwise
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.language.time_zones import to_local_time
 from topology.language.values import duration

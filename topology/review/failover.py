@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.timings import MIN_RTO, SAFE_RTO, has_fast_failover
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.language.values import duration
 from topology.review.context import ReviewContext, warning_rule
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem
-from topology.diagnostics.rules import Path
+from topology.diagnostics.rules import Path, Problem
 from topology.model import Opening
 from topology.review.context import ReviewContext, warning_rule
 

@@ -9,8 +9,7 @@ from itertools import combinations, islice
 
 from govcloud.text import Text
 from topology.derived.service_kind import get_kind_spec
-from topology.diagnostics.check import Problem
-from topology.diagnostics.rules import Path
+from topology.diagnostics.rules import Path, Problem
 from topology.kinds import SERVICE_KIND_NAMES
 from topology.language.suggestions import are_near_duplicates
 from topology.model import Cloud
@@ -284,7 +283,7 @@ def _find_low_bandwidth_links(context: ReviewContext) -> Iterator[Problem]:
         if hours > MAX_REBUILD_HOURS:
             message = Text(
                 f"rebuilding {replicated:,} GiB of replicas at {link.bandwidth_mbps} Mbit/s "
- f"takes {hours / 24:.0f} days",
+                f"takes {hours / 24:.0f} days",
                 f"{link.bandwidth_mbps} Mbit/s 重建 {replicated:,} GiB 副本约需 {hours / 24:.0f} 天",
             )
             fix = Text("correct the value, or increase the link's bandwidth", "请更正数值，或扩容线路")

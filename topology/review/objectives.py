@@ -7,7 +7,7 @@ from itertools import combinations
 
 from govcloud.text import Text
 from topology.derived.service_kind import get_kind_spec
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.language.values import duration
 from topology.model import Tier
 from topology.review.context import ReviewContext, warning_rule

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
-from topology.diagnostics.check import Problem
+from topology.diagnostics.rules import Problem
 from topology.model import Cloud, DutyName, Party
 from topology.review.context import ReviewContext, warning_rule
 

@@ -11,8 +11,7 @@ from topology.derived.backup_sites import explain_no_backup_site, find_backup_si
 from topology.derived.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
 from topology.derived.dependencies import list_dependencies
 from topology.derived.service_kind import get_kind_spec
-from topology.diagnostics.check import Problem
-from topology.diagnostics.rules import Path
+from topology.diagnostics.rules import Path, Problem
 from topology.language.values import duration
 from topology.model import Tier
 from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule

@@ -12,8 +12,7 @@ from topology.standards.recovery_levels import (
     REPRODUCED_TABLES_SOURCE,
     UNVERIFIED_SOURCE,
 )
-from topology.standards.requirement import RequirementTest, StandardRequirement
-from topology.standards.source import StandardSource
+from topology.standards.requirement import RequirementTest, StandardRequirement, StandardSource
 
 
 def _build_requirement(

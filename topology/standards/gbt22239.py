@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from govcloud.text import Text
 from topology.standards.criteria import fails_over_in_real_time, is_replicated, recovers_automatically
-from topology.standards.requirement import StandardRequirement
-from topology.standards.source import StandardSource
+from topology.standards.requirement import StandardRequirement, StandardSource
 
 STANDARD = "GB/T 22239"
 EDITION = "2019"

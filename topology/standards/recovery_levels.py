@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from govcloud.text import Text
-from topology.standards.source import StandardSource
+from topology.standards.requirement import StandardSource
 
 STANDARD = "GB/T 20988"
 CURRENT_EDITION = "2025"

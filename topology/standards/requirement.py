@@ -4,12 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.assess.grading import GradedOutcome
 from topology.assess.subjects import AssessedSubject
 from topology.planning.cluster_state import Tristate
-from topology.standards.source import StandardSource
+
+
+class StandardSource(NamedTuple):
+    """The source of a text. `at` is its URL, or empty if the text is widely quoted but no original was accessible."""
+
+    name: Text
+    at: str
+    official: bool = False
+
 
 RequirementTest = Callable[[AssessedSubject, GradedOutcome], Tristate]
 """Returns whether a subject meets a requirement, given its outcome after a loss."""

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event, EventKind, encode_events
-from dr_drills.evidence.journal.file import HEAD, JOURNAL
+from dr_drills.evidence.journal.file import HEAD
 from dr_drills.evidence.journal.heads import read_head, write_json_atomically, write_text_atomically
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import JournalFinding, JournalHead, read_intact_prefix, verify_journal
 from dr_drills.evidence.report import restores, signatures
 from dr_drills.evidence.report.assemble import build_drill_report

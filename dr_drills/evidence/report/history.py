@@ -1,17 +1,40 @@
-"""Reads past drill and restore reports from the state directory, for time estimates and compliance assessments."""
+"""Reads past drill and restore reports, to predict step durations and to support the assessment."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from statistics import median
+from typing import Any, NamedTuple
 
 from dr_drills.evidence.journal.event import JSON
-from dr_drills.evidence.report.predict import predict_step_durations
 from govcloud.home import StateDirectory
 from topology.assess.evidence import DrillEvidence
 from topology.assess.outage_phases import MeasuredDuration
+
+
+class StepDurationPrediction(NamedTuple):
+    """The median, shortest and longest duration of a step, in seconds, over `n` successful executions."""
+
+    seconds: float
+    n: int
+    shortest_s: float
+    longest_s: float
+
+
+def predict_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str, StepDurationPrediction]:
+    """Return a prediction for each rule id that has a successful step, even if that step's run later failed."""
+    durations: dict[str, list[float]] = {}
+    for document in documents:
+        for step in document.get("steps") or ():
+            if step.get("answer") == "yes" and step.get("measured_s") is not None:
+                durations.setdefault(str(step["rule"]), []).append(float(step["measured_s"]))
+    return {
+        rule: StepDurationPrediction(median(all_), len(all_), min(all_), max(all_))
+        for rule, all_ in sorted(durations.items())
+    }
+
 
 DRILLS_FOLDER, RESTORES_FOLDER = "drills", "restores"
 REPORT_FILE = "report.json"

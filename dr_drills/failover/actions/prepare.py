@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from functools import partial
 
@@ -10,6 +9,7 @@ from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from dr_drills.failover.observe.progress import ReplayStatus, read_replays
 from govcloud.parallel import NoAnswer, call_parallel
+from govcloud.polling import poll
 from govcloud.text import Text
 from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState, NodeRole
@@ -48,10 +48,9 @@ def prepare_switchover(tools: ActionTools, state: ClusterState, context: PlanCon
 
 def _require_caught_up(tools: ActionTools, standbys: Sequence[Host]) -> None:
     """Return once each standby has caught up. Raises NoAnswer if one has not within CATCH_UP_TIMEOUT_S."""
-    until = time.monotonic() + CATCH_UP_TIMEOUT_S
     first_replays: dict[str, ReplayStatus] = {}
     waiting = [host.name for host in standbys]
-    while True:
+    for _ in poll(CATCH_UP_TIMEOUT_S, POLL_S):
         replays = read_replays(tools.create_client(API_TIMEOUT_S), tools.database.servers)
         for host in tuple(waiting):
             replay = replays.get(host)
@@ -65,9 +64,7 @@ def _require_caught_up(tools: ActionTools, standbys: Sequence[Host]) -> None:
                 waiting.remove(host)
         if not waiting:
             return
-        if time.monotonic() > until:
-            raise NoAnswer(replays[waiting[0]].describe(waiting[0]), code="standby-not-ready")
-        time.sleep(POLL_S)
+    raise NoAnswer(replays[waiting[0]].describe(waiting[0]), code="standby-not-ready")
 
 
 def _has_caught_up(first: ReplayStatus, now: ReplayStatus) -> bool:

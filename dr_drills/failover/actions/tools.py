@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from dr_drills.failover.hosts.fencer import SiteFencer
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof, StepEvidence
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
 from govcloud.errors import InputInvalid

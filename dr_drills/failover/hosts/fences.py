@@ -10,8 +10,7 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
-from dr_drills.failover.hosts.fencer import FenceStatus, FenceStatusBySite
-from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.hosts.interfaces import CommandRunner, FenceStatus, FenceStatusBySite
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
 from govcloud.text import Text

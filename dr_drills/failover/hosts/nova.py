@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -11,6 +10,7 @@ from typing import Any, NamedTuple
 
 from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
+from govcloud.polling import poll
 from govcloud.text import Text
 from stacks.rollout.sites import Connection, call_catching_errors, connect, http_error, response_json
 
@@ -91,15 +91,14 @@ def _is_off(session: Any, server: str) -> bool:
 
 
 def _shut_off(session: Any, server: str) -> bool:
-    until, requested = time.monotonic() + SHUTDOWN_TIMEOUT_S, False
-    while (state := _read_state(session, server)) != SHUT_OFF_STATE:
+    requested = False
+    for _ in poll(SHUTDOWN_TIMEOUT_S, POLL_INTERVAL_S):
+        if (state := _read_state(session, server)) == SHUT_OFF_STATE:
+            return True
         if not requested and state.task is None:
             _post_action(session, server, "os-stop")
             requested = True
-        if time.monotonic() > until:
-            return False
-        time.sleep(POLL_INTERVAL_S)
-    return True
+    return False
 
 
 def _start(session: Any, server: str) -> None:

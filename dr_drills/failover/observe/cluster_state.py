@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from itertools import chain
 
-from dr_drills.failover.hosts.fencer import FenceStatusBySite
+from dr_drills.failover.hosts.interfaces import FenceStatusBySite
 from dr_drills.failover.observe.evidence import OffProofKind, StepEvidence
 from dr_drills.failover.observe.keys import PatroniKeys
 from dr_drills.failover.observe.nodes import WalPositions, build_node_view, find_leader_status

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
-from dr_drills.failover.hosts.fencer import SiteFencer
+from dr_drills.failover.hosts.interfaces import SiteFencer
 from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
 from dr_drills.failover.observe.evidence import StepEvidence
 from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from stacks.engine.openstack import check, diff, functions, resource
+from stacks.engine.openstack import diff, functions, resource
 from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.client import OpenStackClient, RequestCallback, SiteLimiter
 from stacks.engine.openstack.identity import get_token_cache
@@ -32,7 +32,7 @@ class OpenStackProvider:
         return self._client.calls
 
     def check(self, type_: str, inputs: Mapping[str, Any], old: Mapping[str, Any] | None, urn: str) -> Properties:
-        return check.check_resource_inputs(_get_type_spec(type_), inputs, old, urn)
+        return diff.check_resource_inputs(_get_type_spec(type_), inputs, old, urn)
 
     def diff(self, type_: str, old: Mapping[str, Any], new: Mapping[str, Any], outputs: Mapping[str, Any]) -> InputDiff:
         return diff.diff_inputs(_get_type_spec(type_), old, new, outputs)

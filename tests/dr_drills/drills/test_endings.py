@@ -14,9 +14,9 @@ import pytest
 from commands.drill_live import DrillProgressPrinter
 from dr_drills.drills.history import has_run_ended, list_unhealed_faults
 from dr_drills.evidence.journal.event import Event
-from dr_drills.evidence.journal.file import HEAD, JOURNAL, read_events
+from dr_drills.evidence.journal.file import HEAD, read_events
 from dr_drills.evidence.journal.heads import read_head
-from dr_drills.evidence.journal.local import RESERVE_FILE
+from dr_drills.evidence.journal.local import JOURNAL, RESERVE_FILE
 from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.console import Console
 from govcloud.errors import OutsideFailed

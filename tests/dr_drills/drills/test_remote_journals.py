@@ -11,7 +11,8 @@ import cli
 from commands.registration import run_cli
 from dr_drills.drills.remote_journals import fetch_open_runs, load_journal_replicas
 from dr_drills.evidence.journal.event import EventKind, build_next_event
-from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
+from dr_drills.evidence.journal.file import HEAD, Journal, read_events
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from govcloud.text import Text
 from inventories.hosts import build_host_registry

@@ -8,12 +8,12 @@ from itertools import cycle, pairwise
 from threading import Event, Thread
 from typing import Self
 
-from inventories.components import Component
 from govcloud.parallel import NoAnswer
 from health.probes.application import look_up_receipt, submit_form
 from health.probes.credentials import ProbeCredentials
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
+from inventories.components import Component
 from inventories.fleet import Fleet
 
 EVERY_S = 0.1

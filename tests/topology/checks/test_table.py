@@ -8,7 +8,7 @@ import pytest
 
 from tests.topology.town import write_town
 from topology.checks import CHECKS
-from topology.diagnostics.check import TopologyCheck
+from topology.diagnostics.rules import TopologyCheck
 from topology.load import load_cloud, read
 
 

@@ -27,14 +27,15 @@ from stacks.engine.openstack.specs import (
     created_at,
     no_creation_time,
 )
-from stacks.engine.openstack.types.neutron import (
+from stacks.engine.openstack.types.properties import (
     ADMIN_STATE,
     AVAILABILITY_ZONES,
+    NAME,
     NAMED_PROPERTIES,
+    REGION,
     TENANT,
     TIMEOUT_MINUTES,
 )
-from stacks.engine.openstack.types.properties import NAME, REGION
 from stacks.engine.openstack.types.quota import make_quota_spec
 from stacks.engine.openstack.types.tags import TAGS, make_tagged_update_hook, make_tagging_hook, read_all_tags
 

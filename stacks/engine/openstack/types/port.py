@@ -19,14 +19,14 @@ from stacks.engine.openstack.specs import (
     created_at,
     no_creation_time,
 )
-from stacks.engine.openstack.types.neutron import (
+from stacks.engine.openstack.types.properties import (
     ADMIN_STATE,
     COMMON_PROPERTIES,
     FIXED_ADDRESS,
     NAMED_PROPERTIES,
+    REGION,
     TIMEOUT_MINUTES,
 )
-from stacks.engine.openstack.types.properties import REGION
 from stacks.engine.openstack.types.tags import make_tagged_update_hook, make_tagging_hook, read_all_tags
 from stacks.engine.provider import ApiRejected
 

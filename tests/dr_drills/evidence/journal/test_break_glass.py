@@ -9,7 +9,7 @@ import pytest
 
 from dr_drills.evidence.journal.break_glass import digest_to_sign, read_newest_member_journal, resume_without_quorum
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.journal.file import JOURNAL
+from dr_drills.evidence.journal.local import JOURNAL
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
 from tests.dr_drills.error_codes import raises_code

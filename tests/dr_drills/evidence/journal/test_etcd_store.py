@@ -23,7 +23,8 @@ from dr_drills.evidence.journal.etcd_store import (
     split_into_batches,
 )
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
+from dr_drills.evidence.journal.file import HEAD, Journal, read_events
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets, fetch_runs
 from dr_drills.evidence.journal.store import Superseded
 from dr_drills.evidence.journal.verify import verify_journal

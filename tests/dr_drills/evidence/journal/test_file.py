@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
+from dr_drills.evidence.journal.file import HEAD, Journal, read_events
 from dr_drills.evidence.journal.heads import read_head
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed

@@ -13,10 +13,11 @@ import pytest
 import requests
 
 from dr_drills.evidence.journal.event import EventKind, build_next_event, encode_events
-from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal
+from dr_drills.evidence.journal.file import HEAD, Journal
 from dr_drills.evidence.journal.head_archive import HeadArchive
 from dr_drills.evidence.journal.head_replicator import put_head
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.evidence.journal.verify import JournalHead
 from dr_drills.evidence.report.files import verify_run

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event, encode_events
-from dr_drills.evidence.journal.file import HEAD, JOURNAL
+from dr_drills.evidence.journal.file import HEAD
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.report.files import write_report
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from dr_drills.workloads.attempts import Attempt

@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 
 from dr_drills.evidence.journal.event import EventKind, build_next_event, encode_events
-from dr_drills.evidence.journal.file import HEAD, JOURNAL, Journal, read_events
+from dr_drills.evidence.journal.file import HEAD, Journal, read_events
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.evidence.report.files import (
     REPORT_HTML,

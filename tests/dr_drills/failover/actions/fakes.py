@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from dr_drills.failover.hosts.fencer import FenceStatus
+from dr_drills.failover.hosts.interfaces import FenceStatus
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dr_drills.evidence.report.predict import StepDurationPrediction, predict_step_durations
+from dr_drills.evidence.report.history import StepDurationPrediction, predict_step_durations
 
 
 def run(*steps: tuple[str, float | None, str]) -> dict[str, Any]:
