@@ -1,21 +1,21 @@
 #!/bin/sh
-# Puts govcloud and everything it is tested with into .venv; when nothing has changed it costs a moment.
+# Installs govcloud and its test dependencies into .venv. Exits immediately if nothing has changed.
 set -eu
 cd "$(dirname "$0")"
 
-MEMORY_MIB=3700  # a machine sold as 4 GiB shows a little less
+MEMORY_MIB=3700  # a machine with a nominal 4 GiB reports slightly less
 DISK_MIB=8192
 PACKAGES="ca-certificates git openssh-client"
-# Packages of which the program imports little or nothing, half of what there would be to compile; what the tests import
-# of them is compiled then.
+# Packages excluded from bytecode precompilation: govcloud imports little or nothing from them, and they are half of
+# the code to compile. Modules that the tests need from them are compiled on first import.
 LEFT_OUT='/(tests?|setuptools|debugpy|openstackclient|manilaclient|keystoneclient|mypyc?|ansible_test|hypothesis|_pytest|ansiblelint|black|pygments|prompt_toolkit|cmd2|wcwidth|pyparsing|ruamel|filelock|anyio|psycopg|tomlkit|xdist)/'
 PYTHON_FITS='import ensurepip, ssl, sys, venv; sys.exit(sys.version_info < (3, 11))'
-# Python brings pip along packed, and it runs as it is: to install it takes longer than all it is needed for, which is uv.
+# Run pip directly from Python's bundled wheel. It is needed only to install uv, which is faster than installing pip.
 PACKED_PIP='import ensurepip, pathlib
 places = pathlib.Path("/usr/share/python-wheels"), pathlib.Path(ensurepip.__file__).parent / "_bundled"
 print(next(wheel for place in places for wheel in place.glob("pip-*.whl")) / "pip")'
 STAMP=.venv/installed
-# What another clone has fetched and compiled already, by what it was made of.
+# Cache of uv and compiled bytecode, shared between clones and keyed by a hash of install.sh and uv.lock.
 KEPT=${GOVCLOUD_CACHE:-/var/cache/govcloud}/python-$(cat install.sh uv.lock | sha256sum | cut -c 1-12)
 
 say() { printf '%s\n  %s\n' "$1" "$2" >&2; }
@@ -33,12 +33,12 @@ up_to_date() {
     [ "$(cat "$STAMP" 2>/dev/null)" = "$(fingerprint)" ] && [ -x .venv/bin/govcloud ] && .venv/bin/python -c ''
 }
 
-# Every lack is told before giving up: a newcomer mends the machine once, not five times.
+# Report all unmet requirements before exiting, so that the user can fix them in one pass.
 check_machine() {
     lacks=0
     if [ "$(id -u)" != 0 ]; then
         lacks=1
-        say "not root: run this as root (sudo -i); the lab makes network namespaces and mounts" \
+        say "not root: run this as root (sudo -i); the lab creates network namespaces and mounts" \
             "不是 root：请用 root 运行（sudo -i）；实验环境要建立网络命名空间和挂载"
     fi
     # shellcheck source=/dev/null
@@ -63,7 +63,7 @@ check_machine() {
     return "$lacks"
 }
 
-# Debian's own first: it is built with profiles, and a quarter faster than what version managers compile.
+# Prefer Debian's Python: it is built with profile-guided optimisation and is 25% faster than version managers' builds.
 find_python() {
     for name in /usr/bin/python3 python3 python3.13 python3.12 python3.11; do
         if command -v "$name" >/dev/null && "$name" -c "$PYTHON_FITS" 2>/dev/null; then
@@ -74,7 +74,7 @@ find_python() {
     return 1
 }
 
-# Debian's own python3 comes without venv, so both are asked for when no Python here will do.
+# Debian packages venv separately from python3, so install both if no suitable Python is found.
 add_packages() {
     wanted=$PACKAGES
     find_python >/dev/null || wanted="$wanted python3 python3-venv"
@@ -106,7 +106,7 @@ unreachable() {
         "无法取得 Python 软件包：请用 pip config list 检查软件源，或把 PIP_INDEX_URL 设为本机可访问的软件源"
 }
 
-# The lock has the hash of every file that may be taken.
+# Install uv, accepting only files whose hashes are listed in uv.lock.
 add_uv() {
     awk '$1 == "name" {is_uv = $3 == "\"uv\""}
         is_uv && $1 == "version" {gsub(/"/, "", $3); printf "uv==%s", $3}
@@ -116,7 +116,7 @@ add_uv() {
         >"$LOG" 2>&1 || unreachable
 }
 
-# The lock names pypi.org's own addresses; exported to names and hashes it holds for whatever index this machine has.
+# uv.lock contains pypi.org URLs. Export it as names and hashes, so that it works with any configured package index.
 add_python_packages() {
     uv=$KEPT/uv
     "$uv" --version >/dev/null 2>&1 || { add_uv && uv=.venv/bin/uv; }
@@ -129,19 +129,19 @@ add_python_packages() {
         unreachable
 }
 
-# What was kept is looked through by one process, in a fraction of the time that several take to start; what does not
-# fit its source after all is compiled again.
+# With a cache, check the bytecode in a single process, which is much faster than starting several workers. Bytecode
+# that does not match its source file is recompiled.
 compile_packages() {
     if [ -d "$KEPT" ]; then
         cp -r --preserve=timestamps "$KEPT/compiled/." "$1" || true
         .venv/bin/python -m compileall -qq -x "$LEFT_OUT" "$1" || true
     else
         .venv/bin/python -m compileall -qq -j 0 -x "$LEFT_OUT" "$1" || true
-        keep_packages "$1" || say "not kept for other clones: $KEPT" "未能保留给其他克隆：$KEPT"
+        keep_packages "$1" || say "could not write the cache shared with other clones: $KEPT" "无法写入与其他克隆共用的缓存：$KEPT"
     fi
 }
 
-# What one that was killed has left goes first.
+# Populate the cache, after removing any temporary directories that a killed run left behind.
 keep_packages() {
     rm -rf "$KEPT".[0-9]*
     mkdir -p "$KEPT.$$/compiled" &&
@@ -155,7 +155,7 @@ LOG=$(mktemp)
 trap 'rm -f "$LOG"' EXIT
 check_machine || exit 3
 exec 9<.
-flock -w 1800 9 || stop "another install holds this folder" "另一个安装程序正在使用此目录"
+flock -w 1800 9 || stop "another installation is running in this directory" "另一个安装程序正在使用此目录"
 up_to_date && exit 0
 add_packages
 make_environment

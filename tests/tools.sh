@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gets the programs that tests run and this machine lacks, from Debian; no server is set up or started.
+# Installs missing test dependencies from Debian packages, without configuring or starting any server.
 set -eu
 tools=$PWD/.venv/tools # tests/conftest.py puts it on PATH
 PATH=$PATH:/usr/sbin:$tools
@@ -21,7 +21,7 @@ has rsync || installed="$installed rsync"
 has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"
 has chromium-headless-shell chromium chromium-browser google-chrome chrome || installed="$installed chromium-headless-shell"
-# Installing these would enable their servers.
+# These packages are only unpacked, because installing them would enable their services.
 has promtool || unpacked="$unpacked prometheus"
 has etcd || unpacked="$unpacked etcd-server"
 has pgbackrest || unpacked="$unpacked pgbackrest"

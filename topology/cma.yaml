@@ -1,12 +1,12 @@
-# China Meteorological professional service cloud (中国气象专业服务云): 60 years of weather, sold as a service to companies.
+# China Meteorological professional service cloud (中国气象专业服务云): sells 60 years of weather data as a service.
 #
-# More than 20,000 stations, satellites and radar send measurements of over 30 elements without pause, and none that was
-# received may be lost. What companies get is mostly read: forecasts, short to long, and history.
+# More than 20,000 stations, satellites and radars continuously send measurements of over 30 weather elements; no
+# received data may be lost. Customers (companies) mostly read: short- to long-range forecasts and historical data.
 cloud: cma
 title: {zh: 中国气象专业服务云, en: China Meteorological professional service cloud}
 time_zone: Asia/Shanghai
 
-# Its data centres are not known by name: two in one city and one far away are assumed.
+# The names of the real data centres are unknown. This example assumes two in one city and one in a distant city.
 sites:
   first:
     role: active
@@ -30,14 +30,14 @@ sites:
     power: [grid-c]
     capacity: {vcpus: 2000, ram_gb: 8000, disk_tb: 2000}
 
-# Lines for ingest at volume: a copy of all measurements that has to be made anew comes over them.
+# The links are sized for high-volume ingest and for rebuilding a full replica of the measurements.
 links:
   - {between: [first, second], kind: dark-fibre, latency_ms: 0.5, bandwidth_mbps: 100000, carrier: unicom, duct: d1}
   - {between: [first, second], kind: dark-fibre, latency_ms: 0.7, bandwidth_mbps: 100000, carrier: telecom, duct: d2}
   - {between: [first, remote], kind: leased, latency_ms: 12, bandwidth_mbps: 20000, carrier: telecom, duct: d3}
   - {between: [second, remote], kind: leased, latency_ms: 12, bandwidth_mbps: 20000, carrier: mobile, duct: d4}
 
-# Instruments and customers never meet: stations reach the servers that take in their measurements, and nothing else.
+# Instruments and customers are in separate network zones. Stations can reach only the ingest servers.
 zones:
   observation: {cidr: 10.64.0.0/12, title: {zh: 观测网, en: "Network of stations, satellites and radar"}}
   service: {cidr: 10.128.0.0/12, title: {zh: 专业服务区, en: Professional services}}
@@ -51,7 +51,7 @@ images:
   debian-12: {file: images/debian-12.yaml, disk_format: raw, min_disk_gb: 10, min_ram_mb: 512}
 
 templates:
-  # Takes in what instruments send.
+  # Ingest servers, which receive the data that the instruments send.
   ingest:
     title: {zh: 观测数据接收, en: Takes in measurements}
     flavor: {vcpus: 8, ram_gb: 16, disk_gb: 100}
@@ -75,7 +75,7 @@ templates:
     openings: [{port: 443, source: any}]
 
 services:
-  # Measurements by station, element and time (时序数据). They are acknowledged when both active sites have them.
+  # Time series (时序数据) by station, element and time. A write is acknowledged once both active sites have it.
   elements:
     title: {zh: 气象要素时序数据库, en: Measurements of 30 elements}
     kind: postgresql
@@ -94,7 +94,7 @@ services:
     zone: service
     placement: {first: 1, second: 1, remote: 1}
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
-  # 60 years of images, charts and files (历史资料), at three sites.
+  # Archive (历史资料) of 60 years of images, charts and files, replicated across three sites.
   history:
     title: {zh: 60 年历史资料, en: 60 years of history}
     kind: object-store
@@ -142,7 +142,7 @@ duties:
   use:
     companies: {title: {zh: 使用气象服务的企业, en: Companies that use weather services}}
 
-# Level 6 of GB/T 20988 asks for rehearsals: here each site in turn, and the loss of both at the table.
+# GB/T 20988 level 6 requires drills: the loss of each active site in turn, and a tabletop drill for the loss of both.
 drills:
   monthly-site-loss: {scenario: site-network-loss, site: first, schedule: "Sat *-*-1..7 02:00", window: 2h}
   monthly-site-loss-second: {scenario: site-network-loss, site: second, schedule: "Sat *-*-15..21 02:00", window: 2h}

@@ -1,8 +1,8 @@
-# Cloud over Guizhou (云上贵州), "7+N": seven clouds of the province on one base, with the first 36 office systems.
+# Cloud over Guizhou (云上贵州), "7+N": seven provincial clouds on one platform, with the first 36 office systems.
 #
-# Before, ten departments had 78 % of the spending, each with four networks of its own, and used less than a tenth
-# of what they had bought. Here a cloud is a department: a project with a quota on machines that all of them share. The
-# next of the N clouds is one more entry under `departments`.
+# Previously, ten departments accounted for 78% of spending, ran four networks each, and used less than 10% of the
+# capacity they had bought. Here each cloud is modelled as a department: an OpenStack project with a quota on shared
+# hardware. To add one of the N further clouds, add an entry under `departments`.
 cloud: guizhou
 title: {zh: 云上贵州, en: Cloud over Guizhou}
 time_zone: Asia/Shanghai
@@ -15,7 +15,7 @@ sites:
     title: {zh: 云上贵州统一平台, en: The common base}
     capacity: {vcpus: 800, ram_gb: 3200, disk_tb: 100}
 
-# One network in place of four for each department.
+# One shared network replaces the four networks that each department used to run.
 zones:
   extranet: {cidr: 10.64.0.0/12, title: {zh: 政务外网, en: Government extranet}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
@@ -26,7 +26,7 @@ tiers:
 images:
   debian-12: {file: images/debian-12.yaml, disk_format: raw, min_disk_gb: 10, min_ram_mb: 512}
 
-# The same four shapes for all clouds. What the public uses has two servers, so that one may fail.
+# All clouds use the same four templates. Public-facing applications have two servers, to tolerate one failure.
 templates:
   public-site:
     title: {zh: 公众服务, en: Public service}

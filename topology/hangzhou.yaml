@@ -1,11 +1,11 @@
 # Hangzhou government cloud (杭州市政务云): 25 departments, 42 systems, hundreds of hosts and cloud databases.
 #
-# Each system has a database of its own and takes hosts as it needs them: `count` is all there is to change.
+# Each system has its own database and adds servers on demand: to scale a system, change only its `count`.
 cloud: hangzhou
 title: {zh: 杭州市政务云, en: Hangzhou government cloud}
 time_zone: Asia/Shanghai
 
-# The known platform is one site. Backups must outlive it, so a site in another city is assumed to keep them.
+# The real platform has one known site. Backups must survive its loss, so a backup site in another city is assumed.
 sites:
   platform:
     role: active
@@ -49,7 +49,7 @@ templates:
     openings: [{port: 443, source: extranet}]
 
 services:
-  # Who leads in each of the databases is kept here, for all of them.
+  # One etcd cluster, shared by all databases, records which server is the primary of each.
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
     kind: etcd
@@ -73,7 +73,7 @@ services:
     placement: {backup: 1}
     flavor: {vcpus: 8, ram_gb: 16, disk_gb: 40}
     volume_gb: 20000
-  # Cloud databases (云数据库), one for each system, of the same shape: `&two` names a value and `*two` repeats it.
+  # Cloud databases (云数据库), one per system, all configured alike: `&two` is a YAML anchor and `*two` reuses it.
   documents:
     {kind: postgresql, tier: standard, department: government-office, placement: &two {platform: 2},
      flavor: &size {vcpus: 4, ram_gb: 8, disk_gb: 40}, volume_gb: 200}

@@ -1,8 +1,8 @@
-# Jinan government cloud (济南市政务云): the city buys services instead of building machine rooms (以购代建). 52 departments
-# run more than 300 applications and pay for what they use, about 30 % less than before.
+# Jinan government cloud (济南市政务云): the city buys services instead of building data centres (以购代建).
+# 52 departments run more than 300 applications and pay for what they use, about 30% less than before.
 #
-# What is paid by use is best small: a department starts with the smallest template that will do, so that processors are
-# busy 60 to 80 % of the time and no longer less than 10 %. A larger one is another word in its line.
+# Billing is by usage, so a department starts with the smallest sufficient template. This raises CPU utilisation from
+# under 10% to 60-80%. To give an application larger servers, change its `template`.
 cloud: jinan
 title: {zh: 济南市政务云, en: Jinan government cloud}
 time_zone: Asia/Shanghai
@@ -52,7 +52,7 @@ templates:
     volume_gb: 500
     openings: [{port: 443, source: extranet}]
 
-# A quota is the most that a department may come to pay for; nothing of it is bought beforehand.
+# A quota caps the resources that a department can be billed for; nothing is paid for in advance.
 departments:
   government-office:
     title: {zh: 市政府办公室, en: Government Office}

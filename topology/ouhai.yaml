@@ -1,12 +1,12 @@
-# Ouhai district cloud (瓯海区政务云), Wenzhou: a small cloud of a fixed size. More than 230 services of the district run
-# on some 100 servers, each made from one of three templates.
+# Ouhai district cloud (瓯海区政务云), Wenzhou: a small cloud with fixed capacity. More than 230 district services run
+# on about 100 servers, each created from one of three templates.
 #
-# The shortest of the examples: one site, no databases of its own. quanzhou.yaml explains every section.
+# This is the simplest example: one site and no managed databases. quanzhou.yaml explains every section.
 cloud: ouhai
 title: {zh: 瓯海区政务云, en: Ouhai district cloud}
 time_zone: Asia/Shanghai
 
-# All there is: `govcloud validate` says so when the departments ask for more.
+# `capacity` is the total available. `govcloud validate` reports when the departments request more than this.
 sites:
   ouhai:
     role: active
@@ -19,15 +19,15 @@ zones:
   extranet: {cidr: 10.64.0.0/16, title: {zh: 政务外网, en: Government extranet}}
   edge: {cidr: 172.20.0.0/20, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
-# With one site, backups elsewhere are the most that can be claimed: level 1 of GB/T 20988.
+# With one site, the highest level that can be claimed is GB/T 20988 level 1 (off-site backups).
 tiers:
   standard: {rto: 24h, rpo: 24h, gbt20988: 1}
 
 images:
   debian-12: {file: images/debian-12.yaml, disk_format: raw, min_disk_gb: 10, min_ram_mb: 512}
 
-# Application templates (应用模板): a department asks for one of these and has its server in minutes. The servers of one
-# department reach each other only through what a template opens, and so do those of different departments.
+# Application templates (应用模板): a department requests one and gets its server within minutes. Servers can reach
+# each other only as the template's ingress rules allow, both within a department and between departments.
 templates:
   office:
     title: {zh: 办公系统, en: Office system}
@@ -48,7 +48,7 @@ templates:
     volume_gb: 100
     openings: [{port: 443, source: extranet}]
 
-# Every department has the same share. `&share` names a value and `*share` repeats it, within one file.
+# All departments have the same quota. `&share` is a YAML anchor and `*share` reuses it, within the same file.
 departments:
   government-office:
     title: {zh: 区政府办公室, en: Government Office}

@@ -1,14 +1,14 @@
-# Quanzhou's data aggregation and sharing platform (泉州市政务数据汇聚与共享应用平台), which stands on the city's cloud.
+# Quanzhou's data aggregation and sharing platform (泉州市政务数据汇聚与共享应用平台), which runs on the city's cloud.
 #
-# One centre (一中心) of hosts, storage and databases, five stores, five platforms, two families of applications, four
-# kinds of user. Data comes from the province and goes there (上报), and flows back to the counties (回流). Each store
-# promises what its data is worth.
+# It has one centre (一中心) of hosts, storage and databases, five data stores, five platforms, two application groups
+# and four user groups. Data is received from the province, reported to it (上报) and returned to the counties (回流).
+# Each data store has recovery objectives that match the value of its data.
 cloud: quanzhou-data
 title: {zh: 泉州市政务数据汇聚与共享应用平台, en: Quanzhou data aggregation and sharing platform}
 time_zone: Asia/Shanghai
 
-# The centre is one to its users: the two active sites of the city's cloud, and Changle. The platform has a share of
-# each, with an entry of its own in clouds.yaml.
+# Users see a single centre, which consists of the two active sites of the city's cloud and Changle. The platform has
+# a share of each site's capacity, with its own entry in clouds.yaml.
 sites:
   donghai:
     role: active
@@ -38,8 +38,8 @@ links:
   - {between: [donghai, changle], kind: leased, latency_ms: 5, bandwidth_mbps: 2000, carrier: telecom, duct: d3}
   - {between: [anxi, changle], kind: leased, latency_ms: 6, bandwidth_mbps: 2000, carrier: mobile, duct: d4}
 
-# Four kinds of user (政务、行业、科研、社会), a zone for each: who comes from one reaches only what opens to it. The ranges
-# are not those of quanzhou.yaml, as the two meet in the same buildings.
+# One zone for each of the four user groups (政务、行业、科研、社会); users reach only what has an ingress rule for
+# their zone. The address ranges differ from those in quanzhou.yaml because both run in the same buildings.
 zones:
   government: {cidr: 10.32.0.0/14, title: {zh: 政务用户区, en: "Government users, and the platform itself"}}
   industry: {cidr: 10.36.0.0/14, title: {zh: 行业用户区, en: Industry users}}
@@ -48,8 +48,8 @@ zones:
 
 management: 10.251.0.0/16
 
-# By how hard data is to get again: what citizens and offices rely on at once, what is made from other stores, and what
-# its source still has.
+# The tiers reflect how hard the data is to recover: data that citizens and offices need immediately, data derived
+# from other data stores, and data that can be copied again from its source.
 tiers:
   relied-on: {rto: 60s, rpo: 0s, gbt20988: 6}
   derived: {rto: 4h, rpo: 15m, gbt20988: 4}
@@ -89,7 +89,7 @@ templates:
     openings: [{port: 80, source: any}, {port: 443, source: any}]
 
 services:
-  # The five stores (五大信息库), in the order in which data passes through them.
+  # The five data stores (五大信息库), in the order in which data flows through them.
   source-aligned:
     title: {zh: 贴源库, en: "Source-aligned store: as it was delivered"}
     kind: postgresql
@@ -137,7 +137,7 @@ services:
     sync: city
     flavor: {vcpus: 8, ram_gb: 32, disk_gb: 40}
     volume_gb: 1000
-  # What the stores stand on: who leads, where backups go, where software comes from.
+  # Services that the data stores depend on: etcd for leader election, backup storage and the package repository.
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
     kind: etcd
@@ -163,7 +163,7 @@ services:
     flavor: {vcpus: 2, ram_gb: 2, disk_gb: 40}
 
 departments:
-  # The five platforms (五大平台), and the way to and from the province.
+  # The five platforms (五大平台), and the applications that exchange data with the province.
   aggregation:
     title: {zh: 数据汇聚, en: Data aggregation}
     quota: {vcpus: 128, ram_gb: 256, disk_gb: 20000}
@@ -175,7 +175,7 @@ departments:
       access-control: {template: platform, tier: relied-on, title: {zh: 数据访问控制平台, en: Access control platform}}
       handed-down: {template: platform, tier: copied, title: {zh: 省级数据下发接收, en: Data handed down by the province}}
       reports: {template: platform, tier: derived, title: {zh: 数据上报省级, en: Reports to the province}}
-  # The two families of applications (两大应用体系): for government itself, and for everybody else.
+  # The two application groups (两大应用体系): one for government users and one for all other users.
   sharing:
     title: {zh: 数据共享与开放, en: Data sharing and opening}
     quota: {vcpus: 128, ram_gb: 256, disk_gb: 8000}
@@ -185,7 +185,7 @@ departments:
       industry-data: {template: industry-site, tier: copied, title: {zh: 行业数据服务, en: Data for industries}}
       research-data: {template: research-site, tier: copied, title: {zh: 科研数据服务, en: Data for research}}
       open-data: {template: public-site, tier: copied, title: {zh: 公共数据开放网站, en: Open data}}
-  # Virtual centres of the counties (县级虚拟中心): what the city holds about a county flows back to it.
+  # County virtual centres (县级虚拟中心): each receives the data that the city holds about that county.
   licheng:
     title: {zh: 鲤城区虚拟数据中心, en: "Licheng, virtual centre"}
     quota: &county {vcpus: 8, ram_gb: 16, disk_gb: 500}
@@ -242,7 +242,7 @@ departments:
     applications:
       returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
 
-# Four kinds of user; security and operations are guaranteed by who operates.
+# There are four user groups. The party under `operate` is responsible for security and operations.
 duties:
   supervise:
     digital-office: {title: {zh: 数字泉州建设办公室, en: Digital Quanzhou Office}}

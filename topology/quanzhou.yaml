@@ -1,18 +1,18 @@
-# Quanzhou government cloud (泉州市政务云): "same-city dual-active" (同城双活), two cities, three centres (两地三中心).
+# Quanzhou government cloud (泉州市政务云): same-city active-active (同城双活), two cities, three centres (两地三中心).
 #
-# This file is the whole cloud. `govcloud deploy` builds it, `govcloud validate` reads it back to you with its
-# mistakes, `govcloud schema` lets an editor complete it. Read it from top to bottom: places first, then promises,
-# then the tenants, then the rules. Addresses are not typed here: they are planned from the zones below, and
-# quanzhou.addresses.yaml remembers who got which, so that nobody's address moves when a department comes or goes.
+# This file defines the whole cloud. `govcloud deploy` builds it, `govcloud validate` summarises it and reports errors,
+# and `govcloud schema` enables editor completion. It lists sites first, then recovery objectives, tenants and rules.
+# IP addresses are not written here: they are allocated from the zones below and recorded in quanzhou.addresses.yaml,
+# so that existing addresses do not change when a department is added or removed.
 cloud: quanzhou
 title: {zh: 泉州市政务云, en: Quanzhou government cloud}
-# Schedules of drills and nightly backups are in this zone.
+# Time zone of the drill schedules and the nightly backups.
 time_zone: Asia/Shanghai
 
-# Sites (中心). `active` sites serve users all the time; a `dr` site (灾备) waits, holding copies.
-# `openstack` is the entry in clouds.yaml. Sites that share a name under `power` fail together, so name what is real.
+# Sites (中心). `active` sites serve users at all times; a `dr` site (灾备) is on standby and holds replicas.
+# `openstack` is the entry in clouds.yaml. Sites with a common `power` name fail together, so list the real supplies.
 sites:
-  # The government's own small centre, in the administrative district of Donghai (东海行政中心).
+  # The government's own small data centre, in the Donghai administrative district (东海行政中心).
   donghai:
     role: active
     city: quanzhou
@@ -20,7 +20,7 @@ sites:
     title: {zh: 东海政务中心, en: Donghai government centre}
     power: [grid-east]
     capacity: {vcpus: 1600, ram_gb: 6400, disk_tb: 160}
-  # The EC park at Anxi (安溪 EC 产业园): T4 grade, room for 5,300 racks. The capacity is this cloud's share of it.
+  # The Anxi EC park (安溪 EC 产业园): a T4 facility with space for 5,300 racks. `capacity` is this cloud's share.
   anxi:
     role: active
     city: quanzhou
@@ -28,7 +28,7 @@ sites:
     title: {zh: 安溪 EC 产业园数据中心, en: Anxi EC park data centre}
     power: [grid-west]
     capacity: {vcpus: 4000, ram_gb: 16000, disk_tb: 800}
-  # Remote DR (异地灾备) at Changle in Fuzhou, about 200 km up the coast: another city, another grid.
+  # Remote DR site (异地灾备) at Changle, Fuzhou, about 200 km up the coast, in another city and on another power grid.
   changle:
     role: dr
     city: fuzhou
@@ -37,46 +37,46 @@ sites:
     power: [grid-fz]
     capacity: {vcpus: 1600, ram_gb: 6400, disk_tb: 400}
 
-# Links (线路). Latency is one way, in milliseconds: a database that commits in both active sites waits for it twice.
-# The two government-direct lines (政务直连) differ in carrier and in duct (管道): one excavator must not cut both.
-# A line carries only what its two sites say to each other. With `transit: true` (允许转接) on both leased lines, Donghai
-# and Anxi would still meet through Changle when both direct lines are cut: every commit then waits ten times as long,
-# and citizens' data cross another city. This cloud does not want that, so it leaves transit out (false).
+# WAN links (线路). Latency is one-way, in milliseconds; a synchronous commit across the active sites takes twice that.
+# The two direct government links (政务直连) use different carriers and ducts (管道), so one excavator cannot cut both.
+# A link carries only traffic between its own two sites. With `transit: true` (允许转接) on both leased lines, Donghai
+# and Anxi could still communicate via Changle if both direct links were cut, but commits would take ten times as long
+# and citizens' data would pass through another city. To avoid that, this cloud leaves `transit` unset (false).
 links:
   - {between: [donghai, anxi], kind: government-direct, latency_ms: 1, bandwidth_mbps: 10000, carrier: unicom, duct: d1}
   - {between: [donghai, anxi], kind: government-direct, latency_ms: 2, bandwidth_mbps: 10000, carrier: telecom, duct: d2}
-  # Leased lines (专线) to the DR site, from both active sites: if one site is lost, the other still feeds Changle.
+  # Leased lines (专线) from both active sites to the DR site: if one is lost, the other still replicates to Changle.
   - {between: [donghai, changle], kind: leased, latency_ms: 5, bandwidth_mbps: 2000, carrier: telecom, duct: d3}
   - {between: [anxi, changle], kind: leased, latency_ms: 6, bandwidth_mbps: 2000, carrier: mobile, duct: d4}
 
-# Zones (网络区) are planes that exist inside every site and must not mix. Each cidr is cut into 8 site blocks, each
-# site block into subnets of /subnet_prefix, one per department. An `edge` zone holds the floating addresses (浮动 IP).
+# Zones (网络区) are mutually isolated networks that exist at every site. Each `cidr` is split into 8 site blocks, and
+# each block into /subnet_prefix subnets, one per department. An `edge` zone provides the floating IPs (浮动 IP).
 zones:
   extranet: {cidr: 10.64.0.0/12, title: {zh: 政务外网, en: Government extranet}}
   private: {cidr: 10.128.0.0/12, title: {zh: 业务专网, en: Private networks of single trades}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
-# Operators, drills and measurements come from the management network (运维网), and only from there.
+# Operator access, drills and measurement probes are allowed only from the management network (运维网).
 management: 10.250.0.0/16
 
-# Tiers (等级) are promises: how long an outage may last (RTO), how much may be lost (RPO), and the level of
-# GB/T 20988 that is claimed (声明的灾难恢复等级). A drill measures whether the promise is kept.
-# `strict: true` (严格同步) would rather stop writing than go on with a single copy: then nothing is ever lost, but losing
-# one site stops writes until a second copy is back. Without it (the default) the database waits for both copies while
-# there are two, and goes on alone when one is gone.
-# `failover: fast` lets the hosts replace an unreachable primary within seconds, without waiting for its lease to expire.
+# Tiers (等级) set recovery objectives: the maximum outage (RTO), the maximum data loss (RPO), and the claimed
+# GB/T 20988 level (声明的灾难恢复等级). Drills measure whether the objectives are met.
+# `strict: true` (严格同步) blocks writes while there is no synchronous standby. No acknowledged write is lost, but the
+# loss of one site stops writes until a standby is back. Without it (the default), commits wait for the standby while
+# it is available, and the primary continues alone when it is not.
+# With `failover: fast`, hosts replace an unreachable primary within seconds, without waiting for its lease to expire.
 tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
   important: {rto: 30m, rpo: 5m, gbt20988: 5}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 
-# Images are uploaded to every site. `file` is relative to this file.
+# Images are uploaded to every site. The `file` path is relative to this file.
 images:
   debian-12: {file: images/debian-12.yaml, disk_format: raw, min_disk_gb: 10, min_ram_mb: 512}
 
-# Templates (模板) are the shapes applications are made from. `count` is servers at each active site, `dr_count` at each
-# DR site; an application may override both. Servers of one application never share a host (anti-affinity 反亲和).
-# `source` of an opening: `department` (its own subnets), a zone (that plane), both at all sites, or `any` (everyone).
+# Templates (模板) define an application's servers: `count` per active site and `dr_count` per DR site. An application
+# can override both. Servers of one application never share a host (anti-affinity 反亲和). `openings` are ingress rules;
+# `source` is `department` (its own subnets) or a zone name (the whole zone), both at all sites, or `any` (everyone).
 templates:
   small-app:
     title: {zh: 小型业务系统, en: Small office application}
@@ -100,17 +100,17 @@ templates:
     flavor: {vcpus: 2, ram_gb: 8, disk_gb: 40}
     zone: private
     openings: [{port: 443, source: private}]
-  # Nobody calls a batch job, so it opens nothing.
+  # Batch jobs accept no incoming connections, so this template has no ingress rules.
   batch:
     title: {zh: 批处理与分析, en: Batch processing and analysis}
     flavor: {vcpus: 8, ram_gb: 16, disk_gb: 80}
     zone: extranet
 
-# Services (公共服务) are replicated: `placement` says how many servers at each site. What a kind needs open to work
-# (5432 for postgresql, 53 for dns ...) is known and opened to its zone; `openings` adds to that.
+# Services (公共服务) are replicated; `placement` sets the number of servers per site. The ports that each kind needs
+# (5432 for postgresql, 53 for dns, etc.) are opened to its zone automatically; `openings` adds more ingress rules.
 services:
-  # The citizens' database (人口库). `sync: city` means that a write counts as acknowledged (已确认) when both active
-  # sites have it; that is what makes RPO 0 in the city true. Changle follows asynchronously.
+  # The citizens' database (人口库). With `sync: city`, a write is acknowledged (已确认) only once both active sites
+  # have it, which gives RPO 0 within the city. Replication to Changle is asynchronous.
   citizen-db:
     title: {zh: 人口基础数据库, en: Citizens' database}
     kind: postgresql
@@ -121,7 +121,7 @@ services:
     sync: city
     flavor: {vcpus: 8, ram_gb: 32, disk_gb: 80}
     volume_gb: 500
-  # Who leads is decided by majority (多数派), with a third voice outside the city: neither active site can win alone.
+  # etcd elects the primary by majority (多数派). The third member is in another city, so no site has quorum alone.
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
     kind: etcd
@@ -130,7 +130,7 @@ services:
     zone: extranet
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
-  # The entrance (统一入口): DNS answered at all three sites. Clients keep an answer for `ttl`, so keep it short.
+  # DNS-based load balancing (统一入口), served from all three sites. Clients cache answers for `ttl`, so keep it short.
   entrance:
     title: {zh: 统一入口, en: Entrance}
     kind: dns
@@ -140,7 +140,7 @@ services:
     placement: {donghai: 1, anxi: 1, changle: 1}
     ttl: 5s
     flavor: {vcpus: 2, ram_gb: 2, disk_gb: 20}
-  # What hosts install comes from the cloud's own repository (软件源): they have no way to the internet.
+  # Hosts have no internet access, so they install packages from the cloud's own repository (软件源).
   packages:
     title: {zh: 软件源, en: Package repository}
     kind: repository
@@ -149,7 +149,7 @@ services:
     zone: extranet
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 2, ram_gb: 2, disk_gb: 40}
-  # Scanned certificates and case files (证照影像与案卷). S3 with a copy at each site; a write counts once two have it.
+  # Scanned certificates and case files (证照影像与案卷). S3 with one replica per site; a write needs two replicas.
   files:
     title: {zh: 影像文件存储, en: Object store for scanned files}
     kind: object-store
@@ -159,7 +159,7 @@ services:
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
     volume_gb: 1000
-  # The certificate application service (电子证照申办): stateless, it keeps citizens in citizen-db and scans in files.
+  # Certificate application service (电子证照申办). Stateless: records are in `citizen-db` and scans are in `files`.
   certificates:
     title: {zh: 电子证照申办服务, en: Certificate application service}
     kind: app
@@ -171,11 +171,11 @@ services:
     openings: [{port: 443, source: any}, {port: 8080, source: extranet}]
     uses: [citizen-db, files]
 
-# Departments (委办局) are tenants: a project at each of the three sites, with the same name, roles and quota there,
-# so that what runs at one site can run at another. Quotas are per site; disk_gb is block storage. A department that
-# is removed here is destroyed only when its removal is named; its addresses stay reserved in the ledger.
+# Departments (委办局) are tenants. Each has a project with the same name, roles and quota at all three sites, so its
+# workloads can run at any site. Quotas are per site; `disk_gb` is block storage. A department deleted from this file
+# is destroyed only if you name it explicitly for removal; its addresses stay reserved in the address ledger.
 departments:
-  # Shared base of the whole city: owns the replicated services above, hence the larger quota.
+  # Runs the city's shared infrastructure. It owns the replicated services above, so it has a larger quota.
   data-bureau:
     title: {zh: 泉州市数据管理局, en: Data Bureau}
     quota: {vcpus: 96, ram_gb: 256, disk_gb: 8192}
@@ -219,7 +219,7 @@ departments:
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       venues: {template: small-app, tier: standard, title: {zh: 宗教场所管理, en: Register of venues}}
-  # Works on its own trade network (公安专网 side of the private zone); only appointments face the public.
+  # Uses its own sector network (公安专网, part of the `private` zone); only the appointment service is public.
   public-security:
     title: {zh: 泉州市公安局, en: Public Security Bureau}
     quota: {vcpus: 48, ram_gb: 128, disk_gb: 2048}
@@ -381,7 +381,7 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       accounts: {template: app-db, tier: important, title: {zh: 公积金账户, en: Fund accounts}}
-  # Bodies under national or provincial lead (垂直管理单位) that use the city's cloud for their local systems.
+  # Agencies under national or provincial management (垂直管理单位) that run their local systems on the city's cloud.
   tax:
     title: {zh: 国家税务总局泉州市税务局, en: Tax Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
@@ -409,15 +409,15 @@ departments:
     applications:
       warnings: {template: web-public, tier: important, title: {zh: 气象预警发布, en: Weather warnings}}
 
-# Safety rules (安全规则) that every plan and every step is checked against.
+# Safety rules (安全规则). Every plan and every step is checked against them.
 rules:
-  # Never take the last active site out of service, whatever is being rehearsed.
+  # Never take the last active site out of service, in any drill.
   min_active_sites: 1
-  # One writable primary (主库) per service; two of them would be two truths.
+  # At most one writable primary (主库) per service, to prevent split-brain.
   max_primaries: 1
 
-# Duties apart (管运用分离): who plans and supervises (管), who builds, operates and secures (运), who states needs
-# and uses (用). Each party gets the roles of its duty at every site and no other.
+# Separation of duties (管运用分离): `supervise` plans and oversees (管), `operate` builds, runs and secures (运), and
+# `use` states requirements and uses the cloud (用). At every site, each party gets only the roles for its duty.
 duties:
   supervise:
     digital-office: {title: {zh: 数字泉州建设办公室, en: Digital Quanzhou Office}}
@@ -426,9 +426,9 @@ duties:
   use:
     city-departments: {title: {zh: 全市各委办局, en: The city's departments}}
 
-# Drills (演练): what is rehearsed, when and for how long at most. `schedule` is a systemd calendar expression
-# (`systemd-analyze calendar "Sat 02:00"` explains it). Table-top drills talk it through, full ones really do it.
-# `govcloud drill list` shows the scenarios there are; `govcloud drill schedule` makes timers of what stands here.
+# Drills (演练): the scenario, schedule and maximum duration of each. `schedule` is a systemd calendar expression (check
+# it with `systemd-analyze calendar "Sat 02:00"`). Tabletop drills are walkthroughs; full drills execute the scenario.
+# `govcloud drill list` lists the available scenarios; `govcloud drill schedule` creates timers from these entries.
 drills:
   weekly-site-loss: {scenario: site-network-loss, site: donghai, schedule: "Sat 02:00", window: 2h}
   weekly-site-loss-anxi: {scenario: site-network-loss, site: anxi, schedule: "Sun 02:00", window: 2h}
@@ -437,8 +437,8 @@ drills:
   quarterly-city-loss: {scenario: both-active-lost, schedule: "Fri *-03,06,09,12-15..21 21:00", window: 4h, level: full}
   yearly-table-top: {scenario: both-active-lost, schedule: "*-05-12 09:00", window: 8h, level: tabletop}
 
-# Accepted findings (已接受的检查结果): warnings of `govcloud validate` that somebody answers for, until a day. After it they
-# are back, and one that no longer finds anything is told.
+# Accepted findings (已接受的检查结果): `govcloud validate` warnings that someone has accepted until a given date.
+# After that date the warning is reported again. An entry that no longer matches any finding is also reported.
 accepted:
   - finding: T527
     at: services.files.tier

@@ -1,13 +1,13 @@
-# Zhoushan government cloud (舟山市政务云): 52 departments moved more than 300 systems here and closed 28 machine rooms.
+# Zhoushan government cloud (舟山市政务云): 52 departments migrated over 300 systems here and closed 28 server rooms.
 #
-# One base carries the government extranet and the private networks of the same grade: two zones that do not mix, on the
-# same machines. Departments move in stages: one that has moved has its entry below, and its old room is closed. The
-# four basic databases (四大基础数据库) are run for all by the departments that answer for their content.
+# One platform hosts the government extranet and the private networks of the same security level, as two isolated zones
+# on shared hardware. Departments migrate in stages; those listed below have migrated and closed their server rooms.
+# The four basic databases (四大基础数据库) serve everyone and are run by the departments responsible for their data.
 cloud: zhoushan
 title: {zh: 舟山市政务云, en: Zhoushan government cloud}
 time_zone: Asia/Shanghai
 
-# The known platform is one site. Backups must outlive it, so a small site in another city is assumed to keep them.
+# The real platform has one known site. Backups must survive its loss, so a small site in another city is assumed.
 sites:
   base:
     role: active
@@ -30,7 +30,7 @@ zones:
   private: {cidr: 10.128.0.0/12, title: {zh: 同等级业务专网, en: Private networks of the same grade}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
-# Level 2 of GB/T 20988: after the loss of the base, its data is elsewhere and servers have to be found.
+# GB/T 20988 level 2: if the main site is lost, its data survives off-site, but replacement servers must be obtained.
 tiers:
   basic: {rto: 24h, rpo: 1h, gbt20988: 2}
   office: {rto: 24h, rpo: 24h, gbt20988: 2}
@@ -64,8 +64,8 @@ templates:
     volume_gb: 200
     openings: [{port: 443, source: private}]
 
-# Two servers of each database stand on different hosts: the second takes over when the first is lost. A department's
-# subnet keeps eight addresses for servers of services.
+# Each database has two servers on different hosts; the standby takes over if the primary fails. Each department's
+# subnet reserves eight addresses for the servers of the services that it owns.
 services:
   population:
     title: {zh: 人口基础数据库, en: Population}
@@ -127,7 +127,7 @@ services:
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
     volume_gb: 10000
 
-# Each year a department states what it will need. What is approved becomes its quota, and it takes from that as needed.
+# Each department submits its requirements yearly. The approved amount becomes its quota, which it uses on demand.
 departments:
   government-office:
     title: {zh: 市政府办公室, en: Government Office}

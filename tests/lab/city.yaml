@@ -1,4 +1,4 @@
-# Three small sites for the tests of the lab.
+# Three small sites, used to test the lab itself.
 cloud: testcity
 title: {zh: 测试城, en: Test City}
 sites:

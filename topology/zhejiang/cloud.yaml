@@ -1,14 +1,14 @@
-# Zhejiang government service network (浙江政务服务网): one portal for more than 40 departments of the province, 11 cities and
-# 90 counties, with 3,300 offices that offer 24,000 services.
+# Zhejiang government service network (浙江政务服务网): one portal for more than 40 provincial departments, 11 cities
+# and 90 counties, with 3,300 offices that offer 24,000 services.
 #
-# A topology can be a folder: all its files are read as one. This one has what everybody shares; departments/ has the
-# offices, a file for the province and one for each city with its counties.
+# A topology can be a directory, whose files are merged. This file defines the shared resources; departments/ defines
+# the offices, with one file for the province and one for each city and its counties.
 cloud: zhejiang
 title: {zh: 浙江政务服务网, en: Zhejiang government service network}
 time_zone: Asia/Shanghai
 
-# The first portal of a province without a data centre of its own: it runs at a provider, whose sites are assumed. They
-# have a network to the internet and boot images already, so nothing is made or uploaded.
+# This was the first provincial portal without its own data centre. It runs at a cloud provider; the sites are assumed.
+# They already have an external network and boot images, so govcloud does not create or upload those.
 sites:
   first:
     role: active
@@ -44,12 +44,12 @@ links:
   - {between: [first, remote], kind: leased, latency_ms: 4, bandwidth_mbps: 10000, carrier: telecom, duct: d3}
   - {between: [second, remote], kind: leased, latency_ms: 4, bandwidth_mbps: 10000, carrier: mobile, duct: d4}
 
-# A subnet for each office at each site: a /11 has room for 4,095 of 64 addresses.
+# Each office gets one subnet per site. A /11 is large enough for 4,095 subnets of 64 addresses each.
 zones:
   extranet: {cidr: 10.64.0.0/11, title: {zh: 政务外网, en: "Government extranet of province, cities and counties"}}
   edge: {kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
-# Nothing that the portal has accepted may be lost. What an office has here can be made anew: it holds no data.
+# No data that the portal has accepted may be lost. The offices' servers hold no data and can be re-created.
 tiers:
   accepted: {rto: 60s, rpo: 0s, gbt20988: 6}
   office: {rto: 4h, rpo: 24h, gbt20988: 2}
@@ -58,7 +58,7 @@ images:
   debian-12: {min_disk_gb: 10, min_ram_mb: 512}
 
 templates:
-  # Joins an office's own system to the portal: services, notices and cases go through it, in both directions.
+  # Connects an office's own system to the portal, passing services, notices and cases in both directions.
   front-end:
     title: {zh: 数据交换前置机, en: Front end of an office}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
@@ -74,7 +74,7 @@ templates:
     openings: [{port: 80, source: any}, {port: 443, source: any}]
 
 services:
-  # What citizens have handed in, and what they have paid: acknowledged when both active sites have it.
+  # Citizens' submissions and payments. A write is acknowledged once both active sites have it.
   cases:
     title: {zh: 办件数据库, en: Cases}
     kind: postgresql
@@ -103,7 +103,7 @@ services:
     zone: extranet
     placement: {first: 1, second: 1, remote: 1}
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
-  # The portal is served from both active sites at once; the entrance sends nobody to one that is lost.
+  # Both active sites serve the portal at the same time; DNS stops directing clients to a site that has failed.
   portal:
     title: {zh: 政务服务门户, en: Portal}
     kind: app

@@ -1,4 +1,4 @@
-# A city small enough for a test, with one of everything that is replicated.
+# A small test topology with one instance of each replicated service.
 cloud: servecity
 title: {zh: 服务城, en: Serve City}
 sites:

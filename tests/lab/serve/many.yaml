@@ -1,4 +1,4 @@
-# A city with two databases, two applications, five etcd members and monitoring.
+# A test topology with two databases, two applications, five etcd members and monitoring.
 cloud: manycity
 title: {zh: 多服务城, en: Many City}
 sites:
@@ -38,7 +38,7 @@ services:
     placement: {north: 1, south: 1}
     openings: [{port: 443, source: any}, {port: 8080, source: core}]
   files: {kind: object-store, department: operations, placement: {south: 1, away: 1}}
-  # The tests run the webhook's receiver on this host.
+  # The tests run the webhook receiver on this host.
   packages: {kind: repository, department: operations, placement: {away: 1}, openings: [{port: 8060, source: core}]}
   watch:
     kind: monitoring

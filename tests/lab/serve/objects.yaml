@@ -1,4 +1,4 @@
-# The city for rehearsals with an object store at all three sites, which its application uses.
+# A topology for drill tests, with an object store at all three sites and an application that uses it.
 cloud: objcity
 title: {zh: 对象城, en: Object City}
 sites:

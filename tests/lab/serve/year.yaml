@@ -1,4 +1,4 @@
-# A city with every kind of service, for a year of changes.
+# A test topology with every kind of service, used to simulate a year of changes.
 cloud: yearcity
 title: {zh: 运行城, en: Year City}
 sites:

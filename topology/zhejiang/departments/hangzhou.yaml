@@ -1,4 +1,4 @@
-# Hangzhou (杭州市): 38 offices of the city, and 32 of each of its 13 counties and districts.
+# Hangzhou (杭州市): 38 city-level offices, plus 32 offices in each of its 13 counties and districts.
 departments:
   hangzhou-government-office:
     title: {zh: 杭州市政府办公室}

@@ -1,4 +1,4 @@
-# Huzhou (湖州市): 38 offices of the city, and 32 of each of its 5 counties and districts.
+# Huzhou (湖州市): 38 city-level offices, plus 32 offices in each of its 5 counties and districts.
 departments:
   huzhou-government-office:
     title: {zh: 湖州市政府办公室}

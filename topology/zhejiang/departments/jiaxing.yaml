@@ -1,4 +1,4 @@
-# Jiaxing (嘉兴市): 38 offices of the city, and 32 of each of its 7 counties and districts.
+# Jiaxing (嘉兴市): 38 city-level offices, plus 32 offices in each of its 7 counties and districts.
 departments:
   jiaxing-government-office:
     title: {zh: 嘉兴市政府办公室}

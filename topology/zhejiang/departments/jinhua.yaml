@@ -1,4 +1,4 @@
-# Jinhua (金华市): 38 offices of the city, and 32 of each of its 9 counties and districts.
+# Jinhua (金华市): 38 city-level offices, plus 32 offices in each of its 9 counties and districts.
 departments:
   jinhua-government-office:
     title: {zh: 金华市政府办公室}

@@ -1,4 +1,4 @@
-# Lishui (丽水市): 38 offices of the city, and 32 of each of its 9 counties and districts.
+# Lishui (丽水市): 38 city-level offices, plus 32 offices in each of its 9 counties and districts.
 departments:
   lishui-government-office:
     title: {zh: 丽水市政府办公室}

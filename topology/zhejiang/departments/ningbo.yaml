@@ -1,4 +1,4 @@
-# Ningbo (宁波市): 38 offices of the city, and 32 of each of its 11 counties and districts.
+# Ningbo (宁波市): 38 city-level offices, plus 32 offices in each of its 11 counties and districts.
 departments:
   ningbo-government-office:
     title: {zh: 宁波市政府办公室}

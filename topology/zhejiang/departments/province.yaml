@@ -1,4 +1,4 @@
-# The departments of the province. Offices that differ in nothing share a quota and an application, named once with `&`.
+# Provincial departments. Identical offices reuse one quota and one application definition through YAML anchors (`&`).
 departments:
   province-government-office:
     title: {zh: 浙江省政府办公厅}

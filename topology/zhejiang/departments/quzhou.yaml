@@ -1,4 +1,4 @@
-# Quzhou (衢州市): 38 offices of the city, and 32 of each of its 6 counties and districts.
+# Quzhou (衢州市): 38 city-level offices, plus 32 offices in each of its 6 counties and districts.
 departments:
   quzhou-government-office:
     title: {zh: 衢州市政府办公室}

@@ -1,4 +1,4 @@
-# Shaoxing (绍兴市): 38 offices of the city, and 32 of each of its 6 counties and districts.
+# Shaoxing (绍兴市): 38 city-level offices, plus 32 offices in each of its 6 counties and districts.
 departments:
   shaoxing-government-office:
     title: {zh: 绍兴市政府办公室}

@@ -1,4 +1,4 @@
-# Taizhou (台州市): 38 offices of the city, and 32 of each of its 9 counties and districts.
+# Taizhou (台州市): 38 city-level offices, plus 32 offices in each of its 9 counties and districts.
 departments:
   taizhou-government-office:
     title: {zh: 台州市政府办公室}

@@ -1,4 +1,4 @@
-# Wenzhou (温州市): 38 offices of the city, and 32 of each of its 11 counties and districts.
+# Wenzhou (温州市): 38 city-level offices, plus 32 offices in each of its 11 counties and districts.
 departments:
   wenzhou-government-office:
     title: {zh: 温州市政府办公室}

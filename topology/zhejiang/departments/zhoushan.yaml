@@ -1,4 +1,4 @@
-# Zhoushan (舟山市): 38 offices of the city, and 32 of each of its 4 counties and districts.
+# Zhoushan (舟山市): 38 city-level offices, plus 32 offices in each of its 4 counties and districts.
 departments:
   zhoushan-government-office:
     title: {zh: 舟山市政府办公室}
