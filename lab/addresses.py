@@ -38,7 +38,7 @@ class MachineRoute(NamedTuple):
 
 
 def slot_network(slot: int) -> IPv4Network:
-    """Return the /24 of a slot."""
+    """Return the /24 of 198.18.0.0/15 that belongs to a slot (the number of one lab's address allocation)."""
     return IPv4Network((int(BENCHMARK_RANGE.network_address) + slot * 256, 24))
 
 
@@ -53,7 +53,10 @@ def edge_link(slot: int, index: int) -> LinkAddresses:
 
 
 def management_block(management: IPv4Network, slot: int) -> IPv4Network:
-    """Return the block of the management range for this slot; slots wrap around if the range is small."""
+    """Return one lab's 64 addresses of the cloud's management range.
+
+    `slot` is the number of the lab's address allocation. It wraps around if the range has too few blocks.
+    """
     blocks = max(1, management.num_addresses // MANAGEMENT_BLOCK_SIZE)
     return IPv4Network((int(management.network_address) + slot % blocks * MANAGEMENT_BLOCK_SIZE, 26))
 
@@ -76,7 +79,7 @@ def _link_addresses(block: IPv4Network, index: int) -> LinkAddresses:
 def choose_slot(
     cloud: str, management: IPv4Network, taken: Collection[IPv4Network], wanted: int | None = None
 ) -> int | None:
-    """Return `wanted` if that slot is free, else another free slot, or None if all are in use.
+    """Choose a slot (a numbered address allocation) for a lab: `wanted` if free, else another; None if all are used.
 
     The search starts at a hash of the cloud's name, so a cloud normally keeps its slot. A route that covers the whole
     management range, such as one to a corporate network, does not count as using a slot.

@@ -64,7 +64,7 @@ def check_prerequisites(cloud: Cloud, layout: LabLayout) -> list[PrerequisiteRes
 
 
 def check_basics(cloud: Cloud, layout: LabLayout) -> list[PrerequisiteResult]:
-    """Run the checks that need no external tool: root, capabilities, memory and disk space."""
+    """Run the prerequisite checks that need no external tool: root, Linux capabilities, memory and disk space."""
     return [_check_root(), _check_capabilities(), _check_memory(cloud, layout), _check_disk(layout)]
 
 
@@ -85,7 +85,10 @@ def _check_root() -> PrerequisiteResult:
         "root",
         os.geteuid() == 0,
         Text("root privileges, to create network namespaces and mounts", "root 权限：用于创建网络命名空间和挂载"),
-        Text("run it with sudo, or in a virtual machine", "请用 sudo 运行，或在虚拟机中运行"),
+        Text(
+            "run the command with sudo, or as root in a virtual machine",
+            "请用 sudo 运行该命令，或在虚拟机中以 root 运行",
+        ),
     )
 
 
@@ -97,8 +100,11 @@ def _check_capabilities() -> PrerequisiteResult:
     return PrerequisiteResult(
         "capabilities",
         not missing,
-        Text(f"capabilities {names}", f"权能 {names}"),
-        Text("run the container in privileged mode, or use a virtual machine", "请以特权模式启动容器，或使用虚拟机"),
+        Text(f"Linux capabilities {names}", f"Linux 权能 {names}"),
+        Text(
+            "if govcloud runs in a container, make that container privileged, or use a virtual machine instead",
+            "如果 govcloud 在容器中运行，请以特权模式启动该容器，或改用虚拟机",
+        ),
     )
 
 
@@ -141,7 +147,7 @@ def _check_packages(missing: Sequence[str]) -> PrerequisiteResult:
         Text(f"Debian packages {names}", f"Debian 软件包 {names}")
         if missing
         else Text("Debian packages", "Debian 软件包"),
-        Text("`govcloud lab up` installs them", "govcloud lab up 会自动安装"),
+        Text("`govcloud lab up` installs the missing packages", "govcloud lab up 会自动安装缺少的软件包"),
         fixed_by_up=shutil.which("apt-get") is not None,
     )
 
@@ -186,7 +192,7 @@ def _check_namespaces(namespace: str) -> PrerequisiteResult:
     return PrerequisiteResult(
         "netns",
         bool(namespace),
-        Text("network namespaces", "网络命名空间"),
+        Text("support for network namespaces", "网络命名空间支持"),
         Text(
             "use a kernel with CONFIG_NET_NS, and make sure that no seccomp or AppArmor profile forbids namespaces",
             "请使用启用了 CONFIG_NET_NS 的内核，并确认 seccomp 或 AppArmor 未禁止命名空间",
@@ -259,7 +265,7 @@ def _check_overlay(layout: LabLayout) -> PrerequisiteResult:
     return PrerequisiteResult(
         "overlay",
         ok,
-        Text(f"overlayfs on {base}", f"{base} 上的 overlayfs"),
+        Text(f"support for overlayfs mounts on {base}", f"{base} 上的 overlayfs 挂载支持"),
         Text(
             "set GOVCLOUD_LAB_ROOT to a folder on ext4, xfs or tmpfs",
             "请把 GOVCLOUD_LAB_ROOT 设到 ext4、xfs 或 tmpfs 上的目录",
@@ -277,7 +283,7 @@ def _check_tun() -> PrerequisiteResult:
         "tun",
         ok,
         Text("/dev/net/tun for the links between sites", "/dev/net/tun：站点间线路"),
-        Text("modprobe tun", "modprobe tun"),
+        Text("load the kernel module: modprobe tun", "请加载内核模块：modprobe tun"),
     )
 
 
@@ -286,7 +292,7 @@ def _check_loop() -> PrerequisiteResult:
         "loop",
         os.access("/dev/loop-control", os.R_OK | os.W_OK),
         Text("/dev/loop-control for the disks of hosts", "/dev/loop-control：主机的磁盘"),
-        Text("modprobe loop", "modprobe loop"),
+        Text("load the kernel module: modprobe loop", "请加载内核模块：modprobe loop"),
     )
 
 
@@ -303,5 +309,8 @@ def _check_cgroups() -> PrerequisiteResult:
         "cgroups",
         ok,
         Text(f"a writable cgroup hierarchy at {UNIFIED}", f"{UNIFIED} 下可写的 cgroup"),
-        Text("run the container in privileged mode, or use a virtual machine", "请以特权模式启动容器，或使用虚拟机"),
+        Text(
+            "if govcloud runs in a container, make that container privileged, or use a virtual machine instead",
+            "如果 govcloud 在容器中运行，请以特权模式启动该容器，或改用虚拟机",
+        ),
     )

@@ -60,6 +60,6 @@ def skew_clock(root: Path, run_in_host: RunInHost, unit: str) -> None:
 
 
 def restore_clock(root: Path, run_in_host: RunInHost, unit: str) -> None:
-    """Remove the clock skew from the unit's next start on. Idempotent."""
+    """Remove a systemd unit's clock skew; this takes effect when the unit next starts. Idempotent."""
     run_in_host("bash", "-c", REMOVE_DROP_IN_SCRIPT, "take", DROP_IN.format(unit=unit))
     (root / PRELOAD_PATH).unlink(missing_ok=True)

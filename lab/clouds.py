@@ -42,7 +42,10 @@ def build_entry(site: LabSite, password: str) -> Document:
 
 
 def merge_entries(document: Document, lab: str, entries: Mapping[str, Document]) -> Document:
-    """Return the document with the lab's entries replaced; raise GateRefused if another lab uses one of the names."""
+    """Return the clouds.yaml document with this lab's entries replaced by `entries`.
+
+    Raises GateRefused if another lab already uses one of the entry names.
+    """
     rest = remove_entries(document, lab)
     for other, names in rest[LABS_KEY].items():
         taken = sorted(set(names) & set(entries))
@@ -63,7 +66,7 @@ def merge_entries(document: Document, lab: str, entries: Mapping[str, Document])
 
 
 def remove_entries(document: Document, lab: str) -> Document:
-    """Return the document without the lab's entries."""
+    """Return the clouds.yaml document without this lab's entries."""
     labs: dict[str, list[str]] = dict(document.get(LABS_KEY) or {})
     clouds: Document = dict(document.get("clouds") or {})
     for name in labs.pop(lab, ()):
@@ -72,7 +75,7 @@ def remove_entries(document: Document, lab: str) -> Document:
 
 
 def is_lab_managed(path: Path) -> bool:
-    """Return whether the lab may write the file: it starts with MARKER or does not exist."""
+    """Return whether the lab may write this clouds.yaml: the file starts with the lab's MARKER or does not exist."""
     try:
         return path.read_text(encoding="utf-8").startswith(MARKER + "\n")
     except FileNotFoundError:
@@ -82,12 +85,15 @@ def is_lab_managed(path: Path) -> bool:
 
 
 def choose_file(layout: LabLayout) -> Path:
-    """Return the file to write: the default clouds.yaml, or one in the lab's directory if the default is the user's."""
+    """Return the clouds.yaml that the lab's entries go into.
+
+    This is the default clouds.yaml, unless the user wrote that file; then it is a file in the lab's directory.
+    """
     return layout.clouds_yaml if is_lab_managed(layout.clouds_yaml) else layout.root / "clouds.yaml"
 
 
 def read_document(path: Path) -> Document:
-    """Return the parsed file, empty if it does not exist; raise InputInvalid if it is malformed."""
+    """Return the parsed clouds.yaml, empty if the file does not exist; raise InputInvalid if it is malformed."""
     if not path.exists():
         return {}
     try:
@@ -109,7 +115,7 @@ def require_free_names(layout: LabLayout, entries: Mapping[str, Document]) -> No
 
 
 def publish_entries(layout: LabLayout, entries: Mapping[str, Document]) -> Path:
-    """Write the lab's entries, unless they are up to date, and return the file's path."""
+    """Write the lab's entries to clouds.yaml, unless they are up to date, and return that file's path."""
     path = choose_file(layout)
     path.parent.mkdir(parents=True, exist_ok=True)
     with file_lock(_lock_path(layout), seconds=LOCK_TIMEOUT_S):
@@ -121,7 +127,7 @@ def publish_entries(layout: LabLayout, entries: Mapping[str, Document]) -> Path:
 
 
 def withdraw_entries(layout: LabLayout) -> None:
-    """Remove the lab's entries from the shared file; delete the file and its lock if no entry remains."""
+    """Remove the lab's entries from the shared clouds.yaml; delete the file and its lock if no entry remains."""
     path = layout.clouds_yaml
     if not path.exists() or not is_lab_managed(path):
         return

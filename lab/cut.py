@@ -18,7 +18,7 @@ from topology.language.labels import TARGETS
 from topology.model import Cloud
 
 TARGET_KIND_NAMES = {kind: Text(kind, TARGETS[kind].zh) for kind in ("site", "link", "carrier", "host")}
-"""Display names of the target kinds; the English ones equal the command-line options."""
+"""Display names of the kinds of fault target; each English name is also the name of a command-line option."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class LinkDegradation:
 
 
 def cut_targets(cloud: Cloud, layout: LabLayout, targets: NetworkTargets) -> tuple[NetworkFault, ...]:
-    """Drop all traffic at the targets and return all active faults.
+    """Drop all network traffic of the given sites, links, carriers or hosts, and return all active faults.
 
     A site that is cut off loses its WAN links, operator access and API access, but keeps running internally.
     """
@@ -60,7 +60,10 @@ def slow_targets(
             Text("a single host cannot be slowed down", "不能对单台主机减速"),
             code="lab-slow-host-unsupported",
             where=targets.hosts[0],
-            fix=Text("slow down its site or a link, or cut off the host", "请减速其站点或线路，或切断该主机"),
+            fix=Text(
+                "slow down the host's site or a link instead, or cut off the host",
+                "请改为对该主机所在站点或某条线路减速，或切断该主机",
+            ),
         )
     if degradation == LinkDegradation():
         raise WrongUsage(
@@ -101,9 +104,9 @@ def _inject(
     if not targets:
         names = ", ".join(f"--{kind}" for kind in TARGET_KIND_NAMES)
         raise WrongUsage(
-            Text("no target was given", "未指定目标"),
+            Text("no site, link, carrier or host was given as the target", "未指定目标站点、线路、运营商或主机"),
             code="lab-target-missing",
-            fix=Text(f"add one of {names}", f"请加上 {names} 之一"),
+            fix=Text(f"add one of these options: {names}", f"请加上以下选项之一：{names}"),
         )
     known = read_faults(layout.run)
     faults = add_faults(known, map(shape, _resolve_targets(cloud, layout, wiring, targets, ())))
@@ -122,7 +125,7 @@ def load_wiring(layout: LabLayout) -> Wiring:
 def _resolve_targets(
     cloud: Cloud, layout: LabLayout, wiring: Wiring, targets: NetworkTargets, known: Collection[NetworkFault]
 ) -> Iterator[NetworkFault]:
-    """Yield a cut fault for each target; raise WrongUsage, listing the valid names, for an unknown target."""
+    """Yield a fault that cuts off each target; raise WrongUsage, listing the valid names, for an unknown target."""
     carriers = dict.fromkeys(line.carrier for line in wiring.links.values())
     named: tuple[tuple[FaultTargetKind, tuple[str, ...], Collection[str]], ...] = (
         ("site", targets.sites, wiring.nodes),
@@ -138,7 +141,10 @@ def _resolve_targets(
 
 
 def _resolve_host(cloud: Cloud, layout: LabLayout, name: str, known: Collection[NetworkFault]) -> NetworkFault:
-    """Return the host's active cut fault, even if the host has been deleted since, or else a new cut fault."""
+    """Return the fault that cuts off a host.
+
+    If such a fault is already active, it is returned even if the host has been deleted since. Otherwise it is new.
+    """
     site, _, short = name.rpartition("/")
     held = [fault for fault in known if fault.kind == "host" and fault.name == short and site in {"", fault.site}]
     if len(held) == 1:

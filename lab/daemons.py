@@ -58,7 +58,7 @@ def _start_error(module: str, spec: Path, log: Path) -> OutsideFailed:
 
 
 def daemonize() -> None:
-    """Daemonize: continue in a forked child, in a new session, while the parent exits."""
+    """Detach from the caller: continue in a forked child, in a new session, while the parent exits."""
     if os.fork():
         os._exit(0)
     os.setsid()

@@ -42,7 +42,10 @@ API_TABLE = "govcloud_api_outage"
 TARGET_FIELDS = {"site": "sites", "link": "links", "carrier": "carriers", "host": "hosts"}
 DEGRADATIONS = {"slow-50ms": cut.LinkDegradation(latency_ms=50.0), "lossy-2pct": cut.LinkDegradation(loss=0.02)}
 RECORDED_ELSEWHERE = {("power", "site"), *((fault, kind) for fault in ("cut", *DEGRADATIONS) for kind in TARGET_FIELDS)}
-"""(fault, target kind) pairs that the network and power modules record themselves, so STATE_FILE omits them."""
+"""The (fault, target kind) pairs that are not listed in the injector's STATE_FILE.
+
+The lab's network and power modules keep their own records of these faults.
+"""
 AppliedFault = tuple[str, str, str]
 """An active fault: (fault name, target kind, target name)."""
 
@@ -138,7 +141,7 @@ class LabInjector:
                 write_private(self._layout.run / STATE_FILE, json.dumps(sorted(changed)))
 
     def _network_faults(self, powered_off: Mapping[str, bool]) -> set[AppliedFault]:
-        """Return the active network faults, except the cuts that only result from a site's power outage."""
+        """Return the active network faults, omitting a site's disconnection if it only results from a power outage."""
         found: set[AppliedFault] = set()
         for fault in read_faults(self._layout.run):
             powerless = fault.kind == "site" and powered_off.get(fault.name) is False
@@ -239,6 +242,6 @@ def _power_targets(kind: str, name: str) -> power.PowerTargets:
 
 
 def _slowdown_name(fault: NetworkFault) -> str:
-    """Return the drill fault name of a slowdown, or `slow` if its parameters match no predefined fault."""
+    """Return the name that drills use for a link slowdown, or `slow` if its parameters match no predefined fault."""
     asked = cut.LinkDegradation(fault.latency_ms, fault.loss, fault.bandwidth_mbps)
     return next((name for name, slowness in DEGRADATIONS.items() if slowness == asked), "slow")

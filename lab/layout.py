@@ -14,7 +14,11 @@ RUN_DIR = Path("/run/govcloud")
 
 @dataclass(frozen=True)
 class LabLayout:
-    """The directories and names of one lab; all its resources start with `name_prefix` or are under `root` or `run`."""
+    """The directories and the name prefix of one lab.
+
+    Everything that the lab creates either has a name that starts with `name_prefix`, or is stored under the directory
+    `root` or `run`.
+    """
 
     cloud: str
     root: Path

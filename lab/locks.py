@@ -44,5 +44,5 @@ def _lock_held_error(path: Path) -> GateRefused:
         Text(f"another process (pid {pid}) holds this lock", f"另一个进程（pid {pid}）持有该锁"),
         code="lab-lock-held",
         where=str(path),
-        fix=Text("wait for it to finish, then try again", "请等它结束后重试"),
+        fix=Text("wait for that process to finish, then try again", "请等该进程结束后重试"),
     )

@@ -104,7 +104,7 @@ def build_wiring(cloud: Cloud, layout: LabLayout, sites: Sequence[LabSite]) -> W
 
 
 def start_network(cloud: Cloud, layout: LabLayout, sites: Sequence[LabSite]) -> bool:
-    """Start the edge routers, operator workstations, WAN links and agents; return whether a process was started.
+    """Start the edge routers, operator workstations, WAN links and network agents; return whether any was started.
 
     Injected faults stay active. The agents wait for the sites' APIs, so those may start later.
     """

@@ -58,5 +58,5 @@ def keystone_hash(password: str) -> str:
 
 
 def generate_fernet_key() -> str:
-    """Return a new key for keystone's tokens or credentials."""
+    """Return a new random Fernet key, with which Keystone encrypts tokens or credentials."""
     return base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()

@@ -27,7 +27,10 @@ from topology.model import Cloud
 
 HOST_START_TIMEOUT_S = 60.0
 KILL_ORDER = sorted(SERVICES, key=lambda service: service.name != "nova")
-"""The order in which services are killed. If Nova saw its servers die, it would not boot them again."""
+"""The order in which a site's OpenStack services are killed at a power-off: Nova first.
+
+If Nova saw its servers die, it would not boot them again when power returns.
+"""
 
 
 @dataclass(frozen=True)
@@ -60,7 +63,7 @@ def resolve_sites(cloud: Cloud, targets: PowerTargets) -> tuple[str, ...]:
 
 
 def power_off(cloud: Cloud, layout: LabLayout, targets: PowerTargets) -> tuple[str, ...]:
-    """Kill everything that runs at the targets and return the names of the sites and hosts. Idempotent."""
+    """Simulate a power loss: kill everything that runs at the targets. Return the site and host names. Idempotent."""
     names = _require_targets(cloud, targets)
     sites = {site.name: site for site in load_sites(cloud, layout)}
     hosts = [find_machine(sites.values(), name) for name in targets.hosts]
@@ -102,7 +105,7 @@ def power_on(cloud: Cloud, layout: LabLayout, targets: PowerTargets, listen: Sta
 def _require_targets(cloud: Cloud, targets: PowerTargets) -> tuple[str, ...]:
     if targets == PowerTargets():
         raise WrongUsage(
-            Text("no target was given", "未指定目标"),
+            Text("no site, power feed or host was given as the target", "未指定目标站点、供电线路或主机"),
             code="lab-target-missing",
             fix=Text("add --site, --feed or --host", "请加上 --site、--feed 或 --host"),
         )
@@ -135,7 +138,7 @@ def _require_site_power(
 
 
 def _start_host(layout: LabLayout, site: LabSite, host: LabMachine) -> None:
-    """Start the server through Nova, retrying until Nova has noticed that it is off."""
+    """Start a lab host through Nova, retrying until Nova has noticed that the server is off and accepts the request."""
     password = ensure_passwords(layout.root).admin
     accepted, end = False, time.monotonic() + HOST_START_TIMEOUT_S
     while not host.running():

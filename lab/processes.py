@@ -50,7 +50,10 @@ def command_line(pid: int) -> str:
 
 
 def has_same_root(pid: int) -> bool:
-    """Return whether the process shares our root directory; in a container the same path is a different lab."""
+    """Return whether a process has the same root directory as this one.
+
+    A process in a container does not, and may use the same paths for a different lab.
+    """
     try:
         return ROOT.samefile(PROC / str(pid) / "root")
     except OSError:
@@ -58,7 +61,10 @@ def has_same_root(pid: int) -> bool:
 
 
 def find_lab_processes(folders: Collection[Path]) -> set[int]:
-    """Return the PIDs of lab services, zygotes and databases that use the directories; never an editor or shell."""
+    """Return the PIDs of the lab's OpenStack services, their launchers and the databases that use these directories.
+
+    Other programs that use the directories, such as an editor or a shell, are never included.
+    """
     found = set()
     for pid in filter(has_same_root, all_pids()):
         line = command_line(pid)
@@ -79,7 +85,10 @@ def find_in_namespaces(namespaces: Collection[int]) -> set[int]:
 
 
 def is_alive(pid: int) -> bool:
-    """Return whether a process may still hold files and locks; an exiting one loses its command line earlier."""
+    """Return whether a process may still hold files and locks.
+
+    An exiting process still does so after its command line has become empty.
+    """
     try:
         return _stat(pid)[0] not in "ZX"
     except OSError:

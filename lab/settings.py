@@ -10,7 +10,10 @@ from lab.passwords import write_private
 
 
 def resolve_boot_mode(layout: LabLayout, wanted: BootMode | None) -> BootMode:
-    """Store and return the boot mode: `wanted` if given, else the stored mode, else "services"."""
+    """Store and return the boot mode, which selects the Nova servers that really boot as containers.
+
+    The mode is `wanted` if given, else the stored mode, else "services".
+    """
     path = layout.root / "settings.json"
     stored = json.loads(path.read_text()) if path.exists() else {}
     boot: BootMode = wanted or stored.get("boot", "services")

@@ -30,7 +30,13 @@ def build_shell_argv(
         return ["nsenter", f"--net={NETNS / seat}", "--", *(command or [environ.get("SHELL") or "/bin/sh"])]
     init = find_machine(sites.values(), name).init_pid()
     if init is None:
-        raise _not_running_error(name, Text("start its server, or power it on", "请启动该服务器，或给它供电"))
+        raise _not_running_error(
+            name,
+            Text(
+                "start the host's server in Nova, or restore power to the host",
+                "请在 Nova 中启动该主机的服务器，或恢复该主机的供电",
+            ),
+        )
     clean = ["env", "-i", f"PATH={PATH}", "HOME=/root", "LANG=C.UTF-8", f"TERM={environ.get('TERM', 'dumb')}"]
     return [
         "nsenter",

@@ -97,7 +97,10 @@ def _require_outside_site(layout: LabLayout) -> None:
 
 @contextmanager
 def _building_base_images(recipes: Sequence[Path], cache: Path, reporter: _StageReporter) -> Iterator[None]:
-    """Build the base images in the background during the block; an error in the block takes precedence."""
+    """Build the hosts' base images in the background while the `with` block runs.
+
+    If both the block and a build fail, the block's error is raised.
+    """
 
     def build() -> None:
         for recipe in recipes:
@@ -141,7 +144,7 @@ def _prepare_lab_root(layout: LabLayout) -> LabPasswords:
 
 
 def assign_addresses(cloud: Cloud, layout: LabLayout) -> tuple[LabSite, ...]:
-    """Return the sites with their stored addresses, or with newly allocated ones, and store the allocation."""
+    """Return the lab's sites with their addresses: those stored earlier, or else newly allocated and stored ones."""
     path = layout.root / "addresses.json"
     stored = json.loads(path.read_text()) if path.exists() else {}
     taken = [route.network for route in network.read_machine_routes(layout.name_prefix)]

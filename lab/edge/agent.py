@@ -25,9 +25,10 @@ from lab.wan.reconcile import read_wiring, reroute
 DEBOUNCE_S = 0.5
 """How long to wait for more change notifications, because OpenStack makes changes in bursts."""
 COOLDOWN_FACTOR, MAX_COOLDOWN_S = 4.0, 10.0
-"""After a reconciliation, notifications wait this multiple of its duration, up to this many seconds.
+"""Change notifications are held back for COOLDOWN_FACTOR times the duration of the last reconciliation.
 
-This limits the load on Neutron while a cloud is being deployed. A booting host's sync request never waits.
+The delay is at most MAX_COOLDOWN_S. It limits the load on Neutron while a cloud is being deployed. A booting host's
+sync request never waits.
 """
 RESYNC_INTERVAL_S = 180.0
 RETRY_S = 1.0
@@ -66,7 +67,7 @@ class NetworkAgent:
         self._announced: tuple[str, ...] | None = None
 
     def notify_change(self, message: str) -> None:
-        """Handle a change notification. It triggers a reconciliation if it names an object that is in use."""
+        """Handle a Neutron change notification: trigger a reconciliation if booted servers use the changed object."""
         ids = set(message.split())
         with self._state:
             self._notified_ids |= {word for word in ids if ":" not in word}
@@ -75,7 +76,7 @@ class NetworkAgent:
                 self._state.notify_all()
 
     def sync(self) -> bool:
-        """Wait until Neutron's current state has been applied. Return False on timeout."""
+        """Wait until the site's network matches Neutron's current state. Return False on timeout."""
         with self._state:
             self._last_requested += 1
             mine = self._last_requested
@@ -163,7 +164,7 @@ def _handle_request(agent: NetworkAgent, connection: socket.socket) -> None:
 
 
 def main() -> None:
-    """Serve one site until killed."""
+    """Run the network agent of one site until the process is killed."""
     spec = NetworkAgentSpec(**json.loads(Path(sys.argv[1]).read_text()))
     daemonize()
     hold_lock(spec.folder / "net.lock")

@@ -17,7 +17,10 @@ RESPONSE_TIMEOUT_S = 15.0
 
 
 class NeutronClient:
-    """A Neutron client that uses the calling thread's network namespace, so it also works inside a site that is cut."""
+    """A Neutron client that connects from the calling thread's network namespace.
+
+    It therefore also works inside a site whose outside links are cut.
+    """
 
     def __init__(self, address: str, passwords: Path) -> None:
         self._address = address
@@ -67,7 +70,12 @@ def _parse_response(service: str, status: int, body: bytes) -> dict[str, Any]:
     if status >= http.client.BAD_REQUEST:
         detail = body.decode(errors="replace")[:300]
         raise OutsideFailed(
-            Text(f"HTTP {status}: {detail}", f"HTTP {status}：{detail}"), code="lab-edge-query-failed", where=service
+            Text(
+                f"the network agent's API request failed with HTTP {status}: {detail}",
+                f"网络代理的 API 请求失败，HTTP {status}：{detail}",
+            ),
+            code="lab-edge-query-failed",
+            where=service,
         )
     document: dict[str, Any] = json.loads(body)
     return document

@@ -1,4 +1,4 @@
-"""Creates a site's edge and in-site operator namespaces, and their links to the operator and the control plane."""
+"""Creates the network namespaces of a site's edge router and operator workstation, and the edge router's links."""
 
 from __future__ import annotations
 
@@ -11,9 +11,12 @@ from lab.namespaces import ensure_namespace, run_in_namespace
 from lab.site import LabSite
 
 OPERATOR, SEAT, CONTROL = "op", "seat", "api"
-"""Interface names at the edge. WAN links are named w-* and bridges br-*."""
+"""Names of the edge router's interfaces to the lab machine, the operator workstation and the control plane.
+
+Its WAN links are named w-* and its bridges br-*.
+"""
 UPLINK = "edge0"
-"""The name of the interface that faces the edge, in the control plane and in-site operator namespaces."""
+"""The name that the control plane and the operator workstation each give their interface to the edge router."""
 EDGE_SYSCTLS = (
     "net.ipv4.ip_forward=1",
     "net.ipv4.conf.all.rp_filter=0",
@@ -30,7 +33,7 @@ EDGE_SYSCTLS = (
 
 
 def ensure_site_edge(site: LabSite) -> None:
-    """Create the site's edge and in-site operator namespaces and their links, where missing. Idempotent."""
+    """Create the namespaces and links of the site's edge router and operator workstation, where missing. Idempotent."""
     ensure_namespace(site.edge)
     ensure_namespace(site.seat)
     run_in_namespace(site.edge, "sysctl", "-qw", *EDGE_SYSCTLS)

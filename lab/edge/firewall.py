@@ -1,4 +1,7 @@
-"""Renders security groups as an nftables script. It has two layers because the bridge lacks connection tracking."""
+"""Renders Neutron security groups as an nftables script.
+
+The script has a bridge layer and an inet layer, because only the inet layer can track connections.
+"""
 
 from __future__ import annotations
 
@@ -114,7 +117,10 @@ def _render_port_chain(snapshot: NeutronSnapshot, port: NeutronPort, *, ingress:
 
 
 def _render_match(snapshot: NeutronSnapshot, rule: NeutronRule) -> str | None:
-    """Return the nftables match for a rule, or None if nothing can match, as with an empty remote group."""
+    """Return the nftables match expression for a security group rule.
+
+    Returns None if no packet can match the rule, for example because its remote group is empty.
+    """
     selector = "ip saddr" if rule.ingress else "ip daddr"
     parts = []
     if rule.prefix and not rule.prefix.endswith("/0"):
@@ -141,5 +147,5 @@ def _render_protocol(rule: NeutronRule) -> Iterator[str]:
 
 
 def _chain_suffix(port: NeutronPort) -> str:
-    """Return the port's suffix for chain names."""
+    """Return the suffix that identifies a Neutron port in the names of its nftables chains."""
     return port.id[:SHORT_ID_LENGTH].replace("-", "_")

@@ -67,7 +67,7 @@ def plan_site_network(snapshot: NeutronSnapshot, prefix: str) -> SiteNetworkPlan
 
 
 def _edge_addresses(snapshot: NeutronSnapshot, network: str) -> tuple[str, ...]:
-    """Return the edge's addresses on a network. The edge is the gateway of external networks only."""
+    """Return the edge router's addresses on a Neutron network. It is the gateway of external networks only."""
     if not snapshot.networks[network].external:
         return ()
     subnets = [subnet for subnet in snapshot.subnets.values() if subnet.network == network and subnet.gateway]

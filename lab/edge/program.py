@@ -38,11 +38,11 @@ class NetworkConfigurator:
         self._idle_since: dict[str, float] = {}
 
     def list_taps(self) -> set[str]:
-        """Return the interfaces of booted servers."""
+        """Return the names of the tap interfaces that connect booted servers to the site's edge router."""
         return {name for name in self._devices(self._edge) if name.startswith(TAP_PREFIX)}
 
     def apply(self, plan: SiteNetworkPlan, rules: str) -> None:
-        """Apply the security groups and then the plan, in that order so that no port is ever unfiltered."""
+        """Apply the security group `rules` and then the network plan, so that no port is ever unfiltered."""
         self._apply_nft(self._edge, "groups", rules)
         self._sync_bridges(plan)
         for router in plan.routers:
@@ -94,9 +94,11 @@ class NetworkConfigurator:
                 raise
 
     def _drop_bridges(self, plan: SiteNetworkPlan) -> None:
-        """Delete the bridges of removed networks. One without an address may be new, so it gets a grace period.
+        """Delete the bridges of Neutron networks that are no longer in the plan.
 
-        One with an address is deleted at once: a duplicate address could route traffic to the bridge without hosts.
+        A bridge without an address may have just been created, so it gets a grace period. A bridge with an address is
+        deleted at once: if a new network reuses the address, traffic could be routed to the old bridge, which has no
+        hosts.
         """
         devices, now = self._devices(self._edge), time.monotonic()
         held = {row.get("master") for row in devices.values()}
@@ -152,7 +154,10 @@ def _interface_commands(interface: RouterInterfacePlan, devices: Devices) -> lis
 
 
 def _address_commands(device: str, wanted: Collection[str], devices: Devices) -> list[str]:
-    """Return the `ip` commands that set a device's addresses. Additions come first, so it always has one."""
+    """Return the `ip` commands that give a device the `wanted` addresses.
+
+    New addresses are added before old ones are removed, so that the device always has an address.
+    """
     rows: Iterable[Mapping[str, Any]] = devices.get(device, {}).get("addr_info", ())
     have = {f"{row['local']}/{row['prefixlen']}" for row in rows if row["family"] == "inet"}
     added = [f"address add {address} dev {device}" for address in wanted if address not in have]

@@ -40,7 +40,7 @@ class SnapshotReader:
         self._known: set[str] = set()
 
     def read(self, taps: Collection[str]) -> NeutronSnapshot:
-        """Return the snapshot for these tap interfaces. Taps whose port was deleted are ignored."""
+        """Read the Neutron objects that these tap interfaces depend on. Taps whose port was deleted are ignored."""
         if not taps:
             return NeutronSnapshot()
         ports = tuple(map(_parse_port, self._find("ports", "id", self._resolve_port_ids(taps), PORT_FIELDS)))
@@ -84,7 +84,7 @@ class SnapshotReader:
     def _find(
         self, resource: str, key: str, values: Collection[str], fields: Sequence[str], **also: Sequence[str]
     ) -> list[NeutronObject]:
-        """Query objects by many values of one key, in batches. Sends no request if `values` is empty."""
+        """List the Neutron objects whose field `key` has one of `values`, in batches; no values means no request."""
         wanted = sorted(values)
         parts = (wanted[at : at + QUERY_BATCH_SIZE] for at in range(0, len(wanted), QUERY_BATCH_SIZE))
         return [row for part in parts for row in self._list_objects(resource, {key: part, **also}, fields)]
@@ -125,7 +125,7 @@ class SnapshotReader:
         return tuple(_parse_rule(row) for row in rows if row["ethertype"] == "IPv4")
 
     def _members(self, groups: Collection[str]) -> dict[str, tuple[str, ...]]:
-        """Return the addresses of the members of each group."""
+        """Return the IP addresses of the members of each security group."""
         found: dict[str, set[str]] = {group: set() for group in groups}
         for row in self._find("ports", "security_groups", groups, ("fixed_ips", "security_groups")):
             for group in found.keys() & set(row["security_groups"]):

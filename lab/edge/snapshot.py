@@ -8,16 +8,16 @@ from typing import NamedTuple
 
 TAP_PREFIX = "tap"
 SHORT_ID_LENGTH = 11
-"""The number of characters of an ID that fit in an interface name."""
+"""How many characters of a Neutron UUID fit in a Linux interface name."""
 
 
 def tap_name(port: str) -> str:
-    """Return the name of a booted server port's tap interface at the edge."""
+    """Return the name of the edge router's tap interface for a booted server's Neutron port."""
     return f"{TAP_PREFIX}{port[:SHORT_ID_LENGTH]}"
 
 
 def bridge_name(network: str) -> str:
-    """Return the name of a network's bridge at the edge."""
+    """Return the name of the edge router's bridge for a Neutron network."""
     return f"br-{network[:SHORT_ID_LENGTH]}"
 
 
@@ -64,7 +64,7 @@ class NeutronSubnet:
 
     @property
     def prefix_length(self) -> str:
-        """The prefix length."""
+        """The prefix length of the subnet's CIDR, such as "24"."""
         return self.cidr.rpartition("/")[2]
 
 
@@ -115,7 +115,10 @@ class NeutronSnapshot:
     members: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def list_watched_keys(self) -> frozenset[str]:
-        """Return the notification keys that trigger a reconciliation: object IDs and remote group memberships."""
+        """Return the keys whose mention in a Neutron change notification triggers a reconciliation.
+
+        These are the IDs of the snapshot's objects, and keys for the membership of its remote security groups.
+        """
         ids = {port.id for port in (*self.ports, *self.router_ports)} | {router.id for router in self.routers}
         groups = {group for port in self.ports for group in port.groups}
         return frozenset({*ids, *self.networks, *self.subnets, *groups, *(f"member:{name}" for name in self.members)})

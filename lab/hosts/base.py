@@ -50,7 +50,7 @@ def ensure_base_image(cache: Path, text: str) -> Path:
 
 
 def _remove_stale_drafts(base: Path) -> None:
-    """Remove the drafts left behind by builds that were killed."""
+    """Remove the unfinished base image directories left behind by builds that were killed."""
     for left in base.parent.glob(f"{base.name}.draft-*"):
         if not is_alive(int(left.name.rpartition("-")[2])):
             run_command("rm", "-rf", "--one-file-system", left, seconds=120)

@@ -25,7 +25,7 @@ USAGE, LIMIT = (
 
 
 def directories(name: str) -> list[Path]:
-    """Return the cgroup's directory in every hierarchy."""
+    """Return the cgroup's directory in each cgroup hierarchy (v2, and v1 in hybrid mode)."""
     return [tree / name for tree in HIERARCHIES if tree.is_dir()]
 
 

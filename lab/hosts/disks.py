@@ -38,9 +38,10 @@ def resize_loop_device(file: str) -> None:
 
 
 def mount_root_disk(file: Path, point: Path, gigabytes: int) -> None:
-    """Mount the ext4 filesystem in a sparse file, creating it if needed.
+    """Mount a lab host's root disk, an ext4 filesystem in a sparse file, creating the file if needed.
 
-    It needs no journal: a lab does not survive a reboot of its machine, and it stays mounted when a host crashes.
+    The filesystem needs no journal: it stays mounted when the host crashes, and a lab does not survive a reboot of the
+    lab machine.
     """
     if point.is_mount():
         return

@@ -75,7 +75,7 @@ class LabMachine:
 
     @property
     def known(self) -> bool:
-        """Whether a spec has been saved for the host."""
+        """Whether the host exists, that is, whether its specification (MachineSpec) has been saved."""
         return (self.folder / "spec.json").exists()
 
     @property
@@ -83,7 +83,7 @@ class LabMachine:
         return read_spec(self.folder / "spec.json")
 
     def save(self, spec: MachineSpec) -> None:
-        """Save the spec atomically."""
+        """Save the host's specification to its directory atomically."""
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         draft = self.folder / "spec.new"
         draft.touch(mode=0o600)
@@ -186,7 +186,10 @@ class LabMachine:
                     Text(f"the host failed to start: {console_tail}", f"主机启动失败：{console_tail}"),
                     code="lab-host-boot-failed",
                     where=self.uuid,
-                    fix=Text("run `govcloud lab check`", "请执行 govcloud lab check"),
+                    fix=Text(
+                        "run `govcloud lab check` to test this machine's prerequisites",
+                        "请执行 govcloud lab check 检查本机是否满足前提条件",
+                    ),
                 )
             time.sleep(0.01)
 
@@ -268,7 +271,7 @@ class LabMachine:
             self.save(replace(spec, memory_mb=memory_mb))
 
     def next_card(self) -> int:
-        """Return the index N of the next NIC, ethN."""
+        """Return the number N for the name ethN of the next NIC that is attached to the host."""
         return 1 + max((int(nic.device.removeprefix("eth")) for nic in self.spec.cards), default=-1)
 
     def printed(self) -> bytes:
@@ -281,7 +284,7 @@ class LabMachine:
             self._write_nspawn_argv(spec)
 
     def journal(self, lines: int = 300) -> str:
-        """Return the host's systemd journal for this boot, or an empty string if it is off or cannot be read."""
+        """Return the host's systemd journal for this boot; empty if the host is off or the journal cannot be read."""
         init = self.init_pid()
         if init is None:
             return ""

@@ -31,20 +31,23 @@ class BaseImageRecipe(Strict):
 
 
 def find_recipes(cloud: Cloud, topology: Path) -> list[Path]:
-    """Return the cloud's image files that are recipes; other image files are meant for real clouds."""
+    """Return the topology's image files that are base image recipes (YAML); other image files are for real clouds."""
     folder = topology if topology.is_dir() else topology.parent
     files = [image.path_in(folder) for image in cloud.images.values()]
     return [file for file in files if file and file.suffix in SUFFIXES and file.exists()]
 
 
 def parse_recipe(text: str) -> BaseImageRecipe:
-    """Parse a recipe; raise InputInvalid if the text is something else, such as a disk image."""
+    """Parse a base image recipe (YAML); raise InputInvalid if the text is something else, such as a disk image."""
     try:
         return BaseImageRecipe.model_validate(yaml.safe_load(text))
     except (yaml.YAMLError, ValidationError) as error:
         reason = str(error).splitlines()[0]
         raise InputInvalid(
-            Text(f"the image is not a valid base image recipe: {reason}", f"该镜像不是有效的基础镜像配方：{reason}"),
+            Text(
+                f"the image is not a valid base image recipe (a YAML package list for lab hosts): {reason}",
+                f"该镜像不是有效的基础镜像配方（用于构建实验环境主机的 YAML 软件包清单）：{reason}",
+            ),
             code="lab-recipe-invalid",
             where="image",
             fix=Text("see topology/images/debian-12.yaml for an example", "样例见 topology/images/debian-12.yaml"),

@@ -80,7 +80,7 @@ class MachineSpec:
 
 
 def read_spec(path: Path) -> MachineSpec:
-    """Load a spec from its JSON file; raise FileNotFoundError if the file is missing."""
+    """Load a lab host's specification from its JSON file; raise FileNotFoundError if the file is missing."""
     fields: dict[str, Any] = json.loads(path.read_text())
     cards = tuple(_nic_from_json(row) for row in fields.pop("cards"))
     volumes = tuple(AttachedVolume(**row) for row in fields.pop("volumes"))

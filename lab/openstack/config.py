@@ -43,7 +43,7 @@ class BootSettings:
 
 
 def render_site_config(site: LabSite, venv: Path, password: str, hosting: BootSettings) -> dict[str, str]:
-    """Return {file name: content}; each service reads only the file named after it."""
+    """Return a site's OpenStack configuration as {file name: content}; each service has its own file."""
     return {
         "keystone.conf": render_ini(_keystone(site)),
         "placement.conf": render_ini(_placement(site, password)),

@@ -42,7 +42,10 @@ def data_lock(data: Path) -> Path:
 
 
 def _tmpdir_option(data: Path) -> str:
-    """Return a --tmpdir option with a private directory; at startup MariaDB deletes other servers' files in /tmp."""
+    """Return a --tmpdir option that gives this MariaDB a private temporary directory.
+
+    With a shared /tmp, a starting MariaDB would delete the temporary files of the other sites' servers.
+    """
     folder = data.with_name(f"{data.name}.tmp")
     folder.mkdir(parents=True, exist_ok=True)
     return f"--tmpdir={folder}"
@@ -104,7 +107,7 @@ def run_sql(socket: Path, statements: str) -> str:
 
 
 def clone_template(template: Path, site: LabSite) -> None:
-    """Copy the template's databases to the site unless it has its own; an incomplete earlier copy is discarded."""
+    """Copy the pre-migrated template databases to a site that has none yet; an incomplete earlier copy is discarded."""
     if site.data.exists():
         return
     draft = site.data.with_suffix(".new")

@@ -1,4 +1,4 @@
-"""Installs what the sites run on: MariaDB and tools from Debian, OpenStack from PyPI."""
+"""Installs the software that lab sites need: MariaDB and tools from Debian, OpenStack from PyPI."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PYTHON = Path("/usr/bin/python3")  # Debian's, for which Debian's MySQLdb is bui
 MYSQLDB = Path("/usr/lib/python3/dist-packages/MySQLdb")
 POLICY_RC = Path("/usr/sbin/policy-rc.d")
 LINE_CONTINUATION = " \\"
-"""The line continuation after a pinned version whose hashes follow on the next lines."""
+"""In a pip requirements file, the backslash after a pinned version whose hashes follow on the next lines."""
 APT_TIMEOUT_S, PIP_TIMEOUT_S = 600.0, 900.0
 
 

@@ -51,7 +51,10 @@ def send_warm_up_requests(site: LabSite, password: str) -> None:
 
 
 def start_server(site: LabSite, password: str, server: str) -> bool:
-    """Ask Nova, from inside the site, to start a server; return False if it refuses, as while it shows ACTIVE."""
+    """Ask Nova, from inside the site, to start a server.
+
+    Returns False if Nova refuses, for example because it still shows the server as ACTIVE.
+    """
 
     def ask_nova() -> bool:
         headers = {"X-Auth-Token": _get_token(site, password), "Content-Type": "application/json"}

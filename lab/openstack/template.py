@@ -35,7 +35,7 @@ TEMPLATE_INPUTS = (
 
 
 def template_path(cache: Path) -> Path:
-    """Return the template's cache directory; it changes with TEMPLATE_INPUTS and with the MariaDB version."""
+    """Return the database template's cache directory; it changes with TEMPLATE_INPUTS and the MariaDB version."""
     return cache / f"databases-{hash_files(TEMPLATE_INPUTS)}-{_mariadb_version()}"
 
 
@@ -52,7 +52,7 @@ def _mariadb_version() -> str:
 
 
 def ensure_template(layout: LabLayout, venv: Path) -> Path:
-    """Return the template's directory, building the template if it is missing."""
+    """Return the directory of the pre-migrated databases that every site is cloned from, building them if missing."""
     template = template_path(layout.cache)
     if template.exists():
         return template

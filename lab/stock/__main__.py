@@ -13,7 +13,10 @@ from lab.stock.machine import build_nsenter_prefix
 
 
 def main(action: str = "", *argv: str) -> int:
-    """Run an action. `run` executes a command as the site's operator, and `shell` as root in the site's container."""
+    """Run one action on the stock (unmodified) OpenStack test site.
+
+    `run` executes a command as the site's operator, and `shell` as root in the site's container.
+    """
     paths = find_stock_paths()
     if action == "up":
         site.start_site(paths, lambda line: print(line, file=sys.stderr))

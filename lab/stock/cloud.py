@@ -41,7 +41,7 @@ SERVICES = (
 
 
 def write_clouds(path: Path, password: str) -> None:
-    """Write the clouds.yaml of the site's administrator."""
+    """Write a clouds.yaml file with the administrator's credentials for the stock (unmodified) OpenStack test site."""
     auth = {
         "auth_url": f"http://{API_ADDRESS}:5000/v3",
         "username": "admin",
@@ -56,7 +56,7 @@ def write_clouds(path: Path, password: str) -> None:
 
 @contextmanager
 def connect_as_admin(clouds_yaml: Path) -> Iterator[Any]:
-    """Yield an administrator connection from the operator's network namespace."""
+    """Yield an OpenStack SDK connection as the administrator, made from the operator's network namespace."""
     region = openstack.config.OpenStackConfig(config_files=[str(clouds_yaml)]).get_one(cloud=CLOUD_NAME)
     with in_namespace(OPERATOR_NETNS), openstack.connection.Connection(config=region) as cloud:
         yield cloud
@@ -101,13 +101,16 @@ def await_ready(clouds_yaml: Path) -> None:
                     f"站点已运行，但以下服务未上报心跳：{names}",
                 ),
                 code="stock-services-not-ready",
-                fix=Text("python -m lab.stock shell journalctl", "python -m lab.stock shell journalctl"),
+                fix=Text(
+                    "read the logs: python -m lab.stock shell journalctl",
+                    "请查看日志：python -m lab.stock shell journalctl",
+                ),
             )
         time.sleep(2)
 
 
 def _list_unready_services(clouds_yaml: Path, since: str) -> list[str]:
-    """Return the services without a heartbeat since that time, or the error if the API call fails."""
+    """Return the OpenStack services that sent no heartbeat after `since`, or the error text if the API call fails."""
     try:
         with connect_as_admin(clouds_yaml) as cloud:
             heartbeats = [(service.binary, service.updated_at or "") for service in cloud.compute.services()]

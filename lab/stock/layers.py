@@ -1,4 +1,4 @@
-"""The cached filesystem layers of a new site: Debian with its packages, and the result of configuring them."""
+"""Builds and caches the stock OpenStack site's two filesystem layers: installed packages, and their configuration."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def ensure_cached(folder: Path, build: Callable[[Path], None]) -> Path:
 
 
 def load_recipe(name: str) -> BaseImageRecipe:
-    """Load a recipe: the Debian release and the packages to install."""
+    """Load a base image recipe, which lists the Debian release and the packages to install."""
     return parse_recipe((HERE / name).read_text(encoding="utf-8"))
 
 
@@ -64,7 +64,10 @@ def _install(wanted: BaseImageRecipe, draft: Path) -> None:
 
 
 def ensure_configured_layers(paths: StockPaths) -> tuple[Path, Path]:
-    """Return a new site's layers, topmost first. Its namespaces must exist and its container must be stopped."""
+    """Return the overlay filesystem layers for a new site, topmost first, building them if they are not cached.
+
+    The site's network namespaces must exist and its container must be stopped.
+    """
     below = ensure_installed_layer(paths)
     made_of = (below.name, _read_script(), *settings.render_config_files("").values())
     above = ensure_cached(

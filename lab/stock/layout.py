@@ -1,4 +1,7 @@
-"""Paths, names and addresses of the stock site. The addresses exist only in its own network namespaces."""
+"""Paths, names and addresses of the stock (unmodified) OpenStack test site.
+
+The addresses exist only in that site's own network namespaces.
+"""
 
 from __future__ import annotations
 
@@ -10,12 +13,12 @@ from pathlib import Path
 from lab.layout import DEFAULT_CACHE, RUN_DIR
 
 API_ADDRESS = "198.51.100.2"
-"""The address of every service endpoint."""
+"""The IP address of all OpenStack API endpoints of the stock site."""
 OPERATOR_ADDRESS = "198.51.100.1"
 EXTERNAL_CIDR = "198.51.100.128/25"
 """The provider network, for floating IPs and router gateways."""
 GATEWAY = "198.51.100.129"
-"""The data center's router, which the operator's namespace simulates."""
+"""The provider network's gateway: the data center's router, which the operator's network namespace simulates."""
 POOL = ("198.51.100.150", "198.51.100.250")
 PHYSICAL_NETWORK = "physnet1"
 REGION = "RegionOne"

@@ -124,9 +124,9 @@ def build_nsenter_prefix() -> list[str]:
     pid = find_init_pid()
     if pid is None:
         raise OutsideFailed(
-            Text("the stock site is not running", "站点没有运行"),
+            Text("the stock OpenStack test site is not running", "原版 OpenStack 测试站点未运行"),
             code="stock-site-not-running",
-            fix=Text("python -m lab.stock up", "python -m lab.stock up"),
+            fix=Text("start the site: python -m lab.stock up", "请启动该站点：python -m lab.stock up"),
         )
     spaces = ("--mount", "--uts", "--ipc", "--net", "--pid", "--root", "--wdns=/")
     return ["nsenter", f"--target={pid}", *spaces, "env", "-i", "HOME=/root", f"PATH={PATH}", "LANG=C.UTF-8"]

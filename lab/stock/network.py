@@ -10,7 +10,7 @@ from lab.stock.layout import API_ADDRESS, EXTERNAL_CIDR, GATEWAY, OPERATOR_ADDRE
 
 
 def create_network() -> None:
-    """Create both namespaces and their links, where missing."""
+    """Create the network namespaces of the stock site and its operator, and the links between them, where missing."""
     ensure_namespace(SITE_NETNS)
     ensure_namespace(OPERATOR_NETNS)
     _create_veth("api", "api0", f"{OPERATOR_ADDRESS}/30")
@@ -29,7 +29,7 @@ def _create_veth(operator_device: str, site_device: str, address: str) -> None:
 
 
 def remove_network() -> None:
-    """Remove the namespaces, and the links with them."""
+    """Remove the network namespaces of the stock site and its operator, which also removes their links."""
     for name in (SITE_NETNS, OPERATOR_NETNS):
         if namespace_exists(name):
             run_command("ip", "netns", "delete", name)

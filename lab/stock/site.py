@@ -1,4 +1,4 @@
-"""Starts and stops the stock site, reusing cached layers and an already running site."""
+"""Starts and stops the stock (unmodified) OpenStack test site, reusing cached filesystem layers."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ ProgressCallback = Callable[[str], None]
 
 
 def start_site(paths: StockPaths, listen: ProgressCallback) -> None:
-    """Start an empty site unless one is running, and wait until it is ready. Builds missing layers."""
+    """Start an empty stock OpenStack site unless one is running, and wait until it is ready.
+
+    Filesystem layers that are not cached are built first.
+    """
     began = time.monotonic()
 
     def tell(what: str) -> None:

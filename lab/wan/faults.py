@@ -50,7 +50,7 @@ class LinkState:
 
 
 def add_faults(faults: Sequence[NetworkFault], new: Iterable[NetworkFault]) -> tuple[NetworkFault, ...]:
-    """Return `faults` plus `new`. A new fault replaces an existing one with the same action and target."""
+    """Return `faults` plus `new`. A new fault replaces an existing fault with the same action and target."""
     kept = {(fault.act, fault.target): fault for fault in faults}
     return tuple({**kept, **{(fault.act, fault.target): fault for fault in new}}.values())
 
@@ -62,7 +62,10 @@ def remove_faults(faults: Sequence[NetworkFault], targets: Iterable[tuple[str, s
 
 
 def compute_link_state(link: WanLink, faults: Iterable[NetworkFault]) -> LinkState:
-    """Return a link's state under the faults: any cut applies, latencies add up, the worst loss and bandwidth win."""
+    """Return a link's state under the active faults.
+
+    One cut is enough to cut the link. Added latencies are summed; the highest loss and lowest bandwidth apply.
+    """
     active = [fault for fault in faults if fault.affects(link)]
     ceilings = [fault.bandwidth_mbps for fault in active if fault.bandwidth_mbps is not None]
     return LinkState(
@@ -78,5 +81,5 @@ def dump_faults(faults: Iterable[NetworkFault]) -> str:
 
 
 def parse_faults(text: str) -> tuple[NetworkFault, ...]:
-    """Parse the output of `dump_faults`."""
+    """Parse the list of network faults that `dump_faults` serialized."""
     return tuple(NetworkFault(**{**row, "taps": tuple(row["taps"])}) for row in json.loads(text))

@@ -40,7 +40,7 @@ class PacketQueue:
         self._queue.append((self._free_at + state.latency_ms / 1e3, packet))
 
     def pop_due(self, now: float) -> bytes | None:
-        """Return the next packet that is due by `now`, or None."""
+        """Remove and return the next packet whose emulated delay has passed by `now`, or None."""
         if not self._queue or self._queue[0][0] > now:
             return None
         packet = self._queue.popleft()[1]

@@ -25,20 +25,24 @@ CLEAR_TABLE_SCRIPT = "add table {family} {table}\ndelete table {family} {table}\
 
 
 def read_wiring(run: Path) -> Wiring:
-    """Return the wiring of the lab with this runtime directory. Raises FileNotFoundError if it was never started."""
+    """Return the wiring (the sites and WAN links) of the lab with this runtime directory.
+
+    Raises FileNotFoundError if the lab was never started.
+    """
     return Wiring.parse(wiring_file(run).read_text())
 
 
 def read_faults(run: Path) -> tuple[NetworkFault, ...]:
-    """Return the faults that should be active."""
+    """Return the lab's stored network faults: those that were injected and have not been healed."""
     path = run / "faults.json"
     return parse_faults(path.read_text()) if path.exists() else ()
 
 
 def reconcile_wan(wiring: Wiring, *, start: bool = False, faults: Sequence[NetworkFault] | None = None) -> bool:
-    """Apply the announced prefixes and `faults`, or the stored faults if None.
+    """Make the lab's WAN links, filters and routes match the sites' announced prefixes and the network faults.
 
-    With `start`, also start the link processes that are down. Returns whether any was started.
+    If `faults` is None, the stored faults apply. With `start`, link processes that are down are started. Returns
+    whether any link process was started.
     """
     with file_lock(wiring.run / "settle.lock", seconds=LOCK_TIMEOUT_S):
         known = read_faults(wiring.run)
@@ -97,7 +101,7 @@ def _enable_interface(edge: str, device: str, name: str) -> None:
 
 
 def _apply_cuts(node: WanSite, faults: Sequence[NetworkFault]) -> None:
-    """Block the operator links of a site that is cut, and the tap interfaces of hosts that are cut."""
+    """Block operator access to a site that a fault cuts off, and the tap interfaces of hosts that are cut off."""
     site_is_cut = any(fault.act == "cut" and fault.target == ("site", node.name, "") for fault in faults)
     taps = sorted({tap for fault in faults if fault.kind == "host" and fault.site == node.name for tap in fault.taps})
     if namespace_exists(node.control):

@@ -17,7 +17,7 @@ class ActiveLink(NamedTuple):
     transit: bool
 
     def other_end(self, site: str) -> str:
-        """Return the site at the other end."""
+        """Return the site at the opposite end of this link from `site`."""
         return self.ends[1] if self.ends[0] == site else self.ends[0]
 
 

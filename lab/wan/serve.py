@@ -1,4 +1,4 @@
-"""The process that emulates one WAN link: forwards packets between two edges with the configured impairments."""
+"""The process that emulates one WAN link: forwards packets between two sites with added latency and loss."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from lab.wan.packet_queue import PacketQueue
 from lab.wan.tun import MAX_PACKET_BYTES, open_tun, set_segmentation_offload
 
 READ_BATCH = 64
-"""Maximum number of packets to read before forwarding those that are due."""
+"""The maximum number of packets to read in one go before forwarding the queued packets whose delay has passed."""
 
 
 @dataclass(frozen=True)
@@ -78,7 +78,7 @@ class LinkForwarder:
             queue.enqueue(packet, time.monotonic(), self._state)
 
     def _handle_command(self) -> None:
-        """Apply a control command and reply with the state. A malformed command gets no reply."""
+        """Apply a command from the control socket and reply with the link's state. A malformed one gets no reply."""
         text, sender = self._control_socket.recvfrom(4096)
         try:
             self._apply_state(json.loads(text))

@@ -27,5 +27,8 @@ def open_tun(namespace: str, device: str) -> int:
 
 
 def set_segmentation_offload(tun: int, *, enabled: bool) -> None:
-    """Enable or disable packets of up to 64 KiB. Disable them so that emulated loss affects individual packets."""
+    """Enable or disable segmentation offload (packets of up to 64 KiB) on a TUN device.
+
+    It must be disabled for emulated packet loss to affect individual packets.
+    """
     fcntl.ioctl(tun, TUNSETOFFLOAD, CHECKSUMS | SEGMENTS if enabled else CHECKSUMS)

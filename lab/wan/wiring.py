@@ -1,4 +1,4 @@
-"""The network layout of one lab: its sites' edges and the links between them, in one file shared by its processes."""
+"""The network layout of one lab: its sites' edge routers and WAN links, in one file that the lab's processes share."""
 
 from __future__ import annotations
 
@@ -12,9 +12,10 @@ from typing import Self
 
 @dataclass(frozen=True)
 class WanSite:
-    """A site's network endpoints. `gateway` and `source` are the edge's and the operator's ends of the operator link.
+    """The network addresses of one lab site.
 
-    `seat` is the subnet of the in-site operator namespace, and `api` is the control plane's address.
+    On the link from the lab machine to the site's edge router, `gateway` is the router's end and `source` the machine's
+    end. `seat` is the subnet of the site's operator workstation, and `api` the control plane's address.
     """
 
     name: str
@@ -45,7 +46,7 @@ class WanLink:
 
     @property
     def device(self) -> str:
-        """The link's interface name at both edges. It does not change when other links are added or removed."""
+        """The link's interface name on both edge routers. It does not change when other links are added or removed."""
         return f"w-{hashlib.sha256(self.name.encode()).hexdigest()[:10]}"
 
 
@@ -80,7 +81,7 @@ class Wiring:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Parse the output of `to_json`."""
+        """Build a Wiring from the JSON text that `to_json` produced."""
         read = json.loads(text)
         nodes = {row["name"]: WanSite(**row) for row in read["nodes"]}
         lines = {row["name"]: WanLink(**{**row, "ends": tuple(row["ends"])}) for row in read["lines"]}

@@ -16,7 +16,7 @@ JOB_TOOL = Path(__file__).parent.parent / "files" / "govcloud_job.py"
 JOBS = "/run/govcloud-jobs"
 STALL_SECONDS = 600
 REMINDER_SECONDS = 60
-"""How often a job is reported even without progress, so that the runner knows that Ansible is alive."""
+"""How often a detached job's status is printed even without progress, so that govcloud sees that Ansible is alive."""
 ARGUMENTS = {
     "argv": {"type": "list", "elements": "str", "required": True},
     "job": {"type": "str"},

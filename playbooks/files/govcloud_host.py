@@ -111,7 +111,7 @@ def needs_update(file: dict[str, Any]) -> bool:
 
 
 def current_permissions(path: Path) -> tuple[str | None, str | None, int]:
-    """Return the path's owner, group and mode; a name is None if the account no longer exists."""
+    """Return the path's owner name, group name and mode; a name is None if that user or group no longer exists."""
     names: list[str | None] = []
     for ask in (path.owner, path.group):
         try:
@@ -156,7 +156,7 @@ def remove_extra_files(exact: list[str], files: list[dict[str, Any]], *, dry: bo
 
 
 def run_handlers(pending: list[Any], kind: str) -> list[Any]:
-    """Run the pending handlers of one kind and return the remaining ones."""
+    """Run the pending change handlers of one kind (`run` or `restart`) and return the handlers that remain."""
     mine, rest = [act for act in pending if act[0] == kind], [act for act in pending if act[0] != kind]
     if not mine:
         return pending
@@ -195,7 +195,7 @@ def ensure_units(units: dict[str, list[str]], *, dry: bool) -> list[str]:
 
 
 def retire_units(units: list[str], *, dry: bool) -> list[str]:
-    """Stop and disable those of the units that an earlier run has started, and return the actions taken."""
+    """Stop and disable those of `units` that an earlier run of this script started, and return the actions taken."""
     served = [unit for unit in units if (RUNS_WITH / unit).exists()]
     for unit in () if dry else served:
         run_checked(["systemctl", "disable", "--now", unit])
@@ -239,7 +239,7 @@ def run_command(argv: list[str]) -> subprocess.CompletedProcess[str]:
 
 
 def require_release(declared: str) -> None:
-    """Exit if the host runs a different Debian release, because installing packages would partly upgrade it."""
+    """Exit if the host's Debian release is not the `declared` one: installing packages would mix two releases."""
     if declared and (found := platform.freedesktop_os_release().get("VERSION_CODENAME")) != declared:
         sys.exit(f"this host runs {found}, but its image is declared as {declared}: see `deploy --reimage`")
 

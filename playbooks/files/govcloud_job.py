@@ -60,7 +60,7 @@ def poll_job(request: JobRequest) -> dict[str, Any]:
 
 
 def try_lock(file: IO[str]) -> bool:
-    """Take an exclusive lock unless another process has it."""
+    """Try to lock the file exclusively without waiting; return False if another process holds the lock."""
     try:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -69,7 +69,7 @@ def try_lock(file: IO[str]) -> bool:
 
 
 def is_running(folder: Path) -> bool:
-    """Return whether the supervisor or its command is alive."""
+    """Return whether the job's supervisor process or its command is still running."""
     with (folder / "start.lock").open("a") as starting, (folder / "run.lock").open("a") as running:
         fcntl.flock(starting, fcntl.LOCK_EX)  # so a starting caller never mistakes this probe's lock for a running job
         return not try_lock(running)
@@ -102,14 +102,17 @@ class JobSupervisor:
         self._partial_line = b""
 
     def save(self, **changes: Any) -> None:
-        """Update the state that polls read."""
+        """Update the job's state file, from which `poll_job` reports progress and the result."""
         self._state |= changes
         new = self._request.folder / "state.new"
         new.write_text(json.dumps(self._state), encoding="utf-8")
         new.replace(self._request.folder / "state.json")
 
     def run_command(self, lock: int) -> None:
-        """Run the command to its end. It inherits `lock`, so it is still noticed if this process is killed."""
+        """Run the job's command until it ends.
+
+        The command inherits the descriptor `lock`, so the job counts as running even if this supervisor is killed.
+        """
         pipe = subprocess.PIPE
         try:
             child = subprocess.Popen(self._request.argv, stdout=pipe, stderr=pipe, pass_fds=[lock], process_group=0)
@@ -170,5 +173,5 @@ def signal_group(group: int, number: int) -> None:
 
 
 def main(request: dict[str, Any]) -> None:
-    """Answer one poll on standard output."""
+    """Start or poll the requested job, and print its state as JSON."""
     print(json.dumps(poll_job(JobRequest(**request | {"folder": Path(request["folder"])}))))

@@ -11,7 +11,7 @@ from keystoneauth1 import exceptions, loading
 from nova import conf
 
 LARGEST = 64 * 1024
-"""The maximum size of a recipe, in bytes."""
+"""The maximum size of a base image recipe (a YAML package list stored as a Glance image), in bytes."""
 ASK_S, BUILD_S = 30, 1500
 OUTSIDE = os.open("/proc/self/ns/net", os.O_RDONLY)
 """The lab machine's network namespace, opened before joining a site, because a site cannot reach Debian's mirrors."""
@@ -29,7 +29,10 @@ class Bases:
         self._lock = threading.Lock()
 
     def find(self, image: str) -> Path:
-        """Return the base image, building it if `lab up` has not; raise NoBase if the image is not a recipe."""
+        """Return the root filesystem directory for a Glance image, building it if `lab up` has not.
+
+        Raises NoBase if the image is not a base image recipe (a YAML package list).
+        """
         with self._lock:
             if image not in self._known:
                 self._known[image] = make(download(image))
@@ -37,9 +40,12 @@ class Bases:
 
 
 def download(image: str) -> bytes:
-    """Download the start of an image: at most one byte more than the maximum size of a recipe."""
+    """Download a Glance image that should be a base image recipe (a YAML package list).
+
+    Reading stops one byte past the maximum size of a recipe, so a real disk image is never downloaded in full.
+    """
     if not image:
-        raise NoBase("the server has no image; a lab boots no volumes")
+        raise NoBase("the server has no image, and the lab does not support booting from a volume")
     auth = loading.load_auth_from_conf_options(conf.CONF, "service_user")
     session = loading.load_session_from_conf_options(conf.CONF, "service_user", auth=auth)
     where = {"service_type": "image", "interface": "public", "region_name": conf.CONF.glance.region_name}
@@ -47,7 +53,7 @@ def download(image: str) -> bytes:
         with session.get(f"/v2/images/{image}/file", endpoint_filter=where, stream=True, timeout=ASK_S) as answer:
             return answer.raw.read(LARGEST + 1)
     except (exceptions.ClientException, OSError) as error:
-        raise NoBase(f"Glance does not give the image: {error}") from error
+        raise NoBase(f"cannot download the image from Glance: {error}") from error
 
 
 def make(recipe: bytes) -> Path:

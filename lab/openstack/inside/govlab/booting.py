@@ -63,7 +63,7 @@ class BootingHost(DeclaredHost):
             self._on_host_stopped(uuid)
 
     def _on_host_stopped(self, uuid: str) -> None:
-        """Notify Nova that a host has powered itself off or was killed."""
+        """Notify Nova that a server's container has powered itself off or was killed."""
         self.emit_event(event.LifecycleEvent(uuid, event.EVENT_LIFECYCLE_STOPPED))
 
     def default_root_device_name(self, *_: Any) -> str:
@@ -254,5 +254,7 @@ class BootingHost(DeclaredHost):
 
     def check_can_live_migrate_destination(self, context: Any, instance: objects.Instance, *args: Any) -> Any:
         if self._should_boot(instance):
-            raise exception.MigrationPreCheckError(reason="a host of a lab does not move while it runs")
+            raise exception.MigrationPreCheckError(
+                reason="the lab cannot live-migrate a server that runs as a container"
+            )
         return super().check_can_live_migrate_destination(context, instance, *args)

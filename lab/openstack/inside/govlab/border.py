@@ -13,7 +13,10 @@ ANSWER_S = 120.0
 
 
 class Border:
-    """A client that requests resyncs in a background thread, so that requests are batched and no boot has to wait."""
+    """A client that asks the site's edge router to resync with Neutron.
+
+    Requests are sent by a background thread, so that they are batched and no booting server has to wait.
+    """
 
     def __init__(self) -> None:
         self._requested = threading.Event()
@@ -21,7 +24,7 @@ class Border:
         self._thread: threading.Thread | None = None
 
     def ask(self) -> None:
-        """Request a resync without waiting; until it is done, a new host runs but is unreachable."""
+        """Ask the edge router to resync with Neutron, without waiting. A new host is unreachable until the resync."""
         with self._lock:
             if self._thread is None:  # started lazily, because threads do not survive the fork into the site
                 self._thread = threading.Thread(target=self._sync_loop, daemon=True)

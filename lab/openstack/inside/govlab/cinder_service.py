@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 
 def serve(seat: Seat) -> None:
-    """Run all of cinder until killed."""
+    """Run Cinder's scheduler, volume service and API in this process until it is killed."""
     bus.wake_on_message()
     conf = cfg.CONF
     file = str(Path(seat.etc) / "cinder.conf")

@@ -18,6 +18,6 @@ if TYPE_CHECKING:
 
 
 def serve(seat: Seat) -> None:
-    """Answer image requests until killed."""
+    """Serve one site's Glance API until the process is killed."""
     os.environ["OS_GLANCE_CONFIG_DIR"] = seat.etc
     web.serve(wsgi_app.init_app(), seat)

@@ -33,7 +33,10 @@ def declared() -> dict[str, dict[str, int]]:
 
 
 class Unmetered(fake.Resources):
-    """Resources that are not counted here but by Placement; the fake driver's counters would reset at a restart."""
+    """A replacement for the fake driver's CPU, memory and disk counters that counts no usage.
+
+    Placement already tracks usage, and the fake driver's counters would reset at a restart.
+    """
 
     def claim(self, vcpus: int = 0, mem: int = 0, disk: int = 0) -> None:
         pass
@@ -43,7 +46,7 @@ class Unmetered(fake.Resources):
 
 
 class DeclaredHost(fake.FakeDriver):
-    """A compute driver with the declared capacity, whose servers exist only as rows in Nova's database."""
+    """A fake Nova compute driver with the capacity that the topology declares; its servers are only database rows."""
 
     def init_host(self, host: str) -> None:
         """Set the declared capacity, then adopt the servers that Nova's database lists on this host."""

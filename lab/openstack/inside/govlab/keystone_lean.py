@@ -14,7 +14,7 @@ from keystone.resource.core import Manager as Projects
 
 
 class Roles:
-    """A cache of users' roles per project; a result that was read during a change is not cached."""
+    """A cache of users' Keystone roles per project. Roles that were read while they were changing are not cached."""
 
     def __init__(self, read: Callable[[Any, str, str], list[str]]) -> None:
         self._read = read
@@ -38,7 +38,10 @@ class Roles:
 
 
 def remember_roles() -> None:
-    """Cache the roles that every authenticated call looks up; a new grant or project invalidates only that project."""
+    """Patch Keystone to cache the user's roles, which every authenticated call looks up.
+
+    A new role grant or project invalidates the cached roles of that project only.
+    """
     manager, region = assignments.Manager, assignments.COMPUTED_ASSIGNMENTS_REGION
     roles, here = Roles(manager.get_roles_for_user_and_project.original), local()
     forget, grant, create = region.invalidate, manager.create_grant, Projects.create_project

@@ -16,7 +16,7 @@ from keystone.credential.providers import fernet as credential_fernet
 
 
 def make(etc: str) -> None:
-    """Create the database; GOVLAB_CATALOG holds the catalog as JSON: [{service, kind, url}]."""
+    """Create Keystone's database; GOVLAB_CATALOG holds the service catalog as JSON: [{service, kind, url}]."""
     keystone.server.configure(config_files=[f"{etc}/keystone.conf"])
     upgrades.offline_sync_database_to_version()
     _make_keys()
@@ -29,7 +29,7 @@ def make(etc: str) -> None:
 
 
 def _make_keys() -> None:
-    """Create temporary keys, which bootstrap requires; each site generates its own later."""
+    """Create temporary Fernet keys, which Keystone's bootstrap requires; each site generates its own keys later."""
     conf = keystone.conf.CONF
     for repository, count, name in (
         (conf.fernet_tokens.key_repository, 3, "fernet_tokens"),

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def serve(seat: Seat) -> None:
-    """Answer identity requests until killed."""
+    """Serve one site's Keystone API until the process is killed."""
     os.environ["OS_KEYSTONE_CONFIG_DIR"] = seat.etc
     keystone_lean.remember_roles()
     lean.keep_policies()

@@ -1,4 +1,4 @@
-"""Patches that cache work which several services repeat on every call. Apply each patch once per process."""
+"""Speeds up OpenStack services by caching work that they repeat on every API call. Apply each patch once."""
 
 # Caching function signatures saves 8 s in `make demo`.
 
@@ -18,7 +18,10 @@ def remember_signatures() -> None:
 
 
 def once_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Return `ask` with a per-function cache; it is bounded because some functions are re-created for each call."""
+    """Wrap `ask`, which inspects a function, so that its result is cached for each inspected function.
+
+    The cache is bounded, because some functions are re-created for each call.
+    """
     known = lru_cache(512)(ask)
 
     def asked(function: Any) -> Any:

@@ -39,7 +39,7 @@ def skip_echoes() -> None:
 
 
 def skip_agent_pushes() -> None:
-    """Skip rereading every changed object to push it to agents; there are no agents."""
+    """Patch Neutron not to reread every changed object for pushing it to agents; a lab site has no agents."""
     ovo_rpc.OVOServerRpcInterface = lambda: None
 
 
@@ -49,7 +49,7 @@ def skip_router_agents() -> None:
 
 
 def skip_segment_inventories() -> None:
-    """Skip reading the subnet of every changed port for the inventory of routed segments; there are none."""
+    """Patch Neutron not to update the IP inventory of routed segments for every changed port; a lab has none."""
     segments.NovaSegmentNotifier = lambda: None
 
 
@@ -67,7 +67,10 @@ def remember_reads() -> None:
 
 
 def _cache_per_call(read: Read, call: _CallCache = _CallCache()) -> Read:  # noqa: B008 - one cache shared by all wrappers
-    """Return `read` with a cache that lasts until the API call ends or writes; transactions bypass the cache."""
+    """Wrap the database lookup `read` in a cache that lasts until the current API call ends or writes.
+
+    Lookups inside a transaction bypass the cache.
+    """
 
     def known(self: Any, context: Any, key: str) -> Any:
         if hasattr(context, "transaction_ctx"):

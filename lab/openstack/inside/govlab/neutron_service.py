@@ -32,7 +32,7 @@ LEAN = (
 
 
 def serve(seat: Seat) -> None:
-    """Answer network requests until killed."""
+    """Serve one site's Neutron API until the process is killed."""
     os.environ["OS_NEUTRON_CONFIG_DIR"] = seat.etc
     os.environ["OS_NEUTRON_CONFIG_FILES"] = "neutron.conf"
     for apply_patch in LEAN:  # patch before the plugins are created, because they keep references to the originals

@@ -59,7 +59,7 @@ def wait_for(address: str, port: int) -> None:
 
 
 def start_workers() -> list[nova_service.Service]:
-    """Start conductor, scheduler and one compute service per declared host."""
+    """Start Nova's conductor, its scheduler, and one compute service per compute host of the site."""
     workers = [
         nova_service.Service.create(binary="nova-conductor", topic=conductor_rpcapi.RPC_TOPIC),
         nova_service.Service.create(binary="nova-scheduler", topic=scheduler_rpcapi.RPC_TOPIC),
@@ -79,7 +79,7 @@ def start_workers() -> list[nova_service.Service]:
 
 
 def serve(seat: Seat) -> None:
-    """Run all of nova until killed."""
+    """Run Nova's conductor, scheduler, compute services and API in this process until it is killed."""
     etc = Path(seat.etc)
     os.environ["OS_NOVA_CONFIG_DIR"] = seat.etc
     os.environ["OS_NOVA_CONFIG_FILES"] = f"{sys.prefix}/etc/nova/api-paste.ini;nova.conf"

@@ -27,7 +27,10 @@ UUID = re.compile(r"^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
 class Nudges:
-    """A notifier that sends one datagram of IDs per change; a lost one delays the resync by up to three minutes."""
+    """Sends the IDs of changed Neutron objects to the site's edge router, in one datagram per change.
+
+    If a datagram is lost, the edge router's resync is delayed by up to three minutes.
+    """
 
     def __init__(self) -> None:
         cfg.CONF.register_opts(OPTIONS, group="govlab")
@@ -42,7 +45,10 @@ class Nudges:
         self._send({payload.resource_id, *_find_uuids(payload.states), *_find_uuids(payload.metadata)})
 
     def _on_port_changed(self, _resource: str, event: str, _trigger: Any, payload: Any) -> None:
-        """Send the IDs of the port, its device and its security groups; its network is not affected."""
+        """Notify the edge router of a changed port: send the IDs of the port, its device and its security groups.
+
+        The ID of the port's network is not sent, because the network is not affected.
+        """
         states = [state for state in payload.states if isinstance(state, dict)]
         if event == events.AFTER_UPDATE and len(states) > 1 and not _has_relevant_change(states[0], states[-1]):
             return

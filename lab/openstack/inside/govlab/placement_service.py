@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def serve(seat: Seat) -> None:
-    """Answer placement requests until killed."""
+    """Serve one site's Placement API until the process is killed."""
     os.environ["OS_PLACEMENT_CONFIG_DIR"] = seat.etc
     lean.keep_policies()
     web.serve(wsgi.init_application(), seat)

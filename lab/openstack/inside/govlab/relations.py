@@ -44,13 +44,13 @@ SMALL = (
     # Neutron checks for every rule it reads whether the rule belongs to a default security group.
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group_rule", back=True),
 )
-"""Relationships with one or two rows per object: joined, instead of one extra query per object."""
+"""Neutron model relationships with one or two rows per object; they are loaded by a join, not an extra query."""
 SELDOM = (
     Relation("db.models_v2", "Subnet", "network_standard_attr"),
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group"),
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group_rule"),
 )
-"""Rarely used relationships: loaded on access."""
+"""Neutron model relationships that are rarely used; they are loaded only when accessed."""
 UNUSED = (
     Relation("db.qos.models", "QosNetworkPolicyBinding", "network", back=True, of="qos"),
     Relation("db.qos.models", "QosNetworkPolicyBinding", "port", back=True, of="qos"),
@@ -118,7 +118,10 @@ MADE = "govlab_made"
 
 
 def know_the_new() -> None:
-    """Skip loading a new object's child rows when its transaction created no rows of the child's class."""
+    """Patch Neutron not to query the child rows of a newly created object when there can be none.
+
+    There can be none if the object's transaction created no rows of the child's model class.
+    """
     event.listen(Session, "after_flush", _record_new_classes)
     event.listen(Session, "before_commit", _mark_children_empty, insert=True)  # before Neutron's hook loads the rest
 

@@ -8,11 +8,14 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[4]
 ROOMS = ("govcloud", "lab")
-"""The packages to expose. A service may import only modules that depend on nothing but the standard library."""
+"""The repository's packages that OpenStack services may import.
+
+A service may import only those of their modules that depend on nothing but the standard library.
+"""
 
 
 def admit() -> None:
-    """Make the packages in ROOMS importable. Idempotent."""
+    """Make the packages `govcloud` and `lab` importable in this OpenStack service. Idempotent."""
     for name in ROOMS:
         if name not in sys.modules:
             folder = ROOT / name

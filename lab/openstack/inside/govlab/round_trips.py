@@ -49,7 +49,10 @@ def _throttle_pings() -> None:
 
 
 def _skip_empty_transactions() -> None:
-    """Skip commit and rollback outside a transaction; closing a session or releasing a connection issues one."""
+    """Patch the database layer not to send COMMIT or ROLLBACK when no transaction is open.
+
+    Otherwise, closing a session or releasing a connection would cost a needless round trip.
+    """
     query = BaseCursor._query  # noqa: SLF001 - what every statement goes through
 
     def _query(self: Any, statement: Any) -> Any:

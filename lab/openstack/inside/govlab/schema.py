@@ -1,4 +1,4 @@
-"""Creates the databases of Keystone or Nova in one process; the other services each have a command for this."""
+"""Creates the databases of Keystone or Nova in one process. The other services use their own migration commands."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import sys
 
 
 def main() -> None:
-    """Run `schema.py keystone|nova ETC`."""
+    """Create the databases of the service named on the command line: `schema.py keystone|nova CONFIG_DIRECTORY`."""
     service, etc = sys.argv[1:3]
     sys.argv = ["govlab-schema"]
     importlib.import_module(f"govlab.{service}_schema").make(etc)

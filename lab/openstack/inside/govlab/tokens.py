@@ -23,12 +23,12 @@ class TokenCache:
         self._entries: dict[str, tuple[float, bytes]] = {}
 
     def get(self, key: str) -> bytes | None:
-        """Return the stored value, or None if it is missing or expired."""
+        """Return the cached token data for `key`, or None if the entry is missing or expired."""
         expires_at, value = self._entries.get(key) or self._load_shared(key)
         return value if expires_at > now() else None
 
     def set(self, key: str, value: bytes, time: float = 300) -> None:
-        """Store `value` for `time` seconds."""
+        """Cache the token data `value` for `time` seconds, and share it with the site's other services."""
         expires_at = now() + time
         self._store_local(key, expires_at, value)
         with suppress(OSError):  # the other services then validate the token with Keystone themselves
@@ -38,7 +38,7 @@ class TokenCache:
             draft.rename(self._path(key))
 
     def _load_shared(self, key: str) -> tuple[float, bytes]:
-        """Load and cache the entry that another service stored; return an expired entry if there is none."""
+        """Load the token entry that another service wrote to the shared folder; return an expired entry if none."""
         try:
             expires_at, value = self._path(key).read_bytes().split(b"\n", 1)
         except OSError:

@@ -91,7 +91,7 @@ class SparseFileDriver(driver.VolumeDriver):
         image_meta: dict[str, Any],
         image_service: Any,
     ) -> tuple[dict[str, Any], bool]:
-        """Fill the volume from Glance directly: needs neither qemu-img nor a root helper."""
+        """Write a Glance image directly into the volume's file, which needs neither qemu-img nor a root helper."""
         del image_location
         with self._file(volume).open("wb") as file:
             image_service.download(context, image_meta["id"], file)

@@ -31,7 +31,7 @@ class Watch:
             self._epoll.register(file.fileno(), CHANGED)
 
     def drop(self, identity: str) -> None:
-        """Stop watching the host."""
+        """Stop watching the cgroup of the lab host with this server UUID."""
         with self._lock:
             for fd in [fd for fd, (_, who) in self._files.items() if who == identity]:
                 self._unregister(fd)

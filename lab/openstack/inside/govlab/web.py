@@ -29,7 +29,7 @@ def settle() -> None:
 
 
 def serve(application: Any, seat: Seat) -> None:
-    """Serve requests on the seat's address and port until killed."""
+    """Serve the WSGI application on the address and port given in `seat` until the process is killed."""
     cache = TokenCache(Path(seat.lock).parent / "tokens")
 
     def with_cache(environ: dict[str, Any], start_response: Any) -> Any:

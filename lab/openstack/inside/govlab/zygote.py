@@ -61,7 +61,10 @@ def enter(seat: Seat) -> None:
 
 
 def live(service: str, seat: Seat, ready: int) -> None:
-    """Serve one site until killed; on failure exit hard, so that RPC threads keep no half-started process alive."""
+    """Run an OpenStack service for one site until the process is killed.
+
+    On failure, exit immediately: RPC threads would otherwise keep a half-started process alive.
+    """
     try:
         held = hold(seat.lock)
         os.close(ready)
@@ -76,7 +79,7 @@ def live(service: str, seat: Seat, ready: int) -> None:
 
 
 def main() -> None:
-    """Read the seats as JSON from stdin, import the service, fork one child per seat, and exit."""
+    """Import one OpenStack service, fork a child for each site listed in the JSON on stdin, and exit."""
     service = sys.argv[1]
     seats = [Seat(**seat) for seat in json.load(sys.stdin)]
     sys.argv = [f"govlab-{service}"]

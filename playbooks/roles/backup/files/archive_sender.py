@@ -67,7 +67,7 @@ class Losses:
 
 
 def list_queued(folder: Path) -> dict[Path, os.stat_result]:
-    """Return the waiting files in WAL order."""
+    """Return the WAL files that wait in one repository's queue directory, in WAL order."""
     found = {}
     for file in sorted(folder.glob("[0-9A-F]" * 8 + "*")):
         with suppress(FileNotFoundError):
@@ -110,9 +110,9 @@ def push_batch(files: Sequence[Path], data: Path, processes: int, options: Seque
 
 
 def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: Losses) -> bool:
-    """Send the oldest batch of a queue; return whether all of it left the queue.
+    """Send the oldest batch of WAL files in a queue; return whether all of these files left the queue.
 
-    A conflicting file is set aside, because it could never be sent.
+    A file that the repository already has with different content is set aside, because it could never be sent.
     """
     files = list(list_queued(folder))[:BATCH]
     # A history file is sent alone: the segments of its timeline cannot be restored without it.
@@ -134,7 +134,10 @@ def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, 
 
 
 def trim_queue(folder: Path, max_bytes: int, free: int, losses: Losses) -> None:
-    """Drop the oldest WAL beyond `max_bytes` or a third of the available space: a gap is better than a full disk."""
+    """Drop the oldest queued WAL files when the queue exceeds `max_bytes` or a third of the available space.
+
+    A gap in the WAL archive is better than a full disk.
+    """
     sizes = {file: stat.st_blocks * 512 for file, stat in list_queued(folder).items()}
     total = sum(sizes.values())
     limit = min(max_bytes, max(MIN_LIMIT_BYTES, (free + total) // 3))
@@ -156,7 +159,7 @@ def format_queue_metrics(folder: Path, now: float) -> str:
 
 
 def parse_size(text: str) -> int:
-    """Return the bytes of a size such as 16GiB."""
+    """Convert a size such as `16GiB` to a number of bytes."""
     found = re.fullmatch(r"(\d+)([KMGTP]?)I?B?", text.upper())
     if not found:
         raise ValueError(f"not a size: {text}")

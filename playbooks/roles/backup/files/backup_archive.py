@@ -7,7 +7,7 @@ from itertools import pairwise
 from pathlib import Path
 
 BATCH = 64
-"""Segments that are sent in parallel, so they may arrive in any order."""
+"""How many WAL segments are sent in parallel; segments of one batch may arrive in any order."""
 HEX = "[0-9A-F]"
 
 
@@ -17,7 +17,7 @@ def parse_segment_number(name: str) -> int:
 
 
 def list_segments(archives: Iterable[Path], first: str, last: str) -> list[str]:
-    """Return the sorted names of the segments from `first` to `last` in the archives of some stanzas."""
+    """Return the sorted names of the WAL segments from `first` to `last` in these pgBackRest archive directories."""
     groups = (group for archive in archives for group in archive.glob(f"*/{HEX * 16}"))
     files = (
         file for group in groups if first[:16] <= group.name <= last[:16] for file in group.glob(f"{HEX * 24}-*.zst")
@@ -26,13 +26,19 @@ def list_segments(archives: Iterable[Path], first: str, last: str) -> list[str]:
 
 
 def list_last_batch(archives: Iterable[Path], last: str) -> list[str]:
-    """Return the segments of one timeline that may have been sent together with `last`, and the one before them."""
+    """Return the archived WAL segments that may have been sent in the same parallel batch as `last`.
+
+    Only the timeline of `last` is searched. The segment just before the batch is included.
+    """
     first = max(0, parse_segment_number(last) - BATCH)
     return list_segments(archives, f"{last[:8]}{first >> 8:08X}{first & 255:08X}", last)
 
 
 def find_end_before_hole(segments: Sequence[str]) -> str:
-    """Return the last segment that a replay from the first one reaches, or an empty string if there is none."""
+    """Return the last WAL segment before the first gap in `segments`, which is as far as a replay can get.
+
+    Returns an empty string if there is no such segment.
+    """
     for segment, following in pairwise(segments):
         if parse_segment_number(following) != parse_segment_number(segment) + 1:
             return segment

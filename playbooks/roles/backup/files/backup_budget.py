@@ -26,9 +26,9 @@ BUDGET_PERCENT = 75
 UPLOAD_RESERVE_PERCENT = 10
 """Backups leave this much of the volume free; the object store refuses uploads at 5%."""
 MIN_BUDGET_PERCENT = 5
-"""The minimum budget: the share of the volume that the object store never uses."""
+"""The smallest disk budget for backups, in percent of the volume; the object store never uses this share."""
 HIGH_WATER = 0.9
-"""The share of the budget from which the repository frees space."""
+"""The repository starts to expire backups when it has used this fraction of its disk budget."""
 KEEP_DIFFERENTIALS = 2
 
 Backup = dict[str, Any]
@@ -36,7 +36,7 @@ Backup = dict[str, Any]
 
 @dataclass(frozen=True)
 class Usage:
-    """The bytes that a repository uses and may use."""
+    """A backup repository's current disk usage and its budget (the most it may use), in bytes."""
 
     used: int
     budget: int
@@ -46,7 +46,10 @@ class Usage:
 
 
 def compute_budget(total: int, available: int) -> int:
-    """Return the budget on a volume of which `available` bytes are free or used by the repository."""
+    """Return how many bytes backups may use on a volume of `total` bytes.
+
+    `available` is the free space plus the space that the repository already uses.
+    """
     wanted = min(total * BUDGET_PERCENT // 100, available - total * UPLOAD_RESERVE_PERCENT // 100)
     return max(wanted, total * MIN_BUDGET_PERCENT // 100)
 
@@ -66,7 +69,10 @@ class Repository:
         }
 
     def measure(self) -> Usage:
-        """Return the usage and budget. Scratch copies count as free space, so that a restore expires no backups."""
+        """Return the repository's disk usage and budget.
+
+        Temporary restored copies count as free space, so that a restore does not cause backups to expire.
+        """
         used, disk = count_bytes(self.home), shutil.disk_usage(self.home)
         return Usage(used, compute_budget(disk.total, used + disk.free + count_bytes(self.scratch)))
 
@@ -127,7 +133,10 @@ class Repository:
         return False
 
     def _expire(self, stanza: str, *options: str) -> bool:
-        """Return False if a restore may be reading the backup, or the stanza is busy."""
+        """Run `pgbackrest expire` for a stanza and return whether it succeeded.
+
+        Returns False if a restore may be reading the backups, or if the stanza is busy.
+        """
         if self._is_restoring():
             return False
         suspended = (read_state(BUDGET) or {}).get("suspended")
@@ -147,7 +156,10 @@ class Repository:
         return any('"ready"' not in file.read_text() for file in self.scratch.glob("*/state"))
 
     def request_early_full_backups(self, usage: Usage) -> None:
-        """Where WAL fills the budget, request a full backup while it still fits: the old WAL can then expire."""
+        """Request an early full backup where archived WAL is filling the disk budget.
+
+        The backup must be made while it still fits; the older WAL can then expire.
+        """
         for stanza, days in self.days.items():
             sizes = [
                 backup["info"]["repository"]["delta"]
@@ -168,7 +180,10 @@ def lock_budget() -> Iterator[None]:
 
 
 def enforce_budget(repository: Repository, extra: int = 0) -> Usage:
-    """Free space, and refuse WAL and backups while the repository is still over its budget. Restores keep working."""
+    """Expire backups to free space, and refuse new WAL and backups while the repository is over its disk budget.
+
+    Restores keep working.
+    """
     with lock_budget():
         usage = repository.make_space(extra)
         state, full = read_state(BUDGET) or {}, usage.used >= usage.budget

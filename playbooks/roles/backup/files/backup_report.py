@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Exports the state of the backups, repeats those that failed, and starts one where new WAL cannot be replayed."""
+"""Exports backup metrics, retries failed backups, and starts a backup if new WAL cannot be replayed from any."""
 
 import json
 import subprocess
@@ -15,7 +15,10 @@ from backup_state import BUDGET, name_request, read_state
 KINDS = {"full": "full", "diff": "incremental", "incr": "incremental"}
 RECENT_SECONDS = 300
 SETTLE_SECONDS = 20
-"""Segments are sent in parallel, so a hole before a segment this young may still be filled."""
+"""A gap in the WAL archive is ignored while the segment after it is younger than this many seconds.
+
+Segments are sent in parallel, so the missing one may still arrive.
+"""
 PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 50, 3600
 BUDGET_METRICS = {
     "used": "govcloud_backup_used_bytes",
@@ -86,7 +89,7 @@ def format_state_metrics(stanzas: list[str]) -> Iterator[str]:
 
 
 def list_due_backups(stanza: str) -> Iterator[tuple[str, int]]:
-    """Yield each kind of backup that is due, with the pause to keep after its last attempt."""
+    """Yield each kind of backup (full, diff) that is due, with the minimum seconds between attempts at it."""
     attempts = 0
     for kind in ("full", "diff"):
         if (state := read_state(name_request(stanza, kind))) is not None:

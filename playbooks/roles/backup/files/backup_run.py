@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Makes one backup: STANZA TYPE DELAY. It stays due until it has succeeded, and backup_report.py starts it again.
+"""Makes one pgBackRest backup; the arguments are STANZA TYPE DELAY.
 
-There is no time limit: pgBackRest ends a backup whose database host has stopped answering.
+The backup is recorded as due until it succeeds, and backup_report.py retries it. There is no time limit: pgBackRest
+ends a backup whose database host has stopped answering.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ FAILOVER_SECONDS = 60.0
 
 @dataclass(frozen=True)
 class Outcome:
-    """The exit code of one attempt and its message."""
+    """The result of one backup attempt: pgBackRest's exit code and message."""
 
     code: int
     message: str
@@ -56,7 +57,10 @@ class BackupRun:
         return max(0, usage.used + need - usage.budget)
 
     def run(self) -> Outcome:
-        """Wait while the other repository reads the cluster, and start again after a failover."""
+        """Run the backup and return its outcome.
+
+        Wait if another repository is backing up the same cluster, and start again if a failover interrupts the backup.
+        """
         waited = False
         while True:
             outcome = self._attempt()
@@ -90,7 +94,10 @@ class BackupRun:
         return Outcome(outcome.code, outcome.message, failover=not same)
 
     def _watch(self, process: subprocess.Popen[str], timelines: set[str]) -> Outcome:
-        """Wait for pgBackRest, which could take long to notice that a primary is gone, and ignores the budget."""
+        """Wait for the pgBackRest process, but return early on a failover or when the disk budget is exceeded.
+
+        pgBackRest could take long to notice that the primary is gone, and does not know about the budget.
+        """
         measured = time.monotonic()
         while True:
             with suppress(subprocess.TimeoutExpired):
@@ -113,7 +120,10 @@ class BackupRun:
 
 
 def record_failure(stanza: str, kind: str, outcome: Outcome) -> None:
-    """Record and log a failed backup. On a cluster without a primary, such as the DR site's, it is only an attempt."""
+    """Record and log a failed backup.
+
+    On a cluster without a primary, such as the DR site's, the run is recorded as an attempt, not as a failure.
+    """
     name = name_request(stanza, kind)
     state = read_state(name) or {}
     failures = state.get("failures", 0) + (outcome.code != NO_PRIMARY)

@@ -11,7 +11,7 @@ BUDGET = "budget"
 
 
 def name_request(stanza: str, kind: str) -> str:
-    """Return the name of the record that exists from when a backup is due until one has succeeded."""
+    """Return the name of the state record that marks a backup as due; the record exists until a backup succeeds."""
     return f"{stanza}.{kind}.due"
 
 

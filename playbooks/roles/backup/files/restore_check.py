@@ -89,7 +89,7 @@ def parse_checksums(output: str) -> Checksums:
 
 
 def list_differences(wanted: Checksums, found: Checksums) -> list[str]:
-    """Return one line for each table that is missing, new or different."""
+    """Compare expected and restored table checksums; return a line for each missing, extra or different table."""
     mismatches = []
     for table in sorted(wanted.keys() | found.keys()):
         was, now = wanted.get(table), found.get(table)
@@ -116,13 +116,16 @@ def mark() -> dict[str, object]:
 
 
 def mark_database(database: str, tables: list[str], prefix: str) -> dict[str, object]:
-    """Return a restore point and the checksums at it. Names are unique: recovery stops at the first match."""
+    """Create a restore point in one database and return it with the table checksums as of that point.
+
+    Each restore point gets a unique name, because recovery stops at the first point with the requested name.
+    """
     point = f"{prefix}-{time.monotonic_ns()}"
     return {"point": point, "tables": parse_checksums(query(database, build_mark_script(tables, point)))}
 
 
 def await_archive(last: str) -> None:
-    """Wait until a segment has reached all repositories. Raises Failed if archiving stalls."""
+    """Wait until the WAL segment `last` has reached all backup repositories. Raises Failed if archiving stalls."""
     before, since = None, time.monotonic()
     while True:
         archived = min(last, query("postgres", "SELECT last_archived_wal FROM pg_stat_archiver"))
@@ -183,7 +186,7 @@ class ScratchServer:
         run_while_progressing(["pgbackrest", *argv, "restore"], partial(count_bytes, self.folder))
 
     def replay(self, point: str) -> None:
-        """Start the server, or start it again, and wait until it has stopped at `point`."""
+        """Start or restart the temporary server, and wait until WAL replay has reached the restore point `point`."""
         (self.folder / "hba.conf").write_text("local all all peer\n")
         (self.folder / "server.conf").write_text("")
         settings = {

@@ -1,4 +1,4 @@
-"""Writes the SQL dumps of a scratch copy that restore_load.py loads."""
+"""Dumps a temporary restored copy of a database as SQL, for restore_load.py to load into the primary."""
 
 from __future__ import annotations
 
@@ -48,7 +48,10 @@ def dump(socket: str, database: str, action: str, *tables: str) -> None:
 
 
 def _dump_objects(server: Server, database: str, references: Sequence[str]) -> None:
-    """Write the large objects. Finding them scans whole tables, so empty lines show the loader that we are alive."""
+    """Dump PostgreSQL's large objects to standard output.
+
+    Finding them scans whole tables, so empty lines are written meanwhile to show the loader that the dump is alive.
+    """
     ended, writing = Event(), Lock()
 
     def write(text: str) -> None:
@@ -81,9 +84,9 @@ def _dump_sample(server: Server, database: str, pg_dump: Sequence[str]) -> None:
 
 
 def _forward_output(argv: Sequence[str], script: str = "") -> None:
-    """Run a program that writes to our standard output.
+    """Run a program whose output goes to this script's standard output, and from there to restore_load.py.
 
-    It has no limit of its own, because it waits while the loader builds an index. It ends when the loader does.
+    The program has no timeout, because it must wait while the loader builds an index. It ends when the loader does.
     """
     with start(argv, stdout=None) as process:
         _, errors = process.communicate(script)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Loads a restored table or database into the primary: all or nothing, verified, keeping what it replaces."""
+"""Loads a restored table or database into the primary. The load is atomic and verified; replaced data is kept."""
 
 from __future__ import annotations
 
@@ -55,7 +55,10 @@ WHERE attrelid = {table}::regclass \\gexec
 
 
 def read_frames(stream: BinaryIO) -> Iterator[bytes]:
-    """Yield chunks, each sent after its length in four bytes; only a length of zero ends the stream properly."""
+    """Yield the chunks of a stream in which each chunk follows its four-byte length.
+
+    A length of zero marks the end; a stream that ends without it is incomplete.
+    """
     while True:
         signal.alarm(SILENT_SECONDS)
         head = stream.read(4)
@@ -96,7 +99,7 @@ def build_checksum_checks(tables: dict[str, Any]) -> str:
 
 
 def run_in_transaction(server: Server, database: str, before: str, dump: Iterable[bytes], after: str) -> None:
-    """Run a dump between two scripts in one transaction."""
+    """Run the SQL script `before`, then the dump, then a closing SQL script, all in one transaction."""
     options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
     first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
     with tempfile.TemporaryFile() as errors:
@@ -124,13 +127,16 @@ def run_in_transaction(server: Server, database: str, before: str, dump: Iterabl
 
 
 def build_kept_name(prefix: str, name: str) -> str:
-    """Return a name that needs no quotes and fits PostgreSQL's 63 bytes."""
+    """Return the name under which a replaced table or database is kept; it needs no quotes and fits in 63 bytes."""
     plain = "".join(char if char.isascii() and char.isalnum() else "_" for char in name.lower())
     return f"{prefix}_{plain}"[:63]
 
 
 def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Replace rows in place, so that views, grants and foreign keys stay attached. Readers are not blocked."""
+    """Replace the rows of live tables with the dump's rows.
+
+    The tables are not re-created, so views, grants and foreign keys stay attached. Readers are not blocked.
+    """
     tables, kept = request["tables"], []
     before = f"LOCK TABLE {', '.join(tables)} IN EXCLUSIVE MODE; SET LOCAL session_replication_role = replica;\n"
     for number, name in enumerate((name for name in tables if not tables[name]["partitioned"]), 1):
@@ -159,7 +165,7 @@ def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes])
 
 
 def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Load beside the live database, then rename both in one transaction."""
+    """Load the dump into a new database, then swap it with the live database by renaming both in one transaction."""
     name = request["database"]
     kept = [build_kept_name(f"{KEPT}_{request['stamp']}", name)] if request["overwrites"] else []
     renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
@@ -179,7 +185,7 @@ def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]
 
 
 def rehearse_load(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Load beside the live database and drop the result, to verify that the dump can be loaded here."""
+    """Verify that the dump can be loaded on this server: load it into a temporary database, then drop that database."""
     try:
         load_staging(server, request, dump)
     finally:

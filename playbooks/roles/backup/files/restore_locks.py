@@ -1,4 +1,4 @@
-"""Takes a snapshot while writers wait, so that it matches one exact point in the WAL."""
+"""Briefly blocks writes to tables, so that a database snapshot matches one exact point in the WAL."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ GROUP BY pid, backend_type, query, usename, application_name, xact_start ORDER B
 
 
 def lock_out_writers(tables: Iterable[str]) -> str:
-    """Return the SQL that blocks writes to some tables until `ROLLBACK TO held`.
+    """Return the SQL that blocks writes to `tables` until `ROLLBACK TO held`.
 
-    Autovacuum cancels itself only for a session that has waited for deadlock_timeout, so that must come first.
+    Autovacuum gives up its locks only to a session that has waited for deadlock_timeout, so the SQL sets
+    deadlock_timeout below lock_timeout.
     """
     return (
         "SAVEPOINT held; SET LOCAL deadlock_timeout = '50ms'; SET LOCAL lock_timeout = '500ms';\n"
@@ -33,7 +34,10 @@ def lock_out_writers(tables: Iterable[str]) -> str:
 
 
 def retry_locking(attempt: Callable[[], T], query: Callable[[str], str], database: str) -> T:
-    """Repeat an attempt that could not get its locks. Raises Failed, naming the sessions that hold them."""
+    """Call `attempt`, retrying while it cannot get its table locks.
+
+    After the last retry, raises Failed with the sessions that hold the locks.
+    """
     for _ in range(ATTEMPTS):
         try:
             return attempt()

@@ -47,7 +47,11 @@ def drop_rehearsal(database: str) -> None:
 
 
 def hold(database: str) -> None:
-    """Print a snapshot, its tables, and the SQL that makes a closed copy; keep the snapshot until the input ends."""
+    """Export a snapshot of the database, and keep the snapshot open until standard input is closed.
+
+    Prints JSON with the snapshot's ID, the table checksums, and the SQL that creates an empty copy of the database to
+    which only superusers can connect.
+    """
     server = Server()
     with subprocess.Popen(server.psql(database), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as psql:
         assert psql.stdout

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 CATALOG = "pg_largeobject"
-"""A survey of a whole database lists all its large objects as one table of this name."""
+"""The table name under which all large objects of a database appear together in its list of table checksums."""
 ALL_OBJECTS = "SELECT oid FROM pg_largeobject_metadata"
 # For the pg_class row `c`: an expression for each column of type oid, oid[] or a domain over these, such as lo.
 REFERENCES = """(

@@ -22,7 +22,7 @@ MEASURE_SECONDS = 5.0
 RESTORE_PROCESSES = max(2, min(8, os.cpu_count() or 1))
 
 Measure = Callable[[], object]
-"""Returns a value that changes for as long as the work advances."""
+"""A function that measures progress: its return value keeps changing for as long as the work advances."""
 
 
 class Failed(Exception):
@@ -30,7 +30,7 @@ class Failed(Exception):
 
 
 class Stalled(Failed):
-    """Work was ended because it made no progress."""
+    """A restore program was killed because it made no progress."""
 
 
 class StallTimer:
@@ -49,7 +49,7 @@ class StallTimer:
 
 @contextmanager
 def kill_on_stall(process: subprocess.Popen[Any], name: str, measure: Measure) -> Iterator[None]:
-    """Kill a process if `measure` stops changing while the block runs. Raises Stalled in that case."""
+    """Kill a process if the progress value from `measure` stops changing during the block; then raise Stalled."""
     ended, stalled, timer = Event(), Event(), StallTimer()
 
     def watch() -> None:
@@ -85,7 +85,7 @@ def start(argv: Sequence[str | Path], **options: Any) -> subprocess.Popen[str]:
 
 
 def run(argv: Sequence[str | Path], text: str = "", seconds: float = 3600) -> str:
-    """Return the output of a short program. Raises Failed."""
+    """Run a short-lived program with a timeout and return its output. Raises Failed if it fails."""
     with start(argv) as process:
         try:
             output, errors = process.communicate(text, seconds)
@@ -97,7 +97,7 @@ def run(argv: Sequence[str | Path], text: str = "", seconds: float = 3600) -> st
 
 
 def run_while_progressing(argv: Sequence[str | Path], measure: Measure, text: str = "") -> str:
-    """Return the output of a program whose run time depends on the size of the data. Raises Failed."""
+    """Run a program for as long as `measure` shows progress, and return its output. Raises Failed if it fails."""
     with start(argv) as process, kill_on_stall(process, str(argv[0]), measure):
         try:
             output, errors = process.communicate(text)
@@ -124,7 +124,7 @@ def count_bytes(*folders: Path) -> int:
 
 
 def measure_backends(psql: Sequence[str]) -> dict[str, int]:
-    """Return the CPU ticks used and the bytes read by a server's other sessions with this application name."""
+    """Return the CPU ticks used and the bytes read by the other PostgreSQL sessions with our application_name."""
     query = (
         "SELECT pid FROM pg_catalog.pg_stat_activity WHERE pid <> pg_backend_pid()"
         " AND application_name = current_setting('application_name') AND query !~ 'pg_stat_activity'"

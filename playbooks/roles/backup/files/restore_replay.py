@@ -24,13 +24,13 @@ LIMITS = {
     "max_prepared_xacts": "max_prepared_transactions",
     "max_locks_per_xact": "max_locks_per_transaction",
 }
-"""The name of each limit in the output of pg_controldata, and as a setting."""
+"""The server limits, such as max_connections, that recovery depends on: pg_controldata label to setting name."""
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups") if os.geteuid() == 0 else ()
 LOG_TAIL_BYTES = 1 << 16
 
 
 def parse_limits(control: str) -> dict[str, int]:
-    """Return the limits in the output of pg_controldata."""
+    """Return the values of max_connections and similar server limits from the output of pg_controldata."""
     rows = dict(line.split(":", 1) for line in control.splitlines() if ":" in line)
     return {name: int(rows[f"{label} setting"]) for label, name in LIMITS.items()}
 
@@ -48,9 +48,10 @@ def find_replayed_segment(log: Path) -> str:
 
 
 def replay_wal(data: Path, log: Path, settings: Mapping[str, object], is_done: Callable[[], bool]) -> None:
-    """Start a server and leave it running once `is_done` holds, which is called while it accepts connections.
+    """Start PostgreSQL on a restored data directory and replay WAL until `is_done` returns true.
 
-    Raises Failed if the server exits or fetches no further segment; the server is then stopped.
+    The server is left running. `is_done` is called only while the server accepts connections. Raises Failed if the
+    server exits or fetches no further segment; the server is then stopped.
     """
     limits = dict.fromkeys(LIMITS.values(), 0)
     while True:
@@ -83,7 +84,7 @@ def _raise_limits(data: Path, limits: Mapping[str, int]) -> dict[str, int]:
 def _await_replay(
     server: subprocess.Popen[str], data: Path, log: Path, limits: Mapping[str, int], is_done: Callable[[], bool]
 ) -> bool:
-    """Return True when the replay is done, and False when it needs a restart with higher limits."""
+    """Wait for WAL replay. Return True when it is done, False if a limit such as max_connections must be raised."""
     timer, segment = StallTimer(), ""
     while True:
         exited, done = server.poll() is not None, False

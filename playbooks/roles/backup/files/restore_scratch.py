@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Restores a cluster as of a time into a scratch folder on a repository host; it is removed when its lease ends."""
+"""Restores a PostgreSQL cluster to a point in time as a temporary ("scratch") copy on a backup repository host.
+
+The caller keeps renewing a lease on the copy; the copy is removed when the lease ends.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ ROOT = Path("/var/lib/pgbackrest/scratch")
 SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")
 RESERVE = 1 << 30
 RESERVE_PERCENT = 6
-"""The object store on the same volume refuses uploads when 5% are left."""
+"""The percentage of the volume that a temporary restored copy leaves free; the object store refuses uploads at 5%."""
 ARRIVAL_SECONDS = 60
 # What pg_dump --create would write, for a database of another name. List settings are stored already quoted.
 DEFINITION = """
@@ -98,7 +101,7 @@ def write_json(path: Path, document: object) -> None:
 
 
 def prepare(name: str, request: str) -> str:
-    """Record the restore request, unless that copy exists; return the directory of its socket."""
+    """Record the request for a temporary restored copy, unless already recorded; return the copy's socket directory."""
     (ROOT / name).mkdir(mode=0o700, exist_ok=True)
     if not (ROOT / name / "order").exists():
         write_json(ROOT / name / "state", {"phase": "waiting"})
@@ -107,7 +110,7 @@ def prepare(name: str, request: str) -> str:
 
 
 def renew(name: str, seconds: str) -> dict[str, Any]:
-    """Extend the lease of a copy to `seconds` from now and return its state."""
+    """Keep a temporary restored copy for another `seconds` from now, and return the state of its restore."""
     write_json(ROOT / name / "lease", time.monotonic() + float(seconds))
     state = dict(json.loads((ROOT / name / "state").read_text()))
     if state["phase"] == "replaying":
@@ -116,13 +119,16 @@ def renew(name: str, seconds: str) -> dict[str, Any]:
 
 
 def count_spare_bytes() -> int:
-    """Return how much a scratch copy may still write without stopping uploads or backups."""
+    """Return how many more bytes a temporary restored copy may write without stopping object uploads or backups."""
     disk = shutil.disk_usage(ROOT)
     return disk.free - max(RESERVE, disk.total * RESERVE_PERCENT // 100)
 
 
 def serve(name: str) -> None:
-    """Build a copy and return when its lease ends or the disk fills up; systemd then stops and removes it."""
+    """Build a temporary restored copy, and keep it until its lease ends or the disk fills up.
+
+    When this function returns, systemd stops the copy's server and removes its files.
+    """
     folder = ROOT / name
     Thread(target=build, args=(folder,), daemon=True).start()
     while time.monotonic() < json.loads((folder / "lease").read_text()):
@@ -147,7 +153,10 @@ def read_repository_path() -> Path:
 
 
 def await_wal(folder: Path, request: dict[str, Any]) -> None:
-    """Wait for the primary's last segment for as long as earlier ones arrive; the replay shows if it was needed."""
+    """Wait until the primary's last WAL segment is in the archive, for as long as earlier segments keep arriving.
+
+    Giving up is not an error: the replay shows whether the segment was needed.
+    """
     segment, until, latest = request["segment"], time.monotonic() + ARRIVAL_SECONDS, ""
     archives = [read_repository_path() / "archive" / stanza for stanza in request["stanzas"]]
     while segment and time.monotonic() < until:
@@ -192,7 +201,10 @@ def unpack(folder: Path, request: dict[str, Any]) -> None:
 
 
 def replay(folder: Path, request: dict[str, Any]) -> None:
-    """Replay to the time and promote: a paused replay would keep the locks of the transaction it stopped before."""
+    """Replay WAL to the requested time, then promote the temporary server.
+
+    A server that was only paused would keep the locks of the transaction at which the replay stopped.
+    """
     data = folder / "data"
     fetch = (f"{shlex.join(pgbackrest(folder, stanza))} archive-get %f %p" for stanza in request["stanzas"])
     settings = {
@@ -216,7 +228,7 @@ def replay(folder: Path, request: dict[str, Any]) -> None:
 
 
 def definition(socket: str, database: str) -> str:
-    """Return the SQL that creates the staging database with this one's owner, locale, grants and settings."""
+    """Return the SQL that creates a staging database with the owner, locale, grants and settings of `database`."""
     return Server(socket).ask(DEFINITION.format(staging=literal(STAGING)), database)
 
 

@@ -89,9 +89,10 @@ class Server:
     def tables(
         self, database: str, table: str = "", *, mark: bool = False, snapshot: str = ""
     ) -> tuple[str, dict[str, Any]]:
-        """Return the time and, from one snapshot, all tables or one with its partitions.
+        """Return a timestamp and the descriptions and checksums of tables, all read from one snapshot.
 
-        With `mark`, writers wait while the snapshot is taken, so that it is exactly the state at that time.
+        `table` selects one table with its partitions; the default is all tables. With `mark`, writes are blocked while
+        the snapshot is taken, so that the checksums show exactly the state at the timestamp.
         """
         found = self.describe_tables(database, table)
         script = [
@@ -105,7 +106,7 @@ class Server:
         return at, {name: found[name] | details for name, details in zip(found, sums, strict=True)}
 
     def describe_tables(self, database: str, table: str = "") -> dict[str, Any]:
-        """Return one table with its partitions, or all tables and one entry for all large objects."""
+        """Describe `table` and its partitions or, if none is given, all tables plus one entry for all large objects."""
         if table:
             oid = self.ask(f"SET search_path = public; SELECT to_regclass({literal(table)})::oid", database) or "0"
             query = f"{TABLES} AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
@@ -119,7 +120,7 @@ class Server:
 
 
 def survey(socket: str, database: str, table: str) -> dict[str, Any]:
-    """Return the tables by database; an empty name selects all."""
+    """Return table descriptions and checksums by database. An empty `database` or `table` selects all of them."""
     server = Server(socket or LIVE)
     return {name: server.tables(name, table)[1] for name in server.databases() if database in {"", name}}
 
@@ -131,12 +132,15 @@ def mark(database: str) -> tuple[str, dict[str, Any]]:
 
 
 def progress(socket: str) -> str:
-    """Return how much the running checksum queries have read."""
+    """Return how much data the running checksum queries have read, as text such as `120 MB`."""
     return f"{Server(socket or LIVE).measure_work()['read'] >> 20} MB"
 
 
 def flush() -> dict[str, Any]:
-    """Switch to a new WAL segment after a commit: recovery stops at a target time only if it sees a later commit."""
+    """Commit an empty transaction and switch WAL segments; return the finished segment and the timeline history.
+
+    Point-in-time recovery stops at its target time only if the archived WAL contains a later commit.
+    """
     script = "SET synchronous_commit = local; SELECT txid_current(); SELECT pg_walfile_name(pg_switch_wal())"
     _, segment = Server().ask(script).splitlines()
     history = Server().ask(f"SELECT pg_read_file('pg_wal/{segment[:8]}.history', 0, 10000000, true)")
@@ -144,7 +148,7 @@ def flush() -> dict[str, Any]:
 
 
 def parse_forks(history: str) -> dict[str, str]:
-    """Return where each timeline of a history file ended."""
+    """Parse a PostgreSQL timeline history file and return the LSN at which each timeline ended."""
     return dict(line.split()[:2] for line in history.splitlines() if line[:1].isdigit())
 
 

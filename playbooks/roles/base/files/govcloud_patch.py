@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Upgrades this host's packages to the bundle and restarts affected services. `undo` rolls back until `done` is run."""
+"""Upgrades this host's packages to the versions in the cloud's offline package bundle; restarts affected services.
+
+The subcommand `undo` can roll the upgrade back until the subcommand `done` confirms it.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +67,11 @@ def is_stale(process: Path, since: float) -> bool:
 
 
 def restart_stale_units(journal: dict[str, Any]) -> None:
-    """Restart stale services. They are journaled first, because one that fails to start cannot be detected again."""
+    """Restart the services that still use replaced programs or libraries.
+
+    Their names are saved in the upgrade's journal file first: a service that fails to start has no process, so it could
+    not be detected again.
+    """
     stale = list_stale_units(journal["began"])
     running = {unit for unit in stale if run("systemctl", "show", "--value", "-p", "SubState", unit) == "running\n"}
     journal["units"] = sorted({*journal["units"], *running})
@@ -95,7 +102,11 @@ def pending() -> None:
 
 
 def apply() -> None:
-    """Print the packages, the restarted services, and whether the host needs a reboot; nothing if all is up to date."""
+    """Upgrade the host's packages and restart the affected services, resuming an interrupted upgrade.
+
+    Prints JSON with the upgraded packages, the restarted services, and whether the host needs a reboot. Prints nothing
+    if the host is up to date.
+    """
     journal: dict[str, Any] = {"began": time.time(), "was": {}, "units": []}
     if JOURNAL.exists():
         journal = json.loads(JOURNAL.read_text())
@@ -116,7 +127,10 @@ def apply() -> None:
 
 
 def undo() -> None:
-    """Downgrade to the previous versions that the bundle still has, and print the packages that it lacks."""
+    """Roll back an unconfirmed upgrade by reinstalling the previous package versions.
+
+    Prints the packages that stay upgraded because the package repository no longer has their previous version.
+    """
     if JOURNAL.exists():
         journal = json.loads(JOURNAL.read_text())
         listed = set(re.findall(r"(\S+) \| +(\S+) \|", run("apt-cache", "madison", "apt", *journal["was"])))
@@ -134,14 +148,14 @@ def done() -> None:
 
 
 def first() -> None:
-    """Patch a host on which no service was installed yet."""
+    """Upgrade a new host's packages and confirm the upgrade; do nothing if a service is already installed."""
     if not any(folder.exists() for folder in SERVICES):
         apply()
         done()
 
 
 def report() -> None:
-    """Do nothing: every subcommand refreshes the host's metrics when it ends."""
+    """Only refresh the host's patch metrics. The body is empty because every subcommand does that when it ends."""
 
 
 VERBS = {verb.__name__: verb for verb in (pending, apply, undo, done, first, report)}

@@ -21,7 +21,7 @@ WHEELS = Path("/usr/share/python-wheels")
 
 
 def main() -> int:
-    """Print `changed` if packages were installed. Return 1 if no repository provided them."""
+    """Install the role's Python packages; print `changed` if any were installed. Return 1 if no repository has them."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="the virtual environment, such as /opt/govcloud/app")
     parser.add_argument("role", help="the role whose packages to install")

@@ -72,7 +72,7 @@ def attach_volume(data: DataVolume) -> list[str]:
 
 
 def prepare_volume(data: DataVolume) -> list[str]:
-    """Do the work of `attach_volume` for a caller that holds the lock."""
+    """Mount the volume as `attach_volume` does, for a caller that already holds this program's lock."""
     disk, changes = find_disk(data.volume), []
     if not get_mount_unit(data).exists():
         if has_files(data.path):
@@ -113,7 +113,7 @@ def move_data(data: DataVolume, while_stopped: WithServicesStopped) -> list[str]
 
 
 def switch_to_volume(data: DataVolume, disk: Path, lock: int) -> None:
-    """Complete the copy and mount it in place of the data; the services are stopped."""
+    """Finish copying the data to the volume and mount it at the data directory. The services must be stopped."""
     copy_final(data.path, STAGING, lock)
     run("sync", "--file-system", str(STAGING))  # umount would not report a failed write
     run("umount", str(STAGING))
@@ -160,7 +160,10 @@ def find_disk(volume: str) -> Path:
 
 
 def read_label(disk: Path) -> str:
-    """Return the label of govcloud's file system on a disk, or "" if it is blank. Raises Refused for other content."""
+    """Return the label of the file system that govcloud created on a disk, or "" if the disk is blank.
+
+    Raises Refused if the disk has any other content.
+    """
     result = subprocess.run(
         ["blkid", "-p", "-o", "export", str(disk)], capture_output=True, text=True, timeout=60, check=False
     )
@@ -197,7 +200,7 @@ def enable_mount_unit(data: DataVolume, disk: Path) -> None:
 
 
 def mount(data: DataVolume, disk: Path) -> list[str]:
-    """Mount the disk now. Raises Refused where something else is mounted."""
+    """Mount the volume's disk at the data directory. Raises Refused if something else is mounted there."""
     changes = []
     if not find_mounted_device(data.path):
         if has_files(data.path):
@@ -251,7 +254,7 @@ def count_blocks(path: Path) -> int:
 
 
 def write_location_metric(data: DataVolume, *, on_root: bool) -> None:
-    """Export whether the data are still on the root disk although the host has a volume."""
+    """Write the metric that shows whether the data are still on the root disk although the host has a data volume."""
     if METRICS.parent.is_dir():
         write(METRICS, f'govcloud_data_on_root_disk{{path="{data.path}"}} {int(on_root)}\n')
 
@@ -307,7 +310,10 @@ def stop_and_start(stop: str, start: str) -> WithServicesStopped:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run `place` or `move` and print 'changed: ...' if anything changed. Return 0, or 2 if it was refused."""
+    """Run the subcommand `place` (mount the volume) or `move` (migrate the data to it).
+
+    Prints 'changed: ...' if anything changed. Returns the exit code: 0, or 2 if the operation was refused.
+    """
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("verb", choices=("place", "move"))
     parser.add_argument("--volume", required=True)

@@ -34,7 +34,7 @@ def copy_live(source: Path, target: Path, lock: int) -> None:
 
 
 def copy_final(source: Path, target: Path, lock: int) -> None:
-    """Copy the rest once the services are stopped. Raises CopyFailed unless `target` then has all of `source`."""
+    """Run the last rsync pass, after the services have stopped. Raises CopyFailed if `target` is then incomplete."""
     for _ in range(FINAL_ATTEMPTS):
         run_rsync("final copy", source, target, lock, "--delete")
         # Files may still disappear, because the WAL archiver drains its queue while the database is stopped.
@@ -66,7 +66,10 @@ def run_rsync(phase: str, source: Path, target: Path, lock: int, *options: str) 
 
 
 def count_bytes_read(pid: int) -> int:
-    """Return what a process and its descendants have read; rsync itself reports nothing while it computes checksums."""
+    """Return the bytes read by a process and its descendants.
+
+    This shows rsync's progress while it computes checksums, when it prints nothing.
+    """
     try:
         own = int(Path(f"/proc/{pid}/io").read_text(encoding="ascii").split()[1])
         children = Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="ascii").split()
@@ -76,7 +79,10 @@ def count_bytes_read(pid: int) -> int:
 
 
 def mark_recent_files(target: Path, since: float) -> None:
-    """Make the next pass copy again what was written during this one: two writes in one clock tick look like one."""
+    """Make the next rsync pass copy again the files that were written since `since`.
+
+    rsync compares modification times, so it would miss a second write within the same clock tick.
+    """
     for path in walk_files(target, "listing the copy"):
         if path.lstat().st_mtime > since - 1:
             os.utime(path, (0, 0), follow_symlinks=False)
@@ -101,5 +107,5 @@ def walk_files(root: Path, phase: str) -> Iterator[Path]:
 
 
 def report_progress(text: str) -> None:
-    """Print a line that the deployment shows to the operator."""
+    """Print a `progress:` line, which govcloud shows to the operator."""
     print(f"progress: {text}", flush=True)

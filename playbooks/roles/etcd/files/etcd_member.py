@@ -39,7 +39,7 @@ class Refused(Exception):
 
 
 class NoResponse(Exception):
-    """A member did not answer, or answered with an error."""
+    """An etcd member did not answer a request, or answered with an error."""
 
 
 @dataclass(frozen=True)
@@ -188,7 +188,10 @@ def rejoin(settings: Settings, gateway: Gateway, url: str, deadline: float) -> s
 
 
 def remove_undeclared(settings: Settings, gateway: Gateway, deadline: float) -> str:
-    """Remove the members that are no longer declared, one at a time; each of them counts towards the quorum size."""
+    """Remove from the etcd cluster, one at a time, the members that the topology no longer declares.
+
+    Until it is removed, such a member still raises the number of votes needed for a quorum.
+    """
     names, peers = {m.name for m in settings.members}, {settings.peer(m) for m in settings.members}
     removed: list[str] = []
     while True:
@@ -208,7 +211,7 @@ def remove_undeclared(settings: Settings, gateway: Gateway, deadline: float) -> 
 
 
 def start_without_data(state: str, members: str = "") -> None:
-    """Start without data, as a member of a `new` or an `existing` cluster of these members."""
+    """Start etcd with an empty data directory; `state` says whether the cluster of `members` is `new` or `existing`."""
     FIRST_START.parent.mkdir(exist_ok=True)
     FIRST_START.write_text(build_start_environment(state, members), encoding="utf-8")
     systemctl("daemon-reload")
@@ -217,7 +220,7 @@ def start_without_data(state: str, members: str = "") -> None:
 
 
 def build_start_environment(state: str, members: str = "") -> str:
-    """Return the environment for a start without data. If `members` is empty, the configured members apply."""
+    """Return etcd's environment variables for a start without data; empty `members` means the configured members."""
     return f"ETCD_INITIAL_CLUSTER_STATE={state}\n" + f"ETCD_INITIAL_CLUSTER={members}\n" * bool(members)
 
 
@@ -244,7 +247,7 @@ def restart(settings: Settings, gateway: Gateway, deadline: float) -> str:
 
 
 def wait_until_serving(settings: Settings, gateway: Gateway, deadline: float) -> str:
-    """Wait until this member answers a linearizable read, then remove the first-start file."""
+    """Wait until this member answers a linearizable read, then remove the environment file for its first start."""
     while not gateway.serves(settings.client(settings.me)):
         if time.time() > deadline:
             raise Refused(f"{settings.name} does not serve reads: see 'journalctl -u etcd' and check the other members")
@@ -254,7 +257,7 @@ def wait_until_serving(settings: Settings, gateway: Gateway, deadline: float) ->
 
 
 def systemctl(*argv: str) -> None:
-    """Run systemctl."""
+    """Run systemctl with these arguments; raise an exception if it fails or takes more than 60 s."""
     subprocess.run(["systemctl", *argv], check=True, timeout=60)
 
 
@@ -282,7 +285,7 @@ def describe_member(settings: Settings) -> str:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run one subcommand. Return 0, or 2 if it was refused."""
+    """Run the subcommand on the command line. Return the exit code: 0, or 2 if the operation was refused."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("verb", choices=("look", "forget", "admit", "restart", "prove"))
     parser.add_argument("--empty", default="", help="comma-separated members that are known to have no data")

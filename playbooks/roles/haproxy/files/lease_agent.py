@@ -31,7 +31,7 @@ OUTAGE_SECONDS = 3.0
 
 
 class NoResponse(Exception):
-    """An etcd member did not answer a read of the lease."""
+    """An etcd member did not answer a read of Patroni's leader lease."""
 
 
 @dataclass(frozen=True)
@@ -53,7 +53,7 @@ class Service:
 
     @classmethod
     def of(cls, settings: dict[str, Any]) -> Service:
-        """Return a service from the role's variables."""
+        """Build the description of a database service from the Ansible role's variables."""
         city = PatroniCluster(
             settings["city_scope"], frozenset(n["name"] for n in settings["city"]), _addresses(settings["city_etcd"])
         )
@@ -65,7 +65,10 @@ class Service:
         return (self.city, *self.others)
 
     def routed(self, route: str) -> PatroniCluster | None:
-        """Return the cluster that `route` names: `city`, `dr` (the first standby cluster) or a cluster's name."""
+        """Return the Patroni cluster that `route` selects.
+
+        `route` is `city` (the cluster in the active sites), `dr` (the first standby cluster) or a cluster's name.
+        """
         if route == "dr":
             return next(iter(self.others), None)
         return next((s for s in self.scopes if route in {s.name, CITY if s is self.city else s.name}), None)
@@ -77,7 +80,7 @@ def _addresses(members: list[dict[str, Any]]) -> tuple[str, ...]:
 
 @dataclass(frozen=True)
 class LeaseReading:
-    """One linearizable read of a lease: its holder, etcd's revision, and when the request was sent."""
+    """One linearizable read of Patroni's leader lease: its holder, etcd's revision, and when the request was sent."""
 
     holder: str | None
     revision: int
@@ -92,7 +95,7 @@ class Member:
         self._connection: http.client.HTTPConnection | None = None
 
     def read_lease(self) -> LeaseReading:
-        """Return the lease as a quorum confirms it. Raises Unanswered."""
+        """Read Patroni's leader lease with a quorum read. Raises NoResponse if the etcd member does not answer."""
         try:
             return self._request()
         except (OSError, http.client.HTTPException, ValueError, KeyError) as error:
@@ -117,9 +120,10 @@ class Member:
 
 
 class Lease:
-    """Follows the lease of one cluster, with a thread for each etcd member.
+    """Tracks the leader lease of one Patroni cluster, with a thread for each etcd member.
 
-    One member is polled while it answers. Once its answer is overdue all are, so a dead member delays no other.
+    Only one member is polled while it answers. When its answer is overdue, all members are polled, so that a dead
+    member causes no further delay.
     """
 
     def __init__(self, scope: str, interval: float, publish: Callable[[str, str | None], None]) -> None:
@@ -131,7 +135,7 @@ class Lease:
         self._lock = threading.Lock()
 
     def follow(self, member: Member, stop: threading.Event) -> None:
-        """Poll a member whenever it is needed, until `stop` is set."""
+        """Read the leader lease from one etcd member whenever that member must be polled, until `stop` is set."""
         while not stop.is_set():
             if member.address == self._preferred or self._is_overdue():
                 try:
@@ -141,7 +145,7 @@ class Lease:
             stop.wait(self.interval)
 
     def accept(self, address: str, reading: LeaseReading) -> None:
-        """Publish a reading unless a concurrent request has returned a newer one."""
+        """Publish a reading of the leader lease, unless a concurrent request has returned a newer reading."""
         with self._lock:
             # A request sent after the last answer is newer whatever its revision: etcd may have been rebuilt.
             if reading.revision < self._revision and reading.sent < self._answered:
@@ -208,7 +212,10 @@ class RoutingTable:
 
 
 class RouteFile:
-    """Reads the file that names the serving cluster. If it is unreadable, the last value applies, initially `city`."""
+    """Reads the file that names the Patroni cluster to which writes are routed.
+
+    While the file is unreadable, the last value applies; the initial value is `city` (the active sites' cluster).
+    """
 
     def __init__(self, path: Path = ROUTE) -> None:
         self.path, self.last = path, CITY
@@ -226,7 +233,7 @@ class HolderCache:
         self.path = path
 
     def load(self) -> dict[str, str | None]:
-        """Return {cluster: holder or None}; empty when there is nothing readable."""
+        """Return the saved leader of each cluster as {cluster: holder or None}; empty if the file is unreadable."""
         try:
             found = json.loads(self.path.read_text(encoding="utf-8"))
         except (OSError, ValueError):
@@ -234,7 +241,7 @@ class HolderCache:
         return found if isinstance(found, dict) else {}
 
     def save(self, holders: dict[str, str | None]) -> None:
-        """Save the holders. A write error, such as a full disk, is only logged."""
+        """Save each cluster's leader lease holder to disk. A write error, such as a full disk, is only logged."""
         fresh = self.path.with_suffix(".new")
         try:
             fresh.write_text(json.dumps(holders), encoding="utf-8")
@@ -270,7 +277,7 @@ def connect_to_etcd(address: str, seconds: float) -> http.client.HTTPConnection:
 
 
 def serve(settings: dict[str, Any]) -> None:
-    """Follow all leases and answer HAProxy until the process is stopped."""
+    """Track the leader lease of every Patroni cluster and answer HAProxy's agent checks until the process stops."""
     services = tuple(Service.of(s) for s in settings["clusters"])
     cache = HolderCache(Path(os.environ["STATE_DIRECTORY"]) / "holders.json")
     table = RoutingTable(services, RouteFile(), cache.load())
@@ -301,7 +308,10 @@ def list_write_servers(service: str, status: str) -> list[str]:
 
 
 def verify_write_routes(settings: dict[str, Any], deadline: float) -> int:
-    """Wait until each service has exactly one server for writes, and print it. Return 2 at the deadline."""
+    """Wait until HAProxy routes each service's writes to exactly one server, and print these servers.
+
+    Returns the exit code 2 if that has not happened by the deadline.
+    """
     for service in [s["service"] for s in settings["clusters"]]:
         while len(servers := list_write_servers(service, _read_haproxy_stats())) != 1:
             if time.time() > deadline:

@@ -24,7 +24,10 @@ from patroni_rest import DATA, READ_TIMEOUT_S, create_tls_context, fetch_json
 
 REST_PORT, ETCD_PORT = 8008, 2379
 STARTED_MARKER = Path("/run/patroni/started")
-"""Marker that skips the check; a reboot removes it. An operator who knows that there was no takeover may create it."""
+"""If this file exists, Patroni starts without checking whether another cluster took over.
+
+A reboot removes the file. An operator who knows that there was no takeover may create it.
+"""
 TAKEOVER_UNKNOWN = (
     f"cannot rule out a takeover, because some hosts do not answer. If there was none, run: touch {STARTED_MARKER}"
 )
@@ -79,7 +82,10 @@ def is_etcd_forced(cluster: ClusterAddresses, member: str) -> bool:
 
 
 def is_reachable(peer: str) -> bool:
-    """Return whether a host answers, even with a refused connection. A peer that took over alone blocks this host."""
+    """Return whether a peer database host answers on Patroni's port; a refused connection counts as an answer.
+
+    A peer that has taken over alone blocks traffic from this host, and so does not answer.
+    """
     try:
         socket.create_connection((peer, REST_PORT), READ_TIMEOUT_S).close()
     except ConnectionRefusedError:

@@ -113,7 +113,10 @@ def sql(text: str, server: str = "postgres", password: str = "") -> str:
 
 
 def compute_slot_limit_mb(free: int, wal: int, now_mb: int) -> int:
-    """Return a third of the disk space available to WAL, or the current limit if it is within 10% of that."""
+    """Return the limit on the WAL that replication slots retain: a third of the space available to WAL.
+
+    The current limit is kept if it is within 10% of that value.
+    """
     wanted = max(MIN_KEEP_MB, (free + wal) // 3 >> 20)
     return now_mb if abs(wanted - now_mb) <= wanted // 10 else wanted
 
@@ -128,7 +131,7 @@ def size_slots() -> None:
 
 
 def release_horizons() -> None:
-    """Start patroni_feedback.py only when a slot needs it, as this runs every few seconds."""
+    """Run patroni_feedback.py if an inactive replication slot holds back vacuum. Called every few seconds."""
     pinning = "SELECT 1 FROM pg_replication_slots WHERE NOT active AND xmin IS NOT NULL AND NOT pg_is_in_recovery()"
     if sql(pinning) and (released := run(*FEEDBACK, "host=/var/run/postgresql dbname=postgres")):
         print(released)
@@ -170,7 +173,7 @@ def list_synchronous_failovers(node: PatroniNode) -> set[int]:
 
 
 def may_be_replaced_by(upstream: WalHistory, failovers: Collection[int] = ()) -> bool:
-    """Return whether reseeding from the upstream loses no acknowledged write; see `list_synchronous_failovers`."""
+    """Return whether this standby can be re-created from its upstream without losing an acknowledged write."""
     if not (DATA / "standby.signal").exists():
         return False
     if was_interrupted():  # Patroni was already discarding what the upstream lacks
@@ -211,7 +214,7 @@ class Upstream:
 
 
 def fetch_into_wal(file: str) -> bool:
-    """Put a segment into pg_wal, where recovery looks every second."""
+    """Fetch an archived WAL segment into pg_wal, where recovery looks every second; return whether it was found."""
     fresh = DATA / "pg_wal/catchup.tmp"
     try:
         run(FETCH_PROGRAM, file, fresh, seconds=WEEK)
@@ -244,7 +247,7 @@ def replay_archive(upstream: Upstream, first: int) -> bool:
 
 
 def is_advancing(segment: int) -> bool:
-    """Return whether recovery gets past a segment. It may take any time while it is busy or blocked by a reader."""
+    """Return whether WAL replay gets past `segment`, waiting for as long as it is busy or blocked by a query."""
     samples: list[bool] = []
     while (find_recovery_segment() or segment + 1) <= segment:
         samples.append(is_replaying())
@@ -264,7 +267,10 @@ def is_stuck() -> bool:
 
 
 def rebuild(upstream: Upstream, node: PatroniNode) -> None:
-    """Take a base backup beside the old data, which stay readable and promotable until the backup is verified."""
+    """Re-create this standby from a new base backup of its upstream.
+
+    The old data stay readable and promotable until the backup is verified.
+    """
     upstream.history()
     need = int(upstream.ask("SELECT sum(pg_database_size(oid)) FROM pg_database")) + RESERVE
     if (free := shutil.disk_usage(DATA).free) < need:
@@ -321,7 +327,10 @@ def keeps_streaming() -> bool:
 
 
 def reseed_former_primary(node: PatroniNode, password: str) -> bool:
-    """Replace data that could not be rewound. Returns False if they need no rewind. Raises Refused if it is unsafe."""
+    """Re-create a former primary from a base backup if pg_rewind failed on it.
+
+    Returns False if its data need no rewind. Raises Refused if replacing them is unsafe.
+    """
     if not is_behind(node):
         if is_healthy(node.status()):
             FAILED_MARKER.unlink(missing_ok=True)

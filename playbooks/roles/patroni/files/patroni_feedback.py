@@ -23,7 +23,10 @@ EMPTY_FEEDBACK = b"h" + struct.pack("!qIIII", 0, 0, 0, 0, 0)
 
 
 def send_empty_feedback(conninfo: str, slot: str, lsn: str) -> None:
-    """Attach to a slot and report no readers. No flush position is sent, so the slot keeps its WAL."""
+    """Send empty hot standby feedback to a replication slot, which clears the slot's xmin.
+
+    No flush position is sent, so the slot keeps its WAL.
+    """
     start = sql.SQL("START_REPLICATION SLOT {} PHYSICAL ").format(sql.Identifier(slot)).as_bytes() + lsn.encode()
     with psycopg.connect(conninfo, replication="database", autocommit=True) as connection:
         stream = connection.pgconn

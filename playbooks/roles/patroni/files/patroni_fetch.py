@@ -19,17 +19,23 @@ from patroni_rest import DATA
 
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 ARCHIVES = Path("/etc/patroni/archives.json")
-"""Pairs of repository host and stanza."""
+"""The JSON file that lists the WAL archives to fetch from, as pairs of backup repository host and stanza."""
 PREFERRED = Path("/run/patroni/archive")
-"""Records the archive that last had a segment. It is tried first, so an unreachable one costs time only once."""
+"""The file that names the archive that last delivered a WAL segment.
+
+That archive is tried first, so an unreachable archive causes a delay only once.
+"""
 FOUND, ABSENT, UNREACHABLE = 0, 1, 2
 RETRY_SECONDS = {ABSENT: 15.0, UNREACHABLE: 120.0}
-"""A segment may still be on its way to a repository, and a link that was just repaired may not carry traffic yet."""
+"""How long to keep retrying a WAL segment that is absent, or whose repository is unreachable.
+
+A segment may still be on its way to a repository, and a link that was just repaired may not carry traffic yet.
+"""
 PAUSE_SECONDS = 3.0
 
 
 def copy_from_queue(name: str, target: Path) -> bool:
-    """Copy a segment that this host has not yet sent to every repository."""
+    """Copy a WAL segment from this host's queue of unsent WAL to `target`; return whether the queue had it."""
     for queued in QUEUE.glob(f"*/{name}"):
         with suppress(FileNotFoundError):  # it was sent meanwhile
             shutil.copyfile(queued, target)
@@ -38,7 +44,7 @@ def copy_from_queue(name: str, target: Path) -> bool:
 
 
 def download(archive: list[str], name: str, target: Path) -> int:
-    """Return FOUND, ABSENT or UNREACHABLE."""
+    """Download a WAL segment from one backup repository to `target`; return FOUND, ABSENT or UNREACHABLE."""
     options = [f"--repo1-host={archive[0]}", f"--stanza={archive[1]}", f"--pg1-path={DATA}"]
     try:
         code = subprocess.run(
@@ -50,7 +56,10 @@ def download(archive: list[str], name: str, target: Path) -> int:
 
 
 def try_sources(name: str, target: Path, archives: list[list[str]]) -> int:
-    """Try each source once. The result is ABSENT only if all of them answered."""
+    """Try once to fetch a WAL segment from the local queue and then each repository; return FOUND on success.
+
+    Otherwise return UNREACHABLE if any repository did not answer, else ABSENT.
+    """
     if copy_from_queue(name, target):
         return FOUND
     preferred, result = PREFERRED.read_text().split() if PREFERRED.exists() else [], ABSENT
@@ -64,7 +73,7 @@ def try_sources(name: str, target: Path, archives: list[list[str]]) -> int:
 
 
 def fetch_segment(name: str, target: Path) -> bool:
-    """Write the whole segment to `target`, or nothing."""
+    """Fetch a WAL segment to `target` atomically, with retries; return whether it was found."""
     archives = json.loads(ARCHIVES.read_text())
     draft, started = target.with_name("fetching.tmp"), time.monotonic()
     while (result := try_sources(name, draft, archives)) != FOUND:

@@ -69,7 +69,10 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
 
 
 def find_promoted_cluster(scope: str, peers: list[str]) -> str | None:
-    """Return the cluster that is primary while no node of `scope` runs, or None if starting a new node is safe."""
+    """Return the name of another Patroni cluster that is primary while no node of the cluster `scope` runs.
+
+    Returns None if there is no such cluster, in which case starting a new node is safe.
+    """
     primary_scope = None
     for status in [fetch_json(f"https://{peer}:{REST_PORT}/patroni", create_tls_context()) for peer in peers]:
         peer_scope = status.get("patroni", {}).get("scope")
@@ -187,7 +190,7 @@ def start_node(node: PatroniNode, timeout: float) -> list[str]:
 
 
 def checkpoint(timeout: float) -> None:
-    """Write dirty pages while the server still serves, so that the shutdown which follows is short at any size."""
+    """Run a PostgreSQL checkpoint before a shutdown, so that the shutdown is short even for a large database."""
     argv = ["psql", "-XqAtc", "CHECKPOINT"]
     with subprocess.Popen(argv, user="postgres", cwd="/", stdout=subprocess.DEVNULL) as process:
         try:
@@ -270,7 +273,10 @@ def _read_output(command: list[str]) -> str:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run one subcommand and print 'changed: ...' if it changed anything. Return 0, or 2 if it was refused."""
+    """Run the subcommand on the command line and print 'changed: ...' if it changed anything.
+
+    Returns the exit code: 0, or 2 if the operation was refused.
+    """
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("verb", choices=("look", "settle", "turn", "stop", "start"))
     parser.add_argument("--role", choices=("replica", "leader"), default="replica")

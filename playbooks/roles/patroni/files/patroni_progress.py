@@ -1,4 +1,4 @@
-"""Measures the progress of a base backup, a rewind or WAL replay, and waits for as long as there is some."""
+"""Measures the progress of a base backup, a rewind or WAL replay, and waits for as long as that work advances."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ WORKERS = {
     "postgres --single": "crash recovery: {:,} MiB read and written",
 }
 Measures = Mapping[str, int]
-"""Numbers that grow while work proceeds; each key is the format of its message."""
+"""Progress counters that grow while work proceeds; each key is the format string for reporting its counter."""
 
 
 def list_processes() -> Iterator[tuple[Path, str]]:
@@ -91,9 +91,9 @@ def measure_others(node: PatroniNode) -> Measures:
 def wait_with_progress(
     failure: str, done: Callable[[], bool], timeout: float, measure: Callable[[], Measures] = dict
 ) -> None:
-    """Return when `done`. Raises Refused with `failure` after `timeout` seconds without progress.
+    """Wait until `done` returns true. Raises Refused with `failure` after `timeout` seconds without progress.
 
-    Only a measure's new maximum counts, so work that keeps starting again from nothing does not extend the wait.
+    Progress means that a counter reaches a new maximum, so work that keeps restarting does not extend the wait.
     """
     best: dict[str, int] = {}
     progressed, measured, last = time.monotonic(), -MEASURE_SECONDS, ""

@@ -24,7 +24,7 @@ WRITE_TIMEOUT_S = 60.0
 
 
 class Refused(Exception):
-    """The operation cannot be done now; the message says why and what to do."""
+    """An operation on this Patroni node cannot be done now; the message says why and what to do."""
 
 
 @dataclass(frozen=True)
@@ -46,11 +46,11 @@ class PatroniNode:
         return cls(settings["name"], settings["scope"], url, f"Basic {login}", create_tls_context())
 
     def get(self, path: str) -> dict[str, Any]:
-        """Return the document at `path`, whatever its HTTP status; empty when Patroni does not answer."""
+        """GET `path` from Patroni and return the JSON, whatever the HTTP status; empty if Patroni does not answer."""
         return fetch_json(self.url + path, self.context)
 
     def act(self, method: str, path: str, body: dict[str, Any]) -> None:
-        """Send an authenticated request that changes something. Raises Refused with Patroni's response."""
+        """Send an authenticated write request to Patroni. Raises Refused with Patroni's response if it fails."""
         request = urllib.request.Request(self.url + path, json.dumps(body).encode(), method=method)  # noqa: S310 (https by `read`)
         request.add_header("Authorization", self.authorization)
         request.add_header("Content-Type", "application/json")
@@ -106,7 +106,7 @@ def _parse_object(text: bytes) -> dict[str, Any]:
 
 
 def get_role(status: dict[str, Any]) -> str:
-    """Return `primary`, `standby_leader` or `replica`; empty when unknown."""
+    """Return the role in a node's Patroni status: `primary`, `standby_leader` or `replica`; empty when unknown."""
     name = str(status.get("role", ""))
     return "primary" if name == "master" else name
 

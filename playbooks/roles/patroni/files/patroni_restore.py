@@ -61,7 +61,10 @@ def progress() -> str:
 
 
 def unpack(text: str) -> dict[str, Any]:
-    """Restore and replay beside the data directory, unless already done; return the last transaction's time."""
+    """Restore a backup and replay its WAL in a directory next to the data directory, unless already done.
+
+    `text` is the request as JSON. The result includes the time of the last replayed transaction.
+    """
     request = json.loads(text)
     with LOCK.open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # an earlier run continues even if its controller was killed
@@ -111,7 +114,10 @@ def restore(request: dict[str, Any]) -> None:
 
 
 def replay(request: dict[str, Any]) -> str:
-    """Replay WAL and promote on a private socket, then stop. Raises Refused if replay ends before the archive does."""
+    """Replay WAL on the restored copy, promote it and stop it; the server listens only on a private socket.
+
+    Raises Refused if the replay ends before the end of the archive.
+    """
     server = f"host={FOLDER} dbname=postgres"
     fetch = (
         f"{shlex.join(pgbackrest(request['repository'], stanza))} archive-get %f %p" for stanza in request["stanzas"]
@@ -172,7 +178,11 @@ def set_aside(stamp: str) -> list[str]:
 
 
 def reset_store(system: str, *members: str) -> None:
-    """Delete the cluster's keys in etcd. With `system`, keep it initialized, so that no empty node bootstraps it."""
+    """Delete the Patroni cluster's keys in etcd.
+
+    If the system identifier `system` is given, the cluster stays marked as initialized, so that no empty node
+    bootstraps a new cluster.
+    """
     prefix = f"/service/{PatroniNode.read().scope}/"
     initialize_key, end = f"{prefix}initialize", f"{prefix[:-1]}0"
     spans = [(prefix, initialize_key), (f"{initialize_key}\0", end)] if system else [(prefix, end)]

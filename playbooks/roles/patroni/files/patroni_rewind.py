@@ -14,9 +14,9 @@ from pathlib import Path
 from patroni_rest import DATA, PROGRAMS
 
 REWIND_MARKER = DATA.with_name("rewinding")
-"""Locked while pg_rewind runs; left behind when that may have changed only a part of the data."""
+"""A marker file that is locked while pg_rewind runs. It remains if pg_rewind may have left the data half changed."""
 FAILED_MARKER = DATA.with_name("rewind-failed")
-"""Left behind when pg_rewind gave up before it changed anything."""
+"""A marker file that shows that pg_rewind failed before it changed any data."""
 FETCH_PROGRAM = Path(__file__).with_name("patroni_fetch.py")
 COPYING = b"need to copy"
 """What pg_rewind prints before its first change; Patroni runs it in the C locale."""
@@ -39,9 +39,10 @@ def _sync_folder() -> None:
 
 
 def run_rewind(argv: list[str]) -> subprocess.CompletedProcess[bytes]:
-    """Run pg_rewind with a restore_command of its own.
+    """Run pg_rewind with a restore_command that fetches archived WAL.
 
-    It reads this server's WAL back to the last checkpoint before the fork, which the checkpoint of a shutdown recycles.
+    pg_rewind reads this server's WAL back to the last checkpoint before the timelines diverged, and the shutdown
+    checkpoint may have recycled that WAL.
     """
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as settings:
         settings.write(
@@ -55,7 +56,10 @@ def run_rewind(argv: list[str]) -> subprocess.CompletedProcess[bytes]:
 
 
 def remove_diverged_wal(output: bytes) -> None:
-    """Remove the old timeline's segments from the fork on: recovery would replay them while it lacks the new ones."""
+    """Remove the old timeline's WAL segments from the point where the timelines diverged.
+
+    Recovery would otherwise replay them for as long as it lacks the new timeline's segments.
+    """
     fork = re.search(rb"diverged at WAL location (\w+)/(\w+) on timeline (\d+)", output)
     if fork and COPYING in output:
         timeline = f"{int(fork[3]):08X}"

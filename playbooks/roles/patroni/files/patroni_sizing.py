@@ -10,14 +10,14 @@ LARGE_DISK_MB = 100 << 10
 
 @dataclass(frozen=True)
 class HostSize:
-    """What a database host offers; `disk_mb` is the size of its data volume."""
+    """The CPUs, memory and disk space of a database host; `disk_mb` is the size of its data volume."""
 
     memory_mb: int
     disk_mb: int
     vcpus: int
 
     def cap(self, other: HostSize) -> HostSize:
-        """Return the smaller of each resource: a host may have less than its flavor says."""
+        """Return the smaller value of each resource in two host sizes; a host may have less than its flavor says."""
         return HostSize(
             min(self.memory_mb, other.memory_mb), min(self.disk_mb, other.disk_mb), min(self.vcpus, other.vcpus)
         )
@@ -28,7 +28,7 @@ def clamp(value: int, least: int, most: int) -> int:
 
 
 def size_parameters(host: HostSize, max_connections: int) -> dict[str, str | int | float]:
-    """Return the parameters for a host. Only shared_buffers needs a restart when it changes."""
+    """Return the PostgreSQL parameters for a host's size. Only shared_buffers needs a restart when it changes."""
     # WAL of twice the buffers spreads checkpoints out; more would only lengthen crash recovery and pg_rewind.
     wal_mb = clamp(min(host.memory_mb // 2, host.disk_mb // 10), 1024, 16384)
     large = host.disk_mb >= LARGE_DISK_MB

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Starts an empty PostgreSQL with the given parameters, before any server of the cluster gets them. Runs as postgres.
+"""Tests PostgreSQL parameters by starting an empty server with them, before the cluster gets them. Runs as postgres.
 
-Patroni would ignore an invalid value, and gives the cluster's shared settings to all servers at once.
+Patroni would ignore an invalid value, and applies the cluster's shared settings to all servers at once.
 """
 
 from __future__ import annotations
@@ -19,7 +19,10 @@ from patroni_rest import PROGRAMS, Refused
 
 TIMEOUT_S = 240
 MAX_SHARED_MEMORY = 0.75
-"""Of the host's memory. Linux grants more, and kills the server once it is used."""
+"""The largest fraction of the host's memory that PostgreSQL's shared memory may take.
+
+Linux would grant more, but would kill the server once that memory is used.
+"""
 
 
 def run_program(name: str, *arguments: str | Path) -> str:
@@ -38,7 +41,7 @@ def run_program(name: str, *arguments: str | Path) -> str:
 
 
 def try_parameters(parameters: Mapping[str, object]) -> None:
-    """Return if PostgreSQL starts with the parameters. Raises Refused."""
+    """Start an empty, temporary PostgreSQL server with the parameters; raise Refused if it does not start."""
     options = [f"--{name}={value}" for name, value in parameters.items()]
     memory_mb = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
     with tempfile.TemporaryDirectory(prefix="govcloud-trial-") as data:

@@ -1,4 +1,7 @@
-"""Fills the folder of a new bundle with matching files of earlier bundles, and prints the missing files as JSON."""
+"""Fills the folder of a new offline package bundle with matching files from earlier bundles on this host.
+
+Prints the files that are still missing as JSON.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,10 @@ from pathlib import Path
 
 
 def gather(root: Path, name: str) -> list[str]:
-    """Remove corrupt files from bundle `name`, hard-link those that other bundles have, and return the missing ones."""
+    """Fill the package bundle `name` with hard links to files of other bundles; return the files still missing.
+
+    Corrupt files are removed from the bundle first.
+    """
     lines = (root / f"{name}.sums").read_text(encoding="utf-8").splitlines()
     wanted = {file: checksum for checksum, _, file in (line.partition("  ") for line in lines)}
     folder = root / name
@@ -38,7 +44,7 @@ def link_from_other_bundle(folder: Path, file: str, checksum: str) -> bool:
 
 
 def remove_old_bundles(root: Path, name: str) -> None:
-    """Remove every bundle but the new one and the one that is served."""
+    """Remove every offline package bundle except the new bundle `name` and the bundle that is being served."""
     kept = {name, (root / "bundle").resolve().name}
     for path in root.glob("bundle-*"):
         if path.name.removesuffix(".sums") not in kept:

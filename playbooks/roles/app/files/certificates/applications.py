@@ -46,7 +46,10 @@ class Receipt:
     key: str = ""
 
     def shows_scan_to(self, key: str) -> bool:
-        """Return whether `key` grants access to the scan. The number is not enough: a scan identifies a person."""
+        """Return whether `key` grants access to the application's scanned document.
+
+        The receipt number alone is not enough, because a scan identifies a person.
+        """
         return bool(self.scan) and secrets.compare_digest(key.encode(), self.key.encode())
 
 
@@ -62,9 +65,10 @@ def is_printable(text: str) -> bool:
 
 
 def read_application(fields: Mapping[str, object], key: str = "") -> Application:
-    """Validate `fields` and return the application. Its key is `key`, else the field `key`, else a new random one.
+    """Validate the submitted `fields` and return the certificate application.
 
-    Raises Refused with every invalid field.
+    Its idempotency key is the argument `key`, else the field `key`, else a new random key. Raises Refused listing every
+    invalid field.
     """
     texts = {
         name: value.strip() if isinstance(value := fields.get(name, ""), str) else None

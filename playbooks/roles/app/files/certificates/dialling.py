@@ -12,7 +12,10 @@ import psycopg
 from certificates.settings import Entrance
 
 HEAD_START_S = 0.3
-"""The delay before the next proxy is tried: longer than a healthy one needs, shorter than a user would notice."""
+"""The delay before the next database proxy is tried as well.
+
+It is longer than a healthy proxy needs to connect, and shorter than a user would notice.
+"""
 PAUSE_S = 0.3
 """The pause between two attempts at the nearest proxy; the others are retried less often."""
 RESTARTING_ERROR, RESTARTING_PAUSE_S = "the database system is ", 1.0
@@ -31,7 +34,10 @@ Connector = Callable[[], Awaitable[Connection]]
 
 
 async def connect_first(connectors: Sequence[Connector[Connection]], seconds: float) -> Connection:
-    """Retry all connectors and return the first connection that succeeds. Raises psycopg.OperationalError."""
+    """Try to connect through all database proxies, with retries, and return the first connection that succeeds.
+
+    Raises psycopg.OperationalError if none succeeds within `seconds`.
+    """
     failures: dict[int, psycopg.OperationalError] = {}
     paused_until = 0.0
 
@@ -66,7 +72,7 @@ async def connect_first(connectors: Sequence[Connector[Connection]], seconds: fl
 
 
 class ProxyConnection(psycopg.AsyncConnection[Any]):
-    """A connection through whichever proxy reaches a primary first."""
+    """A PostgreSQL connection through whichever database proxy reaches a primary first."""
 
     @classmethod
     async def connect(  # type: ignore[override]  # the pool passes on what it was given
@@ -78,7 +84,7 @@ class ProxyConnection(psycopg.AsyncConnection[Any]):
         passwords: Sequence[str],
         **parameters: Any,
     ) -> psycopg.AsyncConnection[Any]:
-        """Return a connection within a total of `seconds`. Raises psycopg.OperationalError."""
+        """Connect to the primary through any proxy; raise psycopg.OperationalError after a total of `seconds`."""
         dial = super().connect
 
         def build_connector(entrance: Entrance, password: str) -> Connector[psycopg.AsyncConnection[Any]]:

@@ -1,4 +1,4 @@
-"""Receipts in PostgreSQL, reached through the proxies that follow its primary."""
+"""Stores receipts in PostgreSQL, connecting through the database proxies that route to the current primary."""
 
 from __future__ import annotations
 
@@ -94,7 +94,10 @@ def shut_down_after(connection: Connection, seconds: float) -> Iterator[None]:
 
 @contextmanager
 def collect_warnings(connection: Connection) -> Iterator[list[str]]:
-    """Collect the server's warnings: a commit whose wait for the standby was cancelled succeeds with only a warning."""
+    """Collect the warnings that PostgreSQL sends on this connection during the block.
+
+    If a commit's wait for the synchronous standby is cancelled, the commit succeeds and a warning is the only sign.
+    """
     warnings: list[str] = []
 
     def on_notice(notice: errors.Diagnostic) -> None:
@@ -109,7 +112,7 @@ def collect_warnings(connection: Connection) -> Iterator[list[str]]:
 
 
 class Database:
-    """The Store on PostgreSQL, shared by all sites. Open it before use and close it afterwards."""
+    """The PostgreSQL implementation of the receipt Store, shared by all sites. Open it before use; close it after."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -144,9 +147,10 @@ class Database:
             self._detours.add(connection)
 
     async def _end_detours(self) -> None:
-        """Replace connections through other proxies once the nearest proxy routes to the primary.
+        """Replace connections that go through a remote proxy once the nearest proxy routes to the primary.
 
-        After a failover, a remote proxy may be ready first. Users would then be affected if that proxy's site failed.
+        After a failover, a remote proxy may be ready first. Staying on that proxy would affect users if its site
+        failed.
         """
         while True:
             await asyncio.sleep(self.settings.probe_seconds)

@@ -16,7 +16,10 @@ State = Literal["ready", "standby", "unavailable", "draining"]
 
 @dataclass
 class Readiness:
-    """The readiness of this instance. `serves` is False at a DR site; a probe stays valid for `fresh` seconds."""
+    """Tracks whether this application instance is ready for traffic.
+
+    `serves` is False at a DR site. A successful probe of the database stays valid for `fresh` seconds.
+    """
 
     serves: bool
     fresh: float

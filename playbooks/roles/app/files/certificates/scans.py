@@ -1,4 +1,4 @@
-"""Scans that come with applications, kept in the object store under the hash of their content."""
+"""Stores the scanned documents that users upload in the object store, named by the hash of their content."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Result = TypeVar("Result")
 LARGEST_SCAN = 10 << 20
 FORMATS = {"pdf": b"%PDF-", "jpg": b"\xff\xd8\xff", "png": b"\x89PNG\r\n\x1a\n"}
 AVOID_SECONDS = 30.0
-"""A server that failed is tried last for this long."""
+"""For this many seconds after a failure, an object store server is tried only after all the others."""
 LOG = logging.getLogger("scans")
 
 
@@ -29,7 +29,10 @@ class ScansUnavailable(Exception):
 
 
 def scan_name(content: bytes) -> str:
-    """Return the name `<sha256>.<format>`, so that no scan overwrites another. Raises Refused."""
+    """Return a scanned document's object name, `<sha256>.<format>`, so that no scan overwrites another.
+
+    Raises Refused if the file is too large or its format is not supported.
+    """
     if len(content) > LARGEST_SCAN:
         raise Refused(("scan_size",))
     for extension, start in FORMATS.items():
@@ -46,11 +49,11 @@ class Scans:
         self._avoid_until = dict.fromkeys(servers, 0.0)
 
     async def put(self, name: str, content: bytes) -> None:
-        """Return once the store has acknowledged the scan. Raises: ScansUnavailable."""
+        """Upload a scanned document and wait for the object store's acknowledgement. Raises ScansUnavailable."""
         await self._use(lambda server: server.put_async(name, content, use_multipart=False))
 
     async def get(self, name: str) -> bytes:
-        """Return a scan, checked against its name. Raises: ScansUnavailable."""
+        """Download a scanned document and verify it against the hash in its name. Raises ScansUnavailable."""
 
         async def read(server: S3Store) -> bytes:
             content = bytes(await (await server.get_async(name)).bytes_async())

@@ -24,7 +24,7 @@ from certificates.settings import Settings, load_settings
 from certificates.web import build_app
 
 FLUSH_SECONDS = 1.0
-"""How long the last answers get to leave the process."""
+"""At shutdown, how many seconds the last HTTP responses get to be sent."""
 
 
 def notify_systemd(message: str) -> None:
@@ -57,12 +57,15 @@ async def drain(stop: asyncio.Event, readiness: Readiness, seconds: float, stopp
 
 
 async def serve_until(stopped: asyncio.Event, app: ASGIApp, config: Config) -> None:
-    """Serve; once stopped, wait for requests under way, but not for idle clients to acknowledge the end of TLS."""
+    """Serve requests until `stopped` is set, then wait for the requests in progress.
+
+    Idle clients are not given time to acknowledge the TLS shutdown.
+    """
     in_flight = set[int]()
 
     async def counted(scope: Scope, receive: Receive, send: Send) -> None:
         async def answer(message: Message) -> None:
-            # The end of an answer also waits for the connection to close, so the body is sent ahead of it.
+            # The end of a response also waits for the connection to close, so the body is sent first.
             if message["type"] == "http.response.body" and not message.get("more_body"):
                 await send({**message, "more_body": True})
                 in_flight.discard(id(scope))

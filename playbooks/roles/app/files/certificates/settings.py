@@ -9,7 +9,7 @@ from pathlib import Path
 
 @dataclass(frozen=True)
 class Entrance:
-    """One proxy in front of the primary."""
+    """The address of one database proxy, which routes connections to the PostgreSQL primary."""
 
     name: str
     address: str
@@ -18,7 +18,7 @@ class Entrance:
 
 @dataclass(frozen=True)
 class Bucket:
-    """Where scans are kept; `endpoints` are the servers of the object store, the nearest first."""
+    """The bucket for scanned documents; `endpoints` are the servers of the object store, the nearest first."""
 
     name: str
     access_key: str
@@ -52,7 +52,7 @@ class Settings:
     scans: Bucket | None = None
 
     def passwords(self) -> list[str]:
-        """Return the password, and during a renewal a second one."""
+        """Return the database passwords to try: normally one, and two while the password is being rotated."""
         return Path(self.password_file).read_text(encoding="utf-8").strip().split("\n")
 
 

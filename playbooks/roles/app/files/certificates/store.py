@@ -17,7 +17,7 @@ async def always() -> bool:
 
 
 class Unavailable(Exception):
-    """Nothing was done: no primary answered in time."""
+    """No database primary answered in time, so the request was not carried out."""
 
 
 class Indeterminate(Unavailable):
@@ -46,10 +46,10 @@ class Store(Protocol):
         """
 
     async def find(self, number: str, wanted: IsClientWaiting = always) -> Receipt | None:
-        """Return the receipt, or None. Raises: Unavailable."""
+        """Return the receipt with this number, or None if there is none. Raises Unavailable."""
 
     async def count(self, wanted: IsClientWaiting = always) -> dict[str, int]:
-        """Return how many applications are in each state that has any. Raises: Unavailable."""
+        """Return the number of certificate applications per state, omitting states with none. Raises Unavailable."""
 
     async def look(self) -> Primary:
-        """Probe the current primary, apply missing migrations, and return it. Raises: Unavailable."""
+        """Probe the database primary, apply missing schema migrations, and describe the primary. Raises Unavailable."""

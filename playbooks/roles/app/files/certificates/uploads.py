@@ -24,7 +24,7 @@ def is_upload(request: Request) -> bool:
 
 
 async def read_upload(request: Request) -> tuple[dict[str, str], bytes | None]:
-    """Return the fields and the scan, None when no file was chosen. Raises: Refused."""
+    """Return an upload's form fields and its scanned document (None if no file was chosen). Raises Refused."""
     parser = MultiPartParser(
         request.headers, _stream_complete_body(request), max_files=1, max_fields=20, max_part_size=FIELD_BYTES
     )
@@ -44,7 +44,10 @@ async def read_upload(request: Request) -> tuple[dict[str, str], bytes | None]:
 
 
 async def _stream_complete_body(request: Request) -> AsyncGenerator[bytes, None]:
-    """Yield the body within its limit. The parser would silently drop a file that ends before the closing boundary."""
+    """Yield the request body up to the size limit, and check that the body is complete.
+
+    The multipart parser would silently drop a file that ends before the closing boundary.
+    """
     size, tail, chunks = 0, b"", request.stream()
     while chunk := await asyncio.wait_for(anext(chunks), PAUSE_SECONDS):
         size, tail = size + len(chunk), (tail + chunk)[-TAIL_BYTES:]

@@ -148,7 +148,10 @@ class Service:
         self.scans, self.start_page = scans, partial(start_page, scans=scans is not None)
 
     async def with_scan(self, application: Application, scan: bytes | None) -> Application:
-        """Store the scan first, so that no receipt names one that is missing. Raises: Refused, ScansUnavailable."""
+        """Upload the scanned document, if any, and return the application with a reference to it.
+
+        The scan is stored first, so that no receipt refers to a missing scan. Raises Refused or ScansUnavailable.
+        """
         if scan is None:
             return application
         if self.scans is None:

@@ -36,7 +36,7 @@ DAEMONS = {
 RSYNC = ["rsync", "--daemon", "--no-detach", f"--config={CONFIGURATION}/rsyncd.conf"]
 BUCKETS = "buckets"
 SETTLE_SECONDS = 0.5
-"""Time for the other servers to detect this one again, before a rolling restart stops the next."""
+"""Seconds for the other servers to notice that this server is back, before a rolling restart stops the next one."""
 
 
 def list_processes(settings: Settings) -> Iterator[tuple[str, Callable[[], object]]]:

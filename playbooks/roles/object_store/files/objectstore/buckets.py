@@ -1,4 +1,4 @@
-"""Creates the bucket of each account."""
+"""Creates the bucket (Swift container) of each object store account."""
 
 from __future__ import annotations
 

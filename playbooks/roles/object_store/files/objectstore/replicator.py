@@ -1,4 +1,4 @@
-"""Runs Swift's object replicator on demand, watches the other servers and for a takeover, and reports its state."""
+"""Runs Swift's object replicator on demand and reports its state; also watches for peer failures and DR takeovers."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Replicator(ObjectReplicator):
             eventlet.sleep(1 if None in self.peers.values() else POLL_SECONDS)
 
     def _follow_takeover(self) -> None:
-        """Give the proxy the rings of this site during a takeover, and those of all sites after it."""
+        """Switch the Swift proxy to rings with only this site's servers during a DR takeover, and back afterwards."""
         unreachable = [name for name, started in self.peers.items() if started is None]
         databases = self.settings.databases if unreachable else {}
         promoted = dict(zip(databases, eventlet.GreenPool().imap(self._is_primary, databases.values()), strict=True))
@@ -66,7 +66,10 @@ class Replicator(ObjectReplicator):
             self.logger.warning("DR takeover: single-copy writes are %s", "on" if takeover else "off")
 
     def _is_primary(self, tunnel: str) -> bool:
-        """Patroni answers 200 only as a primary that holds its lease, never as the leader of a standby cluster."""
+        """Return whether the database host behind `tunnel` is a primary, according to Patroni's /primary endpoint.
+
+        Patroni answers 200 only on a primary that holds the leader lease, never on the leader of a standby cluster.
+        """
         connection = client.HTTPConnection(tunnel, timeout=POLL_SECONDS)
         try:
             connection.request("GET", "/primary")

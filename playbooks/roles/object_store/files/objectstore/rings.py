@@ -1,4 +1,4 @@
-"""Swift's rings, and the rule that a write counts only at the servers that the ring names."""
+"""Writes Swift's rings, and disables handoff writes, so that only the servers assigned in a ring count for quorum."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ RELOAD_SECONDS = 1
 
 
 def write_rings(settings: Settings) -> None:
-    """Write the rings of the storage servers and of both proxies; the site proxy sees this site alone."""
+    """Write the Swift rings for the storage servers and the two proxies. The site proxy's rings list only this site."""
     for user, site_only in (("storage", False), ("proxy", settings.alone), ("site-proxy", True)):
         (RINGS / user).mkdir(exist_ok=True)
         shutil.copy(CONFIGURATION / "swift.conf", RINGS / user)
@@ -37,14 +37,15 @@ def write_rings_of(user: str, settings: Settings, *, site_only: bool) -> None:
 
 
 def shorten_ring_reload() -> None:
-    """Let a new ring take effect within a second; Swift has no setting for its 15 s."""
+    """Patch Swift to reload a changed ring within a second; its default of 15 s is not configurable."""
     ring.DEFAULT_RELOAD_TIME = RELOAD_SECONDS
 
 
 def forbid_handoff_writes() -> None:
-    """Keep Swift from replacing an unreachable server by another: a site that is cut off would be its own quorum.
+    """Keep Swift from writing to a handoff server in place of an unreachable server.
 
-    Swift has no setting for this. Reads still try every server, so that objects are found while partitions move.
+    With handoffs, a site that is cut off could reach a write quorum by itself. Swift has no setting for this. Reads
+    still try every server, so that objects are found while partitions move.
     """
     original = NodeIter.__init__
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 FULL_PASS_SECONDS = 900.0
 Peers = Mapping[str, float | None]
-"""When each other server started; None for one that does not answer."""
+"""The start time of each other object store server; None for a server that does not answer."""
 
 
 @dataclass
@@ -35,7 +35,7 @@ class Schedule:
             self._stamps = stamps
 
     def in_sync(self, peers: Peers) -> bool:
-        """Return whether every other server had all that this one holds at the last pass."""
+        """Return whether, at the last replication pass, every other server had all of this server's objects."""
         return peers == self.compared_with and None not in peers.values() and not self._failed
 
 

@@ -1,4 +1,4 @@
-"""The servers of the store, and which of them hold each partition."""
+"""The object store's servers, and which of them hold each Swift partition."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ DEVICE = Path("/srv/node/data")
 ALONE = Path("/etc/govcloud/objects-alone")
 """An operator creates this file to let one site acknowledge writes without the others."""
 PARTITION_POWER = 8
-"""Part of every object's path on disk: it must never change."""
+"""Swift's partition power (2^8 partitions). It must never change, because it determines every object's path."""
 
 
 @dataclass(frozen=True)
