@@ -1,4 +1,4 @@
-"""The time source of a run, which tests replace so that they need not wait."""
+"""The clock interface that drills and failovers use. Tests substitute a fake clock so that they need not wait."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ from topology.load import load_cloud
 
 ATTESTATION_STATEMENT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
 VALIDITY_PERIOD = timedelta(hours=1)
-"""Attestations expire because power can return at any time."""
+"""How long a signed power-off attestation is accepted. It expires because the site's power can return at any time."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ class PowerOffAttestation:
 
     @property
     def text(self) -> str:
-        """The canonical JSON text, which is what gets signed."""
+        """The attestation as canonical JSON: the exact text that the person signs."""
         return encode_canonical_json(asdict(self)).decode()
 
     @classmethod
@@ -75,7 +75,10 @@ def sign_attestation(path: Path, site: str, who: str, key: Path, to: Path | None
 
 
 def verify_attestations(connection: CloudConnection, files: Sequence[Path]) -> dict[str, OffProof]:
-    """Verify attestation files and return the proofs by site. Raises GateRefused, InputInvalid."""
+    """Verify signed power-off attestation files and return, by site, the proof that its databases are off.
+
+    Raises GateRefused for a rejected attestation and InputInvalid for a malformed file.
+    """
     return dict(_verify_attestation(connection, read_approval(file), str(file)) for file in files)
 
 
@@ -89,7 +92,7 @@ def _verify_attestation(connection: CloudConnection, signed: Approval, where: st
             Text(f"not a power-off attestation: {error}", f"不是断电确认文件：{error}"),
             code="attestation-malformed",
             where=where,
-            fix=Text("create one with `govcloud drill vouch`", "请用 `govcloud drill vouch` 生成"),
+            fix=Text("create an attestation with `govcloud drill vouch`", "请用 `govcloud drill vouch` 生成"),
         ) from error
     _, names, keys = verify_signer(
         signed,

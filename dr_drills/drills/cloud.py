@@ -39,8 +39,8 @@ _DEPLOY_HINT = Text("deploy it first: govcloud deploy", "请先部署：govcloud
 class CloudConnection:
     """A deployed cloud with the connections that drills and recoveries use.
 
-    `digest` is the hash of the topology, and `watch` holds the probe clients while they run. `hosts` and `borders`
-    are None if no host accepts an SSH login; steps that need neither SSH nor fencing can still run.
+    `digest` is the hash of the topology, and `workload_runner` holds the test clients while they run. `hosts` and
+    `fencer` are None if no host accepts an SSH login; steps that need neither SSH nor fencing can still run.
     """
 
     path: Path
@@ -61,7 +61,7 @@ class CloudConnection:
     """Verified power-off attestations, by site."""
 
     def map_database_hosts(self) -> dict[tuple[str, str], str]:
-        """Return the first database server of each service and site."""
+        """Return the name of the first database server for each (service, site) pair."""
         entries = [
             ((name, host.site), host.name)
             for name, database in self.observer.databases.items()

@@ -1,4 +1,7 @@
-"""The detect and decide phases of a run. Two observers, the cluster itself, or a person decides to start a plan."""
+"""Detects a failure during a drill and decides whether the recovery plan may start.
+
+The decision is made by two observers (probes in different locations), by the Patroni cluster itself, or by a person.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,10 @@ POLL_INTERVAL_S = 0.05
 
 @dataclass(frozen=True)
 class DecisionPolicy:
-    """Who decides to start a plan. With `needs_observers`, two observers must first confirm that the site is lost."""
+    """The rule for who decides that a recovery plan may start.
+
+    With `needs_observers`, probes in two different locations must first confirm that the site is unreachable.
+    """
 
     id: str
     needs_observers: bool
@@ -87,12 +93,15 @@ def list_sites_to_confirm(resolved: ResolvedScenario) -> tuple[str, ...]:
 
 
 def is_loss_confirmed(events: Sequence[Event]) -> bool:
-    """Return whether observers already confirmed the loss. A resumed run cannot check again through its own fence."""
+    """Return whether the journal shows that the observers have already confirmed the site loss.
+
+    A resumed drill relies on this record: it may have fenced the site, so probing the site again would prove nothing.
+    """
     return any(e.kind == EventKind.GATE and e.row == TWO_OBSERVERS.id and e.data.get("passed") for e in events)
 
 
 def are_all_sites_lost(reports: Mapping[str, Sequence[ObserverReport]]) -> bool:
-    """Return whether the observers agree that every site is lost."""
+    """Return whether the observers confirm the loss of every site in `reports`; False if `reports` is empty."""
     return bool(reports) and all(is_site_lost(site_reports) is Tristate.YES for site_reports in reports.values())
 
 
@@ -128,7 +137,10 @@ def build_unconfirmed_error(reports: Mapping[str, Sequence[ObserverReport]], wai
 
 
 class FailoverDecider:
-    """Decides whether a run's plans may start. `operator` is recorded when the decision is a person's."""
+    """Decides whether a drill's recovery plans may start, and records the decision in the journal.
+
+    `operator` is the name of the person who runs the drill.
+    """
 
     def __init__(self, resolved: ResolvedScenario, log: RunLog, clock: TimeSource, operator: str) -> None:
         self._resolved, self._log, self._clock, self._operator = resolved, log, clock, operator
@@ -143,7 +155,10 @@ class FailoverDecider:
         return list_sites_to_confirm(self._resolved) if observed else ()
 
     def decide(self, waiter: ClientWaiter, observers: SiteObservers) -> None:
-        """Block until the plans may start. Raises GateRefused if the observers do not confirm the site loss."""
+        """Wait until the failure is detected and the recovery plans may start.
+
+        Raises GateRefused if the observers do not confirm the site loss.
+        """
         if sites := self.sites_to_confirm:
             self._wait_for_observers(sites, observers)
             return

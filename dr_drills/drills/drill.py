@@ -53,9 +53,10 @@ from topology.load import load_cloud
 
 @contextmanager
 def _hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
-    """Hold the cloud's drill lock, locally and in the state backend, and yield the directory of its runs.
+    """Hold the lock that allows one drill per cloud at a time, and yield the directory of the cloud's drill runs.
 
-    An unreachable state backend does not block the run, because it may be at the lost site.
+    The lock is taken locally and in the state backend. An unreachable state backend does not block the drill, because
+    the backend may be at the lost site.
     """
     folder = get_drills_directory(state_directory)
     with (
@@ -67,7 +68,10 @@ def _hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCa
 
 @contextmanager
 def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) -> Iterator[ActiveRun]:
-    """Check the gates, then start a run and yield it. Raises GateRefused if a gate refuses."""
+    """Check a drill's preconditions, take the drill lock, create the journal, and yield the run, ready to execute.
+
+    Raises GateRefused if a precondition fails, for example a stale plan, a missing approval or a closed time window.
+    """
     require_lab_for_faults(planned)
     require_executable_plan(planned, options.plan)
     approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
@@ -89,7 +93,10 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
 def resume_run(
     path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: NoteCallback
 ) -> Iterator[ActiveRun]:
-    """Reopen a run whose controller died and yield it. Actions with an unknown outcome are not blindly repeated."""
+    """Reopen a drill or recovery whose govcloud process died, and yield it so that it can continue.
+
+    Actions with an unknown outcome are not blindly repeated.
+    """
     connection = connect_to_cloud(path, find_lab, note)
     with _hold_drill_lock(connection.state_directory, "govcloud drill resume", note) as folder:
         replicas, etcd_unavailable = get_journal_replicas(connection), None
@@ -108,9 +115,9 @@ def resume_run(
 
 @dataclass(frozen=True)
 class HealResult:
-    """The result of `drill heal`: the healed runs, and all faults that are still active, whoever injected them.
+    """The result of `drill heal`: the drill runs that were cleaned up, and all injected faults that are still active.
 
-    `etcd_unavailable` is set if etcd could not be checked for runs that other controllers left open.
+    `etcd_unavailable` is set if etcd could not be checked for runs that other operator machines left unfinished.
     """
 
     runs: tuple[str, ...]
@@ -119,7 +126,10 @@ class HealResult:
 
 
 def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback, note: NoteCallback) -> HealResult:
-    """Undo the faults of one run, or of all unfinished runs, and end them. Works even if only the lab is reachable."""
+    """Undo the injected faults of the named drill run, or of all unfinished runs, and mark those runs as ended.
+
+    Works even if the cloud's hosts are unreachable over the network and only the local lab can be controlled.
+    """
     cloud = load_cloud(path)
     hosts = build_host_registry(cloud, load_address_plan(cloud, path))
     replicas, lab = load_journal_replicas(path, hosts, note), find_lab(cloud)
@@ -164,7 +174,10 @@ def _heal_one_run(
 
 
 def _require_run(folder: Path, name: str, etcd_unavailable: EtcdUnavailable | None) -> RecordedRun:
-    """Return a run as `find_run` does. If it is missing and etcd had no quorum, report that: it may exist elsewhere."""
+    """Return the named drill run, or the newest unfinished one. Raises WrongUsage if there is none on this machine.
+
+    If etcd also had no quorum, raises the etcd error instead, because another machine may have the run.
+    """
     try:
         return find_run(folder, name)
     except WrongUsage as error:

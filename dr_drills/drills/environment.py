@@ -1,4 +1,4 @@
-"""The objects through which a run acts on a cloud and observes it. Tests replace them with simulations."""
+"""The objects through which a drill or recovery changes and observes a cloud. Tests replace them with simulations."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NoteCallback = Callable[[Text], None]
 
 @dataclass(frozen=True)
 class RunListener:
-    """Receives the output of a run: each journal event as it is written, and notes for the operator."""
+    """Callbacks for the output of a running drill: each journal event as it is written, and notes for the operator."""
 
     on_event: EventCallback = lambda _: None
     note: NoteCallback = lambda _: None
@@ -35,7 +35,7 @@ class RunListener:
 
 @dataclass(frozen=True)
 class RunEnvironment:
-    """Everything outside the journal that a run depends on."""
+    """The external dependencies of a drill or recovery, such as the database driver, fault injector and clock."""
 
     driver: DatabaseDriver
     workload: Workload
@@ -47,7 +47,7 @@ class RunEnvironment:
 
 
 def build_run_environment(connection: CloudConnection, run: str, listener: RunListener) -> RunEnvironment:
-    """Return the environment of the named run on a deployed cloud."""
+    """Return the real (not simulated) dependencies for executing the named drill run on a deployed cloud."""
     return RunEnvironment(
         driver=build_database_driver(connection, listener.note),
         workload=CloudWorkload(connection, run),

@@ -18,7 +18,10 @@ DETECT_PREDICTED_S = 1.0
 
 @dataclass(frozen=True)
 class PredictedStep:
-    """One predicted plan step. `refused` is set if its guard would not be met in the state predicted for that point."""
+    """One step that a drill is expected to run, with its expected duration.
+
+    `refused` is set if the step's precondition would not be met in the cluster state predicted for that point.
+    """
 
     service: str
     phase: str
@@ -31,7 +34,7 @@ class PredictedStep:
         return self.step.rule.consent is RequiredApproval.SECOND_PERSON
 
     def document(self) -> dict[str, Any]:
-        """Return the step as JSON values for the `run-began` event."""
+        """Return the step as JSON values for `run-began`, the first event of the drill's journal."""
         rule = self.step.rule
         return {
             "id": f"{self.service}/{self.step.id}",
@@ -50,7 +53,10 @@ class PredictedStep:
 def predict_steps(
     resolved: ResolvedScenario, states: Mapping[str, ClusterState], learned: Mapping[str, float] | None = None
 ) -> tuple[PredictedStep, ...]:
-    """Return the predicted steps in order. `learned` holds measured seconds by rule, which override the defaults."""
+    """Return the steps that a drill is expected to run, in order.
+
+    `learned` maps planning rule IDs to the seconds that earlier drills measured; these override the default durations.
+    """
     hit = {service: simulate_faults(states[service], resolved.faults) for service in resolved.services}
     during, remaining = _simulate_plans(resolved.courses, hit, "", learned or {})
     after, _ = _simulate_plans(
@@ -85,7 +91,7 @@ def simulate_healing(state: ClusterState) -> ClusterState:
 def _simulate_plans(
     requests: Iterable[PlanRequest], before: Mapping[str, ClusterState], phase: str, learned: Mapping[str, float]
 ) -> tuple[list[PredictedStep], dict[str, ClusterState]]:
-    """Return the steps of all services in execution order, and the cluster states after them."""
+    """Simulate the requested plans; return all services' steps in execution order and the resulting cluster states."""
     found, states, services = list[PredictedStep](), dict(before), list(before)
     for request in requests:
         steps: list[PredictedStep] = []
@@ -114,7 +120,7 @@ def _predict_step(
 def predict_timeline(
     predicted: Iterable[PredictedStep], resolved: ResolvedScenario
 ) -> Iterator[tuple[str, float, float, str]]:
-    """Yield (phase, start, duration, label) for the predicted run, in seconds from the first fault."""
+    """Yield (phase, start, duration, label) for each entry of a drill's predicted timeline. Times are in seconds."""
     at = max((fault.after_s for fault in resolved.faults), default=0.0)
     for fault in sorted(resolved.faults, key=lambda fault: fault.after_s):
         yield "inject", fault.after_s, 0.0, fault.id

@@ -1,4 +1,4 @@
-"""Gates that stop a drill before it starts: a stale or impossible plan, faults outside a lab, an unhealthy cloud."""
+"""Checks that refuse to start a drill: a stale or impossible plan, faults outside a lab, or an unhealthy cloud."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MAX_FINDINGS_SHOWN = 5
 
 
 def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
-    """Raise GateRefused if the plan does not have the requested digest or cannot be executed."""
+    """Raise GateRefused if the drill's plan cannot be executed, or if its hash differs from `digest` (--plan)."""
     if digest and digest != planned.digest:
         raise GateRefused(
             Text(
@@ -66,7 +66,7 @@ def _require_failover_agents(planned: PlannedDrill) -> None:
             code="fast-failover-required",
             where=resolved.scenario.scenario,
             fix=Text(
-                "set it in the database's tier and deploy, or run site-network-loss",
+                "set `failover: fast` in the database's tier and deploy, or run the site-network-loss drill",
                 "请在数据库的等级中设置该项并部署，或改为运行 site-network-loss",
             ),
         )
@@ -109,7 +109,7 @@ def describe_active_faults(injector: FaultInjector) -> tuple[str, ...]:
 
 
 def require_no_findings(findings: Sequence[str]) -> None:
-    """Raise GateRefused if there is any finding or active fault."""
+    """Refuse to start a drill (GateRefused) if `findings` lists any health problem or leftover injected fault."""
     if findings:
         summary = "; ".join(findings[:MAX_FINDINGS_SHOWN]) + (
             f" (+{len(findings) - MAX_FINDINGS_SHOWN})" if len(findings) > MAX_FINDINGS_SHOWN else ""

@@ -1,4 +1,4 @@
-"""Undoes all faults of a run and records for each one whether it is gone."""
+"""Undoes the faults that a drill injected, and records in its journal whether each fault is gone."""
 
 from __future__ import annotations
 
@@ -39,9 +39,9 @@ ABANDONED_REASON = {
 
 
 class OutOfBand(Protocol):
-    """Access to a site's databases and fence that works while its links are down. See `OutOfBandAccess`.
+    """Stops a site's databases and lifts its network fence, even while the site's WAN links are down.
 
-    Every method is idempotent and raises GovcloudError if it fails.
+    The implementation is `OutOfBandAccess`. Every method is idempotent and raises GovcloudError if it fails.
     """
 
     def stop_databases(self, site: str) -> None:
@@ -55,7 +55,10 @@ class OutOfBand(Protocol):
 
 
 def adopt_unrecorded_faults(log: RunLog, injector: FaultInjector, planned: Iterable[PlannedFault]) -> None:
-    """If the journal may lack its last events, record the planned faults that are active as belonging to this run."""
+    """Record planned faults that are active but missing from the journal, so that the drill will undo them too.
+
+    Does nothing unless the journal may have lost its last events, as happens when etcd loses quorum.
+    """
     if not may_lack_last_events(log.events):
         return
     known, active = list_unhealed_faults(log.events), injector.in_force()
@@ -72,10 +75,10 @@ def heal_all_faults(
     stopped: Sequence[str],
     sleep: Callable[[float], None],
 ) -> tuple[ActiveFault, ...]:
-    """Heal every fault that may be active according to the journal, and return those that remain.
+    """Undo every injected fault that the journal shows may be active, and return the faults that could not be undone.
 
-    The `stopped` sites do not know that another site took over, so their databases are stopped first. If that fails,
-    the faults stay active to prevent split-brain.
+    The `stopped` sites do not know that another site took over, so their databases are stopped first. If stopping them
+    fails, the faults stay active to prevent split-brain.
     """
     unhealed = list_unhealed_faults(log.events)
     if unhealed:
@@ -92,9 +95,9 @@ def heal_all_faults(
 
 
 def lift_fences(log: RunLog, out_of_band: OutOfBand) -> tuple[ActiveFault, ...]:
-    """Lift the fences that an aborted plan left behind, and return those that remain.
+    """Lift the site fences (firewall blocks) that an aborted plan left behind, and return the fences still in place.
 
-    If a standby may have been promoted since, only the fence prevents split-brain, so it is left to the operator.
+    If a standby may have been promoted, only the fence prevents split-brain, so the operator must lift it manually.
     """
     for site in list_open_fences(log.events):
         _lift_fence(log, out_of_band, ActiveFault(FENCE_RULE, "site", site))
@@ -150,9 +153,9 @@ def heal_run(
     on_event: Callable[[Event], None],
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[ActiveFault, ...]:
-    """Heal the run's faults, lift its fences, and return those that remain. An unfinished run ends as `unknown`.
+    """Undo a drill's injected faults and lift its site fences; return the faults and fences still in place.
 
-    Signals are deferred until healing is complete.
+    An unfinished drill is ended with the verdict `unknown`. Signals are deferred until the cleanup is complete.
     """
     log = RunLog(journal, on_event, time.monotonic)
     log.start_rollback()

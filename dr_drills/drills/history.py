@@ -1,4 +1,4 @@
-"""Derives the state of a run from its journal events: active faults, fences and finished phases. No side effects."""
+"""Reads a drill's journal events to find its active faults, fenced sites and finished phases. No side effects."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from dr_drills.evidence.phases import PHASES
 from topology.planning.cluster_state import ClusterState, NodeRole
 
 TAKEOVER_RULES = frozenset({"promote-dr", "force-store", "take-lease"})
-"""IDs of the rules after which a lost site must not accept writes when it comes back."""
+"""IDs of the plan steps that hand the primary role to another site. After one, a lost site must not accept writes."""
 FENCE_RULE, UNFENCE_RULE_PREFIX = "fence", "unfence"
-"""The ID of the rule that fences a site, and the ID prefix of the rules that lift a fence."""
+"""The ID of the planning rule that fences a site, and the ID prefix of the planning rules that unfence a site."""
 
 
 def serialize_fault(fault: ActiveFault) -> dict[str, Any]:
@@ -43,7 +43,7 @@ def list_finished_phases(events: Sequence[Event]) -> frozenset[str]:
 
 
 def find_open_phase(events: Sequence[Event]) -> str:
-    """Return the phase that has started and not ended, or an empty string."""
+    """Return the drill phase (such as `inject`) that the journal shows as started but not ended, or ""."""
     found = ""
     for event in events:
         if event.kind == EventKind.PHASE_BEGAN:
@@ -54,10 +54,11 @@ def find_open_phase(events: Sequence[Event]) -> str:
 
 
 def should_skip_recovery(events: Sequence[Event], *, all_faults_active: bool) -> bool:
-    """Return whether a resumed run skips recovery: it died in a phase that cannot resume, or after recovery ended.
+    """Return whether a resumed drill skips its recovery plans and goes straight to undoing its faults.
 
-    If the journal may lack its last events, the phase is unknown. The run then continues with recovery if all its
-    faults are active (`all_faults_active`).
+    It does so if it was interrupted in a phase that cannot be resumed, or after its recovery plans had ended. If the
+    journal may have lost its last events, the interrupted phase is unknown; the recovery plans then still run, provided
+    that all planned faults are active (`all_faults_active`).
     """
     names = [phase.id for phase in PHASES]
     died_in = find_open_phase(events)
@@ -73,7 +74,7 @@ def has_run_ended(events: Sequence[Event]) -> bool:
 
 
 def has_made_changes(events: Sequence[Event]) -> bool:
-    """Return whether the run may have changed anything, by a fault or a step."""
+    """Return whether the journal shows that the drill may have changed the cloud, by a fault or a plan step."""
     meant = {EventKind.FAULT_INTENT, EventKind.STEP_INTENT, EventKind.BREAK_GLASS}
     return any(event.kind in meant for event in events)
 
@@ -85,7 +86,7 @@ def find_outage_start_s(events: Sequence[Event]) -> float | None:
 
 
 def find_first_action_s(events: Sequence[Event]) -> float | None:
-    """Return the clock time of the first fault intent or step intent."""
+    """Return the clock time at which the drill first began to inject a fault or run a plan step, or None."""
     meant = {EventKind.FAULT_INTENT, EventKind.STEP_INTENT}
     return next((event.clock_s for event in events if event.kind in meant), None)
 
@@ -104,16 +105,16 @@ def list_open_fences(events: Sequence[Event]) -> tuple[str, ...]:
 
 
 def may_have_promoted(events: Sequence[Event]) -> bool:
-    """Return whether a plan got past fencing, so that the primary may have changed."""
+    """Return whether the journal shows that a plan went beyond fencing, so a standby may have been promoted."""
     beyond = {"promote", "route", "restore", "rejoin"}
     return any(e.kind == EventKind.PHASE_BEGAN and e.data["phase"] in beyond for e in events)
 
 
 def may_lack_last_events(events: Sequence[Event]) -> bool:
-    """Return whether the journal may lack the last events that the previous controller wrote.
+    """Return whether a resumed drill's journal may be missing the last events written before the interruption.
 
-    This is so after a break-glass resume, and for a takeover run fetched from etcd: etcd recorded nothing while it had
-    no quorum, and the surviving member that formed a new cluster does not have those events.
+    etcd stores no journal events while it has no quorum. Events can therefore be missing after a resume with
+    --break-glass, and when the journal was fetched from etcd and its plan rebuilds etcd from one surviving member.
     """
     fetched = any(e.kind == EventKind.RESUMED and e.data.get("from_store") for e in events)
     return any(e.kind == EventKind.BREAK_GLASS for e in events) or (fetched and _plans_takeover(events))

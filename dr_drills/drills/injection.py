@@ -1,4 +1,4 @@
-"""The inject phase of a drill: injects each fault on schedule, and heals those that have a fixed duration."""
+"""Injects a drill's faults at their scheduled times, and undoes each fault that has a fixed duration when it ends."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dr_drills.time_source import TimeSource
 
 
 def inject_faults(log: RunLog, injector: FaultInjector, faults: tuple[PlannedFault, ...], clock: TimeSource) -> None:
-    """Run the inject phase, unless there are no faults. Each action is recorded in the journal before it is taken."""
+    """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken."""
     if not faults:
         return
     with log.phase("inject"):

@@ -60,7 +60,7 @@ def build_no_lab_error(what: str) -> GateRefused:
         code="lab-required",
         where=what,
         fix=Text(
-            "start one with `govcloud lab up TOPOLOGY`, or run a switchover drill",
+            "start a lab with `govcloud lab up TOPOLOGY`, or run a switchover drill",
             "请用 `govcloud lab up 拓扑文件` 启动实验环境，或改为演练计划内切换",
         ),
     )
@@ -88,7 +88,10 @@ class LabFaultInjector:
 
 
 class OutOfBandAccess:
-    """Stops databases and lifts fences when a run is cleaned up. `connect` opens access to the hosts on first use."""
+    """Stops a site's databases and lifts its network fence during the cleanup of a drill.
+
+    `connect` is called on first use to get a command runner for the hosts.
+    """
 
     def __init__(
         self, fleet: Fleet, networks: SiteNetworks, lab: LabAccess | None, connect: Callable[[], CommandRunner]

@@ -1,4 +1,4 @@
-"""Monitors a cloud during a run: its health findings, and whether observers can reach its sites."""
+"""Monitors a cloud during a drill: its failing health checks, and whether its sites are reachable."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ HEALTH_CHECK_TIMEOUT_S = 5.0
 
 
 class SiteObservers(Protocol):
-    """Observers in several locations that probe sites continuously. The implementation is `SiteMonitor`."""
+    """Probes that run in several locations and continuously test whether sites are reachable. See `SiteMonitor`."""
 
     def get_reports(self, site: str) -> Sequence[ObserverReport]:
-        """Return each observer's current report on a site."""
+        """Return each observer's current report on whether it can reach the site."""
 
 
 class CloudMonitor(Protocol):
-    """A run's view of the health of the whole cloud. The implementation is `ProbingMonitor`."""
+    """Reports a cloud's health and site reachability to a running drill. The implementation is `ProbingMonitor`."""
 
     def list_findings(self) -> Sequence[str]:
         """Return one line for each finding of `govcloud status`; none means that the cloud is healthy."""
@@ -35,7 +35,7 @@ class CloudMonitor(Protocol):
 
 
 class ProbingMonitor:
-    """The `CloudMonitor` that probes a deployed cloud."""
+    """Checks the health and site reachability of a deployed cloud with real probes. Implements `CloudMonitor`."""
 
     def __init__(self, connection: CloudConnection) -> None:
         self._connection = connection
@@ -67,7 +67,7 @@ class ProbingMonitor:
             self._skip_sites(lambda _: False)
 
     def _skip_sites(self, is_unreachable: Callable[[str], bool]) -> None:
-        """Tell the cluster observer and the fencer which sites not to wait for."""
+        """Tell the database poller and the fencer which sites are unreachable, so that they do not wait for them."""
         self._connection.observer.is_site_unreachable = is_unreachable
         if self._connection.fencer:
             self._connection.fencer.is_site_unreachable = is_unreachable

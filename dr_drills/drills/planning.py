@@ -29,7 +29,10 @@ from topology.planning.cluster_state import ClusterState
 
 @dataclass(frozen=True)
 class DrillOptions:
-    """The command-line options of a drill. `targets` holds TargetSelection fields; `plan` is the approved digest."""
+    """The command-line options of a drill.
+
+    `targets` holds options such as --site and --link, and `plan` is the hash of the approved plan (--plan).
+    """
 
     level: DrillLevel = "full"
     targets: Mapping[str, str] = field(default_factory=dict)
@@ -44,9 +47,9 @@ class DrillOptions:
 
 @dataclass(frozen=True)
 class PlannedDrill:
-    """A drill that is planned and ready to start. `digest` identifies the plan that a second person approves.
+    """A drill that is planned and ready to start. `digest` is the hash of its plan, which a second person approves.
 
-    `approvers_sha256` is the hash of the approvers list signed by a supervising party, or "" if there is none.
+    `approvers_sha256` is the hash of the list of approvers if a supervising organization signed that list, else "".
     """
 
     connection: CloudConnection
@@ -64,7 +67,7 @@ class PlannedDrill:
         return any(predicted.needs_second_person for predicted in self.steps)
 
     def build_facts(self) -> dict[str, Any]:
-        """Return the data of the `run-began` event."""
+        """Return the data for `run-began`, the journal's first event: the scenario, plan, hashes and operator."""
         return {
             **build_run_facts(self.connection.cloud, self.resolved, self.steps),
             "topology_sha256": self.connection.digest,
@@ -77,7 +80,10 @@ class PlannedDrill:
 def resolve_drill_name(
     path: Path, name: str, level: DrillLevel | None, given: Mapping[str, str]
 ) -> tuple[str, DrillLevel, dict[str, str]]:
-    """Return the scenario, level and targets for a name. A drill declared in the topology supplies defaults."""
+    """Return the scenario, level and targets for `name`, which names a scenario or a drill declared in the topology.
+
+    A declared drill supplies the defaults for the level and for target options that were not given.
+    """
     drills = {} if is_scenario(name) else load_cloud(path).drills
     if name not in drills:
         find_scenario_file(name, drills)
@@ -105,7 +111,7 @@ def plan_drill(
 def plan_resolved_scenario(
     connection: CloudConnection, states: Mapping[str, ClusterState], resolved: ResolvedScenario
 ) -> PlannedDrill:
-    """Plan a resolved scenario against the observed cluster states."""
+    """Predict a scenario's steps from the observed cluster states, and return them with the hash of the plan."""
     measured_s = {
         rule: duration.seconds
         for rule, duration in collect_step_durations(read_drill_reports(connection.state_directory)).items()
@@ -125,14 +131,17 @@ def _require_supported_level(scenario: Scenario, level: str) -> None:
     if level not in scenario.levels:
         levels = ", ".join(scenario.levels)
         raise GateRefused(
-            Text(f"{scenario.scenario} does not support level {level}", f"{scenario.scenario} 不支持 {level} 级别"),
+            Text(
+                f"scenario {scenario.scenario} does not support --level {level}",
+                f"{scenario.scenario} 不支持 {level} 级别",
+            ),
             code="drill-level-unsupported",
             fix=Text(f"choose one of: {levels}", f"可用级别：{levels}"),
         )
 
 
 def build_run_facts(cloud: Cloud, resolved: ResolvedScenario, steps: Sequence[PredictedStep]) -> dict[str, Any]:
-    """Return the fields of the `run-began` event that come from the topology, the scenario and the plan."""
+    """Return the fields of the journal's first event (`run-began`) that come from the topology, scenario and plan."""
     scenario = resolved.scenario
     return {
         "cloud": cloud.name,

@@ -47,7 +47,10 @@ class RecoveryAssessment:
 
 
 def find_interrupted_recovery(connection: CloudConnection) -> str:
-    """Return the name of an interrupted recovery run, or "". Raises GateRefused if it has faults or is corrupt."""
+    """Return the name of an interrupted recovery, or "" if there is none.
+
+    Raises GateRefused if the newest unfinished run is a drill that injects faults, or if its journal is unreadable.
+    """
     folder = get_drills_directory(connection.state_directory)
     open_runs = [run for run in list_runs(folder) if run.is_open]
     if open_runs and (open_runs[-1].read_error or read_run_scenario(open_runs[-1]).faults):
@@ -58,9 +61,10 @@ def find_interrupted_recovery(connection: CloudConnection) -> str:
 def plan_recovery(
     connection: CloudConnection, states: Mapping[str, ClusterState], to: str, is_needed: Callable[[str, PlanKind], bool]
 ) -> RecoveryAssessment:
-    """Return each database's situation and the next plan; `to` becomes primary where a plan leaves the choice.
+    """Diagnose each database service and return the diagnoses with the next recovery plan.
 
-    `is_needed` says whether a plan has work to do for a service, which the planner cannot always tell by itself.
+    `to` is the site that gets the primary if the plan allows a choice. `is_needed` returns whether a plan has work to
+    do for a service, which the planner cannot always tell by itself.
     """
     diagnoses = {name: diagnose_service(state, to) for name, state in states.items()}
     for name, diagnosis in diagnoses.items():
@@ -179,7 +183,10 @@ def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...]) 
 
 
 def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:
-    """Return the listed approvers other than the operator; the run itself explains a list that cannot be used."""
+    """Return the listed approvers other than the operator.
+
+    Returns none if the approvers list is unusable; that error is reported later, when the recovery is executed.
+    """
     try:
         listed = load_approvers(connection.path, connection.cloud, connection.state_directory.folder, "")
     except GateRefused:

@@ -1,4 +1,4 @@
-"""Connects run journals to the cloud's etcd clusters, so that a run can be resumed and verified from any site."""
+"""Finds the copies of drill journals in the cloud's etcd, so that a drill can be resumed and verified from any site."""
 
 from __future__ import annotations
 
@@ -75,7 +75,10 @@ def fetch_failovers(cloud: Cloud, path: Path, note: NoteCallback) -> list[dict[s
 
 @dataclass(frozen=True)
 class EtcdUnavailable:
-    """Reports that the cross-site etcd cluster has no quorum. `remembered` lists the open runs one member knows."""
+    """The result when unfinished drills cannot be looked up because the cross-site etcd cluster has no quorum.
+
+    `remembered` lists the unfinished drill runs found in a single etcd member's local data.
+    """
 
     store: str
     remembered: tuple[str, ...]
@@ -92,7 +95,7 @@ class EtcdUnavailable:
         )
 
     def build_error(self) -> OutsideFailed:
-        """Return the error that says why unfinished runs on other controllers cannot be ruled out."""
+        """Return the error that says that, without etcd, unfinished drills on other machines cannot be ruled out."""
         what = Text(
             "this machine has no unfinished run, and other controllers cannot be checked because etcd has no quorum",
             "本机没有未结束的演练，而 etcd 没有多数派，无法确认其他运维终端是否留有未结束的演练",
@@ -103,7 +106,7 @@ class EtcdUnavailable:
 def fetch_open_runs(
     replicas: ReplicationTargets, folder: Path, name: str, note: NoteCallback
 ) -> EtcdUnavailable | None:
-    """Download from etcd the runs that another controller left unfinished.
+    """Download from etcd the journals of the drills that another operator machine left unfinished.
 
     Returns an EtcdUnavailable if etcd could not be read, otherwise None.
     """
@@ -112,23 +115,31 @@ def fetch_open_runs(
     try:
         fetched = fetch_runs(replicas.quorum, folder, name)
     except GovcloudError as error:
-        note(Text(f"cannot fetch runs from etcd: {error.say('en')}", f"无法从 etcd 取回演练：{error.say('zh')}"))
+        note(
+            Text(
+                f"cannot fetch drill journals from etcd: {error.say('en')}", f"无法从 etcd 取回演练：{error.say('zh')}"
+            )
+        )
         return EtcdUnavailable(replicas.name, list_unfinished_runs_without_quorum(replicas.quorum))
     for run in fetched:
-        note(Text(f"fetched from {replicas.name}: {run}", f"已从 {replicas.name} 取回：{run}"))
+        note(Text(f"fetched the journal of drill {run} from {replicas.name}", f"已从 {replicas.name} 取回：{run}"))
     return None
 
 
 def fetch_journal_heads(path: Path, location: str, note: NoteCallback) -> tuple[JournalHead, ...]:
-    """Return the journal heads (hash chain tips) of a run that are stored at `location`: `etcd`, or backend URLs.
+    """Return the copies of a drill's journal head (the hash of its last event) that are stored at `location`.
 
-    Raises the same errors as `fetch_etcd_head`, and WrongUsage for an invalid location.
+    `location` is `etcd` or state backend URLs. Raises the same errors as `fetch_etcd_head`, and WrongUsage for an
+    invalid location.
     """
     if location == "etcd":
         return (fetch_etcd_head(path, note),)
     if "://" not in location:
         raise WrongUsage(
-            Text("not a valid location for journal heads", "不是有效的日志链头保存位置"),
+            Text(
+                "not a valid location for journal heads (the hashes used to verify journals)",
+                "不是有效的日志链头保存位置",
+            ),
             code="head-location-invalid",
             where=location,
             fix=Text(
@@ -142,7 +153,10 @@ def fetch_journal_heads(path: Path, location: str, note: NoteCallback) -> tuple[
     )
     if not found:
         raise AnswerNo(
-            Text("that location has no journal head for this run", "该位置没有此演练的日志链头"),
+            Text(
+                "the given location has no journal head (hash of the last event) for this drill",
+                "该位置没有此演练的日志链头",
+            ),
             code="journal-head-missing",
             where=first["run"],
         )
@@ -150,10 +164,10 @@ def fetch_journal_heads(path: Path, location: str, note: NoteCallback) -> tuple[
 
 
 def fetch_etcd_head(path: Path, note: NoteCallback) -> JournalHead:
-    """Return the head of a run's journal from the first etcd cluster that has it.
+    """Return a drill's journal head (the hash of its last event) from the first etcd cluster that has stored it.
 
     Raises InputInvalid if the journal names no cluster or this machine lacks the cloud's credentials, AnswerNo if no
-    cluster knows the run, and OutsideFailed if none responds.
+    cluster has a record of the drill, and OutsideFailed if no cluster responds.
     """
     first = _read_first_event(path, sites=True)
     stores = _connect_to_etcd(first, note)
@@ -169,12 +183,15 @@ def fetch_etcd_head(path: Path, note: NoteCallback) -> JournalHead:
             return found
     if answered:
         raise AnswerNo(
-            Text("no etcd cluster has a record of this run", "没有 etcd 集群保存过该演练"),
+            Text("no etcd cluster has a record of this drill run", "没有 etcd 集群保存过该演练"),
             code="journal-head-missing",
             where=str(first["run"]),
         )
     raise OutsideFailed(
-        Text("cannot read the journal head: no etcd cluster responds", "无法读取日志链头：所有 etcd 集群均无应答"),
+        Text(
+            "cannot read the journal head (hash of the last event): no etcd cluster responds",
+            "无法读取日志链头：所有 etcd 集群均无应答",
+        ),
         code="journal-head-unreachable",
         where=str(path),
     )
@@ -189,10 +206,16 @@ def _read_first_event(path: Path, *, sites: bool) -> Mapping[str, Any]:
         return {"cloud": str(data["cloud"]), "run": str(data["run"]), "stores": list(data["stores"]) if sites else []}
     except (ValueError, KeyError, TypeError) as error:
         raise InputInvalid(
-            Text("the journal does not say where its head is stored", "日志未说明链头保存在何处"),
+            Text(
+                "the journal does not say where its head (the hash of its last event) is stored",
+                "日志未说明链头保存在何处",
+            ),
             code="head-location-missing",
             where=f"{file}:1",
-            fix=Text("compare it with a saved head instead: --head FILE", "请改为与已保存的链头比对：--head FILE"),
+            fix=Text(
+                "verify the journal against a head saved in a file instead: --head FILE",
+                "请改为与已保存的链头比对：--head FILE",
+            ),
         ) from error
 
 

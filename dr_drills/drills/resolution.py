@@ -24,7 +24,7 @@ DEGRADING_PLANS = TAKEOVER_PLANS | {PlanKind.FAILOVER, PlanKind.CITY_SWITCHOVER}
 
 @dataclass(frozen=True)
 class TargetSelection:
-    """The targets given on the command line; empty for an option that was omitted."""
+    """The drill targets given on the command line (--site, --link and so on); empty for an omitted option."""
 
     site: str = ""
     link: str = ""
@@ -34,13 +34,13 @@ class TargetSelection:
     service: str = ""
 
     def document(self) -> dict[str, str]:
-        """Return the given targets, by kind."""
+        """Return the target options that were given, for example {"site": "anxi"}."""
         return {kind: name for kind, name in vars(self).items() if name}
 
 
 @dataclass(frozen=True)
 class PlannedFault:
-    """One fault to inject at one target. If `lasts_s` is None, it stays active until the heal phase."""
+    """One fault to inject at one target. If `lasts_s` is None, it stays active until the drill undoes all faults."""
 
     fault: str
     kind: str
@@ -87,7 +87,7 @@ class ResolvedScenario:
 
     @property
     def ends_degraded(self) -> bool:
-        """Whether the plans leave a site out of the cluster, so that the run must not wait for full health."""
+        """Whether the plans leave a site out of the cluster, so that the drill must not wait for full health."""
         return not self.afterwards and any(request.kind in DEGRADING_PLANS for request in self.courses)
 
     @property
@@ -96,7 +96,7 @@ class ResolvedScenario:
         return tuple(dict.fromkeys(site for request in self.courses for site in request.case.lost))
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON representation, which `parse` reads."""
+        """Return the resolved scenario as JSON values, which `parse` reads back."""
         return {
             "scenario": self.scenario.model_dump(mode="json"),
             "level": self.level,
@@ -111,7 +111,7 @@ class ResolvedScenario:
 
     @classmethod
     def parse(cls, document: Mapping[str, Any]) -> Self:
-        """Parse the output of `document`. Raises KeyError, ValueError or TypeError if it is malformed."""
+        """Rebuild a resolved scenario from JSON values. Raises KeyError, ValueError or TypeError if malformed."""
         return cls(
             scenario=Scenario.model_validate(document["scenario"]),
             level=document["level"],
@@ -189,7 +189,7 @@ def _get_strictest_objectives(cloud: Cloud, services: Iterable[str]) -> tuple[fl
 
 
 def resolve_target(target: SymbolicTarget, context: ResolutionContext) -> tuple[str, ...]:
-    """Return the names that a symbolic target refers to, in topology order."""
+    """Return the site, link or host names that a symbolic target such as `dr-site` stands for, in topology order."""
     return _TARGET_RESOLVERS[target](context)
 
 
@@ -220,7 +220,7 @@ def _validate_target_options(scenario: Scenario, context: ResolutionContext) -> 
                 Text(f"{scenario.scenario} does not use --{kind}", f"{scenario.scenario} 不使用 --{kind}"),
                 code="drill-target-unused",
                 where=f"--{kind} {named[kind]}",
-                fix=Text(f"its options are: {options}", f"可用选项：{options}"),
+                fix=Text(f"this scenario accepts: {options}", f"可用选项：{options}"),
             )
     for need in scenario.needs:
         if need not in named:
@@ -261,7 +261,7 @@ def require_known_site(cloud: Cloud, site: str, where: str) -> None:
 
 
 def _validate_site_option(scenario: Scenario, context: ResolutionContext) -> None:
-    """Reject --site if the plans need an active site and it is not one, or if the targeted primary is elsewhere."""
+    """Reject --site if the scenario needs an active site, or the primary's site, and the option names another."""
     site, fault_targets = context.choice.site, {row.target for row in scenario.faults}
     if not site:
         return
@@ -296,7 +296,7 @@ def _list_plan_targets(scenario: Scenario) -> frozenset[SymbolicTarget]:
 
 
 def _list_used_options(scenario: Scenario) -> tuple[str, ...]:
-    """Return the target options that a scenario uses."""
+    """Return the names of the command-line target options (such as `site` or `link`) that a scenario accepts."""
     aims = {*(row.target for row in scenario.faults), *_list_plan_targets(scenario)}
     kinds = [kind for aim, kind in _OPTION_BY_TARGET.items() if aim in aims]
     return tuple(dict.fromkeys((*scenario.needs, *kinds, "service")))

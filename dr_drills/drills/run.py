@@ -1,4 +1,8 @@
-"""Runs the phases of a drill: gate, baseline, inject, recover, hold, heal, rejoin, count. Always heals its faults."""
+"""Executes a drill from start to finish, and always undoes the faults that it injected.
+
+The order is: check health, measure a baseline, inject faults, recover, confirm that service is stable, undo the faults,
+rejoin the lost sites, and count lost writes.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +60,7 @@ NON_DATABASE_FINDING = re.compile(r"S(?!0[1-5] )\d+ ")
 
 @dataclass(frozen=True)
 class DrillResult:
-    """The result of a finished run: its verdict and reasons, its directory, and its report as JSON and as a page."""
+    """The result of a finished drill: its verdict and reasons, its directory, and its report as JSON and HTML."""
 
     verdict: str
     reasons: Sequence[Mapping[str, str]]
@@ -67,7 +71,7 @@ class DrillResult:
 
 @dataclass(frozen=True)
 class ActiveRun:
-    """A run that is ready to execute: it holds the cloud's drill lock, and signals are deferred until it ends."""
+    """A drill or recovery that is ready to execute. It holds the cloud's drill lock and defers signals to its end."""
 
     connection: CloudConnection
     resolved: ResolvedScenario
@@ -102,7 +106,7 @@ class ActiveRun:
 
 
 class RunController:
-    """Drives one run through its phases. The journal must already contain the `run-began` event."""
+    """Executes one drill or recovery, phase by phase. Its journal must already contain the `run-began` event."""
 
     def __init__(
         self, resolved: ResolvedScenario, environment: RunEnvironment, journal: Journal, approvals: RunApprovals
@@ -152,7 +156,10 @@ class RunController:
         self._count_losses()
 
     def _prepare_markers(self) -> None:
-        """Prepare storage for test markers. A resumed run or real recovery may have no primary, so errors only warn."""
+        """Create the tables for the marker rows that test clients write.
+
+        A resumed drill or a real recovery may have no primary yet, so in those cases an error is only a warning.
+        """
         try:
             self._workload.prepare()
         except GovcloudError as error:
@@ -209,7 +216,7 @@ class RunController:
                 )
 
     def _decide(self, waiter: ClientWaiter, observers: SiteObservers) -> bool:
-        """Return whether the plans may start."""
+        """Wait for the failover decision and return whether the recovery plans may start."""
         try:
             self._decider.decide(waiter, observers)
         except GovcloudError as error:
@@ -227,11 +234,11 @@ class RunController:
             self._prepare_markers()
         with self._log.phase("hold"):
             if stuck:
-                self._note(Text("the plan could not be completed; healing the faults", "计划未能完成；正在撤除故障"))
+                self._note(Text("the recovery plan failed; undoing any faults", "计划未能完成；正在撤除故障"))
             elif self._resolved.scenario.expect.outage == "healed":
                 self._clock.sleep(self._resolved.hold_s)
             elif not waiter.wait_until_healthy(self._resolved.hold_s, max(HOLD_LIMIT_S, self._resolved.rto_s)):
-                self._note(Text("the service did not recover; healing the faults", "服务没有恢复；正在撤除故障"))
+                self._note(Text("the service did not recover; undoing any faults", "服务没有恢复；正在撤除故障"))
             self._markers_read_s, self._markers_before = self._clock.monotonic(), self._read_markers()
 
     def _try_plans(self, requests: Sequence[PlanRequest], only_phase: str = "") -> bool:
@@ -290,7 +297,7 @@ class RunController:
             waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S)
 
     def _list_awaited_findings(self) -> list[str]:
-        """Return the findings of `status`; a real recovery waits only for those that its plan can fix."""
+        """Return the `govcloud status` findings that must clear. A real recovery waits only for those it can fix."""
         findings = self._environment.monitor.list_findings()
         return [line for line in findings if not (self._resolved.scenario.mends and NON_DATABASE_FINDING.match(line))]
 
@@ -308,7 +315,8 @@ class RunController:
         except GovcloudError as error:
             self._note(
                 Text(
-                    f"the test markers could not be deleted: {error.say('en')}", f"测试标记未能清除：{error.say('zh')}"
+                    f"the drill's test rows could not be deleted: {error.say('en')}",
+                    f"测试标记未能清除：{error.say('zh')}",
                 )
             )
         if self._objects and (remaining := self._objects.delete_objects()):
@@ -332,11 +340,16 @@ class RunController:
         try:
             return self._workload.read_markers()
         except GovcloudError as error:
-            self._note(Text(f"cannot read the test markers: {error.say('en')}", f"无法读取测试标记：{error.say('zh')}"))
+            self._note(
+                Text(
+                    f"cannot read the test rows to count lost writes: {error.say('en')}",
+                    f"无法读取测试标记：{error.say('zh')}",
+                )
+            )
             return None
 
     def _abort(self, error: BaseException) -> None:
-        """Heal the faults, then end the run with the verdict `unknown`."""
+        """Undo the injected faults after an error or interrupt, then record the error and end the drill."""
         self._log.start_rollback()
         self._log.end_phase("unknown")
         try:

@@ -1,4 +1,7 @@
-"""Approvals of a run: a second person's signature on its plan, or two signatures to resume without etcd quorum."""
+"""Checks the signatures that a drill or recovery needs.
+
+A plan that can lose data needs a second person's signature. Resuming without etcd quorum needs two signatures.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ from topology.load import cloud_of, read
 
 @dataclass(frozen=True)
 class RunApprovals:
-    """The operator of a run and, if there is one, a second person's verified approval of data loss."""
+    """Who runs a drill or recovery and, if given, a second person's verified approval of possible data loss."""
 
     operator: str
     approval: VerifiedApproval | None = None
@@ -109,7 +112,10 @@ def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow
 
 
 def check_resume_approvals(connection: CloudConnection, run: RecordedRun, approval: Path | None) -> RunApprovals:
-    """Return the approvals for a resumed run: a new approval, or else the one in its journal, verified again."""
+    """Return the approvals for a resumed drill: the approval file if given, else the approval in its journal.
+
+    An approval from the journal is verified again.
+    """
     me = get_operator_name()
     due = _build_expected_approval(connection, str(run.events[0].data.get("plan_sha256", "")), ())
     given = _load_approval(connection, approval, due)
@@ -123,7 +129,7 @@ def check_resume_approvals(connection: CloudConnection, run: RecordedRun, approv
 
 
 def authorize_break_glass(connection: CloudConnection, folder: Path, name: str, files: Sequence[Path]) -> None:
-    """Allow a run to resume without etcd quorum. Raises GateRefused unless two people have signed for it."""
+    """Allow a drill or recovery to resume without etcd quorum. Raises GateRefused unless two people signed for it."""
     quorum = get_journal_replicas(connection).quorum
     if quorum is None or not name or Path(name).name != name:
         raise InputInvalid(
@@ -178,7 +184,7 @@ def _build_expected_approval(connection: CloudConnection, plan: str, used: Colle
 
 
 def _collect_used_statements(found: Iterable[RecordedRun]) -> frozenset[str]:
-    """Return the signed statements that earlier runs have used, for a plan or for break-glass."""
+    """Return the signed approval statements that earlier drills have used, so that none is accepted twice."""
     events = [event.data for run in found for event in run.events]
     records = [data for data in events if "statement" in data]
     return frozenset(

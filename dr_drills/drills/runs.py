@@ -1,4 +1,4 @@
-"""Lists and locks a cloud's runs in the state directory, and checks that an unfinished run can be resumed."""
+"""Lists and locks a cloud's recorded drill runs, and checks that an unfinished run can be resumed."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ LOCK_FILE = "lock"
 
 @dataclass(frozen=True)
 class RecordedRun:
-    """A run as read from its directory. `read_error` is set if its journal cannot be read."""
+    """One execution of a drill or recovery, as read from disk. `read_error` is set if its journal cannot be read."""
 
     name: str
     folder: Path
@@ -46,12 +46,12 @@ def get_drills_directory(state_directory: StateDirectory) -> Path:
 
 
 def generate_run_name(scenario: str, now: datetime | None = None) -> str:
-    """Return a timestamped name for a new run."""
+    """Return the name for a new drill run: the scenario name followed by a UTC timestamp."""
     return f"{scenario}-{(now or datetime.now(UTC)):%Y%m%dT%H%M%SZ}"
 
 
 def list_runs(folder: Path) -> tuple[RecordedRun, ...]:
-    """Return all runs, the oldest first."""
+    """Return all drill and recovery runs recorded in a directory, oldest first."""
     found = (_read_run(path.parent) for path in folder.glob(f"*/{JOURNAL}"))
     return tuple(sorted(found, key=lambda run: run.events[0].at if run.events else ""))
 
@@ -75,19 +75,21 @@ def find_run(folder: Path, name: str) -> RecordedRun:
     return found
 
 
-_NONE_OPEN = Text("all runs have ended and their faults are healed", "所有演练均已结束且故障已撤除")
+_NONE_OPEN = Text(
+    "there is no unfinished drill: all runs have ended and their faults are healed", "所有演练均已结束且故障已撤除"
+)
 
 
 @contextmanager
 def hold_local_drill_lock(folder: Path, command: str) -> Iterator[None]:
-    """Hold the cloud's local drill lock. Raises GateRefused, naming the holder, if it is taken."""
+    """Hold the file lock that allows one drill per cloud on this machine. Raises GateRefused if it is taken."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with hold_cloud_lock(folder / LOCK_FILE, command):
         yield
 
 
 def describe_runs_with_faults(folder: Path, topology: Path) -> Iterator[Text]:
-    """Yield one line for each run that may have active faults, with the command that heals them."""
+    """Yield one line for each drill that may have active faults; for an interrupted drill, with the heal command."""
     for run in list_runs(folder):
         faults = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in list_unhealed_faults(run.events))
         if not faults and not run.read_error:
@@ -118,11 +120,11 @@ def _is_lock_held(lock: Path) -> bool:
 
 
 def require_no_open_run(folder: Path) -> None:
-    """Raise GateRefused if an interrupted run has been neither resumed nor healed."""
+    """Raise GateRefused if an interrupted drill has been neither resumed nor cleaned up with `drill heal`."""
     left = [run.name for run in list_runs(folder) if run.is_open]
     if left:
         raise GateRefused(
-            Text(f"an earlier run is unfinished: {left[-1]}", f"有演练尚未结束：{left[-1]}"),
+            Text(f"an earlier drill or recovery run is unfinished: {left[-1]}", f"有演练尚未结束：{left[-1]}"),
             code="run-unfinished",
             where=str(folder / left[-1]),
             fix=Text(
@@ -151,8 +153,8 @@ def compute_plan_digest(
 ) -> str:
     """Return the hex SHA-256 of a plan. It changes with the topology, the cluster state and the planning rules.
 
-    `steps` are the serialized predicted steps; their durations are excluded. The approvers list is included if a
-    supervising party signed it.
+    `steps` are the serialized predicted steps; their durations are not hashed. The list of approvers is part of the
+    hash if a supervising organization signed that list.
     """
     rows = [{name: value for name, value in step.items() if name != "predicted_s"} for step in steps]
     document = {"script": resolved.document(), "steps": rows, "topology_sha256": topology_sha256}
@@ -161,7 +163,7 @@ def compute_plan_digest(
 
 
 def require_current_plan(run: RecordedRun, topology_sha256: str, plan: str = "") -> None:
-    """Raise GateRefused if a run's recorded plan is out of date or does not have the requested digest `plan`."""
+    """Raise GateRefused if the plan in a drill's journal is out of date, or its hash differs from `plan` (--plan)."""
     facts = run.events[0].data
     steps, approvers = facts.get("steps") or [], str(facts.get("approvers_sha256") or "")
     rules = {rule.id: (rule.timeout_s, str(rule.consent)) for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
@@ -180,7 +182,7 @@ def require_current_plan(run: RecordedRun, topology_sha256: str, plan: str = "")
                 Text(f"the plan is stale: {why.en}", f"计划已过期：{why.zh}"),
                 code="plan-stale",
                 where=run.name,
-                fix=Text("undo its faults: govcloud drill heal", "请撤除故障：govcloud drill heal"),
+                fix=Text("undo the drill's injected faults: govcloud drill heal", "请撤除故障：govcloud drill heal"),
             )
 
 

@@ -18,7 +18,10 @@ UNIT_HEADER = "# Written by `govcloud drill schedule`; change the topology, not 
 
 @dataclass(frozen=True)
 class UnitEnvironment:
-    """The program, user, directory and environment of a unit. By default systemd would run it as root in /."""
+    """The program, user, working directory and environment variables of a generated systemd service.
+
+    Without these settings, systemd would run the command as root in /.
+    """
 
     program: Path
     user: str
@@ -36,10 +39,11 @@ def needs_approval(drill: Drill, scenario: Scenario) -> bool:
 def render_drill_units(
     cloud: Cloud, topology: Path, caller: UnitEnvironment, approvals: Mapping[str, Path]
 ) -> dict[str, str]:
-    """Return the unit files by name. `approvals` has a directory for each drill that needs an approval.
+    """Return the systemd service and timer files of the scheduled drills, by file name.
 
-    A run missed while the machine was off starts late (Persistent=), but the command refuses to run outside its window.
-    If several controllers have the timer, the drill lock lets only one of them run.
+    `approvals` has a directory for each drill that needs an approval. A drill missed while the machine was off starts
+    late (Persistent=), but refuses to run outside its time window. If several machines have the timer, the drill lock
+    lets only one of them run the drill.
     """
     found: dict[str, str] = {}
     for name, calendar in drill_calendars(cloud).items():

@@ -1,4 +1,4 @@
-"""Checks that a scheduled drill starts within its time window, so that a long-missed run is skipped."""
+"""Checks that a scheduled drill starts within its time window, so that a drill that is long overdue is skipped."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ NextTimeFinder = Callable[[str, datetime], datetime | None]
 
 
 def require_open_window(window: str, now: datetime | None = None, find_next: NextTimeFinder | None = None) -> None:
-    """Raise GateRefused when the window `SECONDS/CALENDAR` is not open now; an empty one is always open.
+    """Raise GateRefused if the current time is outside a drill's time window, given as `SECONDS/CALENDAR`.
 
-    A window opens each time the systemd calendar expression elapses and stays open for SECONDS.
+    The window opens each time the systemd calendar expression elapses and stays open for SECONDS. An empty `window`
+    means no restriction.
     """
     if not window:
         return
@@ -42,7 +43,7 @@ def require_open_window(window: str, now: datetime | None = None, find_next: Nex
                 f"不在时间窗口内：自 {calendar} 起 {duration(int(seconds))}",
             ),
             code="drill-window-closed",
-            fix=Text("it will run at the next scheduled time", "将在下一个计划时间运行"),
+            fix=Text("the drill will run at its next scheduled time", "将在下一个计划时间运行"),
         )
 
 

@@ -1,4 +1,4 @@
-"""The test workload of a run: clients that use the services, the markers they write, and the resulting verdict."""
+"""The test traffic of a drill: clients that use the services and write marker rows, and the verdict based on them."""
 
 from __future__ import annotations
 
@@ -23,33 +23,33 @@ ATTEMPTS_PER_SECOND = 10.0
 
 
 class Workload(Protocol):
-    """The test traffic by which a run measures outages and data loss. The implementation is `CloudWorkload`."""
+    """The test traffic with which a drill measures outages and data loss. The implementation is `CloudWorkload`."""
 
     @property
     def objects(self) -> ObjectWorkload | None:
-        """The test uploads, or None if the cloud has no object store."""
+        """The test clients that upload objects during the drill, or None if the cloud has no object store."""
 
     def prepare(self) -> None:
-        """Create the tables that the clients write their markers to."""
+        """Create the database tables into which the test clients write their marker rows."""
 
     def run_clients(self, attempt_log: Path) -> AbstractContextManager[RunningClients]:
         """Run the clients for the duration of the `with` block, and log their attempts to a file."""
 
     def read_markers(self) -> frozenset[str]:
-        """Return the markers that are now in the databases."""
+        """Return the test clients' marker rows that the databases now hold, to find which writes were lost."""
 
     def delete_markers(self) -> None:
-        """Delete all markers of this run."""
+        """Delete the marker rows that this drill's test clients wrote to the databases."""
 
     def measure(self, inputs: MeasurementInput) -> Mapping[str, Any]:
-        """Return the data of the journal's `measured` event."""
+        """Compute the outage and data loss that the test clients saw, as data for the journal's `measured` event."""
 
     def compute_verdict(self, events: Sequence[Event]) -> tuple[str, Sequence[Mapping[str, str]]]:
-        """Return the run's verdict and the reasons for it."""
+        """Return the drill's verdict (such as `pass`) and the reasons for it."""
 
 
 class CloudWorkload:
-    """The `Workload` of one run on a deployed cloud."""
+    """Runs the test clients of one drill against a deployed cloud. Implements `Workload`."""
 
     def __init__(self, connection: CloudConnection, run: str) -> None:
         self._connection = connection

@@ -1,4 +1,4 @@
-"""Executes plans in a loop: observe the clusters, plan, run the first step, and repeat until no step is left."""
+"""Executes failover plans in a loop: observe the clusters, plan again, run the first step, until no step is left."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from topology.planning.plan import build_plan, find_rule_index
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, RequiredApproval, StepAction
 
 GUARD_TIMEOUT_S = 60.0
-"""How long a step's guard may stay unmet without progress. Right after a fault, much of the state is still unknown."""
+"""How long a step's precondition may stay unmet without progress. Right after a fault, much state is still unknown."""
 POLL_INTERVAL_S = 0.1
 MAX_STEP_ATTEMPTS = 3
 """How many times one step is attempted before the plan is aborted."""
@@ -40,7 +40,7 @@ class PlanRequest:
 
 
 class DatabaseDriver(Protocol):
-    """Everything that the executor and a run know about a database engine.
+    """The interface through which failover plans observe and change databases, independent of the database engine.
 
     The implementation is `PatroniDriver` in dr_drills/failover/postgresql.py.
     """
@@ -52,13 +52,13 @@ class DatabaseDriver(Protocol):
         """Raise GateRefused if any of the steps lacks the access or the components that it needs."""
 
     def run_step(self, service: str, step: PlanStep, context: PlanContext) -> StepResult:
-        """Run one step for a service. The answer is YES only if the step's effect was observed."""
+        """Run one plan step for a service. The result's `answer` is YES only if the step's effect was observed."""
 
     def watch_step(self, service: str, step: PlanStep) -> ProgressWatch:
-        """Return a progress watch on the servers that a step or its guard waits for."""
+        """Return a tracker that detects progress on the database servers that a plan step is waiting for."""
 
     def watch_services(self) -> Sequence[ProgressWatch]:
-        """Return one progress watch for each database service, covering all of its servers."""
+        """Return one progress tracker for each database service; each detects progress on any of its servers."""
 
 
 class PlanExecutor:
@@ -73,17 +73,17 @@ class PlanExecutor:
     def execute_plans(self, requests: Sequence[PlanRequest], services: Sequence[str], only_phase: str = "") -> None:
         """Run the remaining steps of each requested plan for each service. Completed steps are not repeated.
 
-        `only_phase` records all steps under that one journal phase. Raises GateRefused when a step's guard stays
-        unmet, and OutcomeUnknown when a step has no observable effect.
+        With `only_phase`, all steps are recorded under that one phase name in the journal. Raises GateRefused when a
+        step's precondition stays unmet, and OutcomeUnknown when a step has no observable effect.
         """
         for request in requests:
             self._execute_plan(request, services, only_phase)
 
     def _execute_plan(self, request: PlanRequest, services: Sequence[str], only_phase: str) -> None:
-        """Run each step for all services before starting the next step.
+        """Execute one plan, running each step for all database services before starting the next step.
 
-        While one service is blocked by a guard, the others continue but skip SHARED_ACTIONS. Services share fences,
-        etcd and the proxy route, so lifting a fence for one would expose another's databases before they are stopped.
+        While one service waits for a precondition, the others continue but skip SHARED_ACTIONS. Services share fences,
+        etcd and the proxy route, so lifting a fence for one service would expose another's databases too early.
         """
         refused_since: float | None = None
         watches: dict[str, ProgressWatch] = {}

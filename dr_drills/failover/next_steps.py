@@ -1,4 +1,4 @@
-"""Hints that tell the operator what to do after a run that left the cloud unhealthy."""
+"""Hints that tell the operator what to do after a drill or recovery that left the cloud unhealthy."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ RECOVER_HINT = Text(
 
 
 def suggest_next_step(events: Sequence[Event]) -> Text:
-    """Return the hint for a run that may be incomplete: `recover` if any step was started, otherwise `status`."""
+    """Return the command to suggest after a drill: `govcloud recover` if a plan step was started, else `status`."""
     return RECOVER_HINT if any(event.kind == EventKind.STEP_INTENT for event in events) else STATUS_HINT

@@ -1,4 +1,4 @@
-"""The PostgreSQL driver: maps each plan action to its implementation for Patroni and etcd, and to its requirements."""
+"""The PostgreSQL failover driver: maps each plan action to its Patroni or etcd code and to the access it needs."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class ActionRequirement(StrEnum):
 
 
 class WatchedServers(StrEnum):
-    """The database servers whose progress extends the wait of a step."""
+    """Which database servers a step watches. As long as those servers make progress, the step does not time out."""
 
     NONE = "none"
     TARGET = "target"
@@ -58,7 +58,10 @@ class WatchedServers(StrEnum):
 
 @dataclass(frozen=True)
 class ActionSpec:
-    """How to run one idempotent action. With `repeats` it is retried until its step completes, else it runs once."""
+    """How to run one kind of failover action: its function, the access it needs, and the servers to watch.
+
+    With `repeats`, the action is retried until its step completes; otherwise it runs once.
+    """
 
     act: ActionFunction
     needs: frozenset[ActionRequirement] = frozenset()
@@ -192,7 +195,7 @@ def _describe_saved_copies(tools: ActionTools) -> tuple[Text, Mapping[str, Any]]
 
 
 def watch_progress(tools: ActionTools, step: PlanStep) -> ProgressWatch:
-    """Return a progress watch on the servers that a step or its guard waits for."""
+    """Return a tracker that detects progress on the database servers that a plan step is waiting for."""
     database = tools.database
     watched = {
         WatchedServers.NONE: (),

@@ -1,4 +1,4 @@
-"""Runs one plan step: checks its guard, performs its action, and polls until it completes or stops making progress.
+"""Runs one plan step: checks its precondition, performs its action, and polls until it completes or stalls.
 
 Nothing here depends on the database engine: the driver passes in the action.
 """
@@ -23,9 +23,9 @@ from topology.planning.steps import PlanContext, PlanStep, StepAction
 
 POLL_INTERVAL_S = 0.2
 GUARD_WAIT_S = 15.0
-"""How long to wait for a step's guard: an etcd election takes up to 3 s, and demoting a primary takes longer."""
+"""How long to wait for a step's precondition. An etcd election takes up to 3 s, and demoting a primary takes longer."""
 FINAL_STALL_S = 60.0
-"""A step that made no progress for this long is not repeated."""
+"""A step that times out after at least this many seconds without progress is not retried."""
 PAUSED_REPLAY_WAIT_S = 20.0
 """The longest wait without progress while a watched standby's replay is paused."""
 DONE_TEXT = Text("done", "已完成")
@@ -104,10 +104,10 @@ class _StepRun:
 def run_step(
     step: PlanStep, context: PlanContext, action: BoundAction, observe: ObserveState, state: ClusterState | None = None
 ) -> StepResult:
-    """Run a step and wait for as long as it makes progress. `state` is a fresh observation, if the caller has one.
+    """Run one plan step and wait for as long as it makes progress. `state` is a fresh observation, if available.
 
-    A completed step is not repeated. Nothing is changed if the guard stays unmet for GUARD_WAIT_S, or if the step would
-    violate a safety invariant.
+    A completed step is not repeated. Nothing is changed if the step's precondition stays unmet for GUARD_WAIT_S, or if
+    the step would violate a safety invariant.
     """
     run = _StepRun(step, context, action, observe, time.monotonic())
     state = _wait_for_guard(run, state or observe())
@@ -123,7 +123,7 @@ def run_step(
 
 
 def _wait_for_guard(run: _StepRun, state: ClusterState) -> ClusterState:
-    """Poll until the step is complete, its guard is met, or the wait times out; return the last observed state."""
+    """Poll until the step is complete, its precondition is met, or the wait times out; return the last state."""
     timeout_s = min(GUARD_WAIT_S, run.step.rule.timeout_s / 2)
     while not run.is_done(state) and run.check_guard(state) is not Tristate.YES:
         if run.idle_s > timeout_s:

@@ -1,4 +1,4 @@
-"""Finds out whether clients are served by using each service as they do. No probe leaves a row or an object behind."""
+"""Tests whether each service works by using it as a client would. No probe leaves a row or an object behind."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from topology.planning.cluster_state import Tristate
 PROBE_TIMEOUT_S = 5.0
 UNUSED_RECEIPT = "0"
 ClientRoutes = Mapping[str, Callable[[], object]]
-"""The routes that a client may choose from, by the host that each goes through."""
+"""The ways in which a client can reach a service: one probe function for each proxy, DNS server or database host."""
 
 
 def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | None) -> tuple[ClientImpact, ...]:
@@ -41,7 +41,7 @@ def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | N
 
 
 def judge_object_stores(report: HealthReport) -> Iterator[ClientImpact]:
-    """Yield whether each object store takes writes, from the signed S3 requests that `status` has made."""
+    """Yield whether each object store accepts writes, judged by the S3 requests that the health checks already made."""
     for view in (entry.view for entry in report.views if entry.view.kind == "object-store"):
         yield ClientImpact(view.name, view.kind, Tristate.NO if view.may_lose is None else Tristate.YES, view.summary())
 
@@ -89,7 +89,10 @@ def _list_application_routes(fleet: Fleet, instances: list[Host], client: ProbeC
 
 
 def _request_by_name(client: ProbeClient, server: Host, instance: Host) -> None:
-    """Resolve the application's name at one DNS server and use the addresses. Raises NoAnswer if none serves."""
+    """Resolve the application's name at one DNS server and send a test request to each address returned.
+
+    Raises NoAnswer if no address serves the request.
+    """
     name = f"{instance.service}.{server.dns.domain}"
     addresses = resolve_name(server.address, name, SITE_CONNECT_TIMEOUT_S).addresses
     results = call_parallel(
@@ -109,7 +112,10 @@ def _request_by_name(client: ProbeClient, server: Host, instance: Host) -> None:
 def _request_instance(client: ProbeClient, address: str, instance: Host) -> None:
     state = read_health(client, address, instance.app.health_port).state
     if state != "ready":
-        raise NoAnswer(Text(f"the instance is {state}", f"该实例状态为 {state}"), code="app-instance-not-ready")
+        raise NoAnswer(
+            Text(f"the application instance is {state} instead of ready", f"该实例状态为 {state}"),
+            code="app-instance-not-ready",
+        )
     look_up_receipt(client, address, UNUSED_RECEIPT, instance.app.port)
 
 
@@ -120,7 +126,12 @@ def _summarize_results(impact: ClientImpact, results: Mapping[str, object]) -> C
         detail = Text(f"{probe.en} succeeded through {working}", f"{probe.zh}经 {working} 成功")
         return replace(impact, served=Tristate.YES, detail=detail)
     if not failed:
-        return replace(impact, detail=Text("there is no route to probe", "没有可供探测的路由"))
+        return replace(
+            impact,
+            detail=Text(
+                "not tested: there is no proxy, DNS server or host to send a probe through", "没有可供探测的路由"
+            ),
+        )
     host, why = next(iter(failed.items()))
     detail = Text(
         f"{probe.en} failed on every route; {host}: {why.en}", f"{probe.zh}在所有路由上均失败；{host}：{why.zh}"

@@ -1,4 +1,4 @@
-"""Names every failed component of a cloud, its visible cause and its repair. A pure function of observed state."""
+"""Diagnoses a cloud from its observed state: each failed component, the visible cause, and the repair. No I/O."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from inventories.components import Component
 from topology.planning.cluster_state import NO_SITE, Tristate
 
 MIN_FREE_BYTES = 32 << 20
-"""A disk with less free space counts as full. This is two WAL segments: PostgreSQL stops before the last byte."""
+"""A disk with less free space than this (two WAL segments) counts as full: PostgreSQL stops before space reaches 0."""
 DEPLOY_COMMAND, RENEW_COMMAND = "govcloud deploy TOPOLOGY", "govcloud secrets renew TOPOLOGY --due"
 SERVER_VERBS = {
     "PAUSED": "unpause",
@@ -33,7 +33,10 @@ SERVER_VERBS = {
     "RESCUE": "unrescue",
     "ERROR": "reboot --hard",
 }
-"""The `openstack server` subcommand that leaves each state. These states are deliberate or need investigation."""
+"""For each Nova status, the `openstack server` subcommand that gets the server running again.
+
+The command is only suggested to the operator, because these states are deliberate or need investigation.
+"""
 OPERATOR_RULES = {
     "S06": DEPLOY_COMMAND,
     "S07": "patronictl resume",
@@ -46,7 +49,10 @@ OPERATOR_RULES = {
     "S72": "chronyc makestep",
     "S73": RENEW_COMMAND,
 }
-"""The `status` checks that need an operator, each with the command that fixes it unless its message names one."""
+"""The `govcloud status` checks whose failure needs an operator, each with the command that fixes it.
+
+The command is empty if the check's own message already says what to do.
+"""
 RULE_COMPONENTS = {
     "S55": FailedComponent.DISK,
     "S61": FailedComponent.LINK,
@@ -59,7 +65,10 @@ RULE_COMPONENTS = {
 
 
 def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
-    """Return the causes, then the failing checks that no cause explains. Empty only if the cloud is healthy."""
+    """Return the cloud's problems: first the root causes found, then the failing checks that they do not explain.
+
+    The result is empty only if the cloud is healthy.
+    """
     lost = _find_lost_sites(state)
     causes = list(_diagnose_sites(state, lost))
     for host in state.hosts:
@@ -116,7 +125,10 @@ def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[RepairFinding
 
 
 def _diagnose_server(state: CloudState, host: HostState) -> Iterator[RepairFinding]:
-    """Yield the reason why a host does not accept SSH; nothing if it still passes every check of `status`."""
+    """Yield a finding that explains why a host does not accept SSH, such as a server that is shut off or deleted.
+
+    Yields nothing if Nova shows no such cause and the host still passes every `govcloud status` check.
+    """
     finding = RepairFinding("host-unreachable", FailedComponent.HOST, host.name, _explain_ssh_failure(host))
     if host.server == "DELETED":
         cause = Text("the host's server does not exist in Nova", "Nova 中不存在该主机的云服务器")
@@ -124,7 +136,7 @@ def _diagnose_server(state: CloudState, host: HostState) -> Iterator[RepairFindi
     elif host.server == "SHUTOFF":
         yield _diagnose_stopped_server(state, host)
     elif verb := SERVER_VERBS.get(host.server):
-        cause = Text(f"Nova reports its server as {host.server}", f"Nova 报告其云服务器状态为 {host.server}")
+        cause = Text(f"Nova reports the host's server as {host.server}", f"Nova 报告其云服务器状态为 {host.server}")
         hold = _check_server_start(state, host)
         finding = replace(finding, id="server-not-running", cause=cause, needs_operator=True)
         yield withhold_repair(finding, hold) if hold else replace(finding, command=_format_server_command(verb, host))
@@ -162,7 +174,7 @@ def _format_server_command(verb: str, host: HostState) -> str:
 def _explain_ssh_failure(host: HostState) -> Text:
     if host.server:
         return Text(
-            f"its server is {host.server} but SSH fails (booting, hung or cut off): {host.error}",
+            f"the host's server is {host.server} in Nova but SSH fails (booting, hung or cut off): {host.error}",
             f"其云服务器状态为 {host.server}，但 SSH 失败（正在启动、已挂起或网络中断）：{host.error}",
         )
     return Text(f"SSH fails and Nova does not answer: {host.error}", f"SSH 失败且 Nova 无应答：{host.error}")
@@ -186,10 +198,10 @@ def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[RepairF
         )
     days = report.certificate_days
     if days is not None and days < MIN_CERTIFICATE_DAYS:
-        name, cause = "certificate-expired", Text("its certificate has expired", "其证书已过期")
+        name, cause = "certificate-expired", Text("the host's TLS certificate has expired", "其证书已过期")
         if days > 0:
             name = "certificate-expiring"
-            cause = Text(f"its certificate expires in {days:.0f} days", f"其证书将在 {days:.0f} 天后过期")
+            cause = Text(f"the host's TLS certificate expires in {days:.0f} days", f"其证书将在 {days:.0f} 天后过期")
         yield RepairFinding(
             name, FailedComponent.CERTIFICATE, host.name, cause, command=RENEW_COMMAND, needs_operator=True
         )

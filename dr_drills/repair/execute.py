@@ -44,7 +44,10 @@ member prove --wait=20
 
 @dataclass(frozen=True)
 class RepairResult:
-    """The result of one repair. `error` is None if it was accepted; the next observation shows whether it helped."""
+    """The result of starting one repair.
+
+    `error` is None if the host or Nova accepted the request. Only the next diagnosis shows whether the repair helped.
+    """
 
     repair: Repair
     error: Text | None
@@ -57,7 +60,10 @@ class RepairResult:
 
 @contextmanager
 def lock_for_repairs(home: StateDirectory, note: Callable[[Text], None]) -> Iterator[None]:
-    """Lock out deployments and plans, which stop services on purpose. Raises GateRefused while one is running."""
+    """Hold the locks that keep deployments and drills from running during repairs, as they stop services on purpose.
+
+    Raises GateRefused if a deployment or drill is already running.
+    """
     with lock_cloud(home, COMMAND, note, needed=False), hold_local_drill_lock(get_drills_directory(home), COMMAND):
         require_no_open_run(get_drills_directory(home))
         yield
@@ -103,7 +109,10 @@ def apply_repair(repair: Repair, hosts: CommandRunner, power: PowerControl) -> N
 
 
 def list_interrupted_repairs(home: StateDirectory) -> list[Path]:
-    """Return the folders of repairs whose controller died. A damaged journal is left as evidence and blocks nothing."""
+    """Return the journal directories of repairs that were interrupted before they finished.
+
+    A damaged journal is skipped and left on disk for investigation.
+    """
     folders = []
     for path in sorted((home.folder / REPAIRS_DIRECTORY).glob(f"*/{JOURNAL}")):
         try:

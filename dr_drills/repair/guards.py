@@ -11,24 +11,24 @@ from topology.planning.recovery import find_primary_site
 from topology.planning.steps import PlanKind
 
 BOOT_GUARD_S = 30.0
-"""If the boot guard has delayed Patroni for this long, it is not expected to start Patroni by itself."""
+"""How long the check that runs before Patroni at boot may delay it. After that, Patroni is not expected to start."""
 
 
 class StartBlocker(Enum):
     """The reason why `recover` does not start a server or service."""
 
     TAKEOVER = Text(
-        "it will not be started, because another site took over and only a recovery plan may rejoin it",
+        "the service will not be started, because another site took over and only a recovery plan may rejoin it",
         "另一中心已接管，只能由恢复方案将其重新加入，因此不予启动",
     )
     UNKNOWN = Text(
-        "it will not be started until a takeover by another site can be ruled out",
+        "the service will not be started until a takeover by another site can be ruled out",
         "在排除其他中心已接管的可能之前，不予启动",
     )
 
 
 def check_database_start(state: CloudState, host: HostState) -> StartBlocker | None:
-    """Return why the server or the Patroni of a database host must not be started, None if it may."""
+    """Return why a database host's server or Patroni must not be started, or None if starting is safe."""
     cluster = state.worlds.get(host.host.service)
     if cluster is None:
         return StartBlocker.UNKNOWN
@@ -44,7 +44,10 @@ def check_database_start(state: CloudState, host: HostState) -> StartBlocker | N
 
 
 def check_etcd_start(state: CloudState, host: HostState) -> StartBlocker | None:
-    """Return why an etcd member must not be started, or None: restoring quorum could let an old primary write again."""
+    """Return why an etcd member must not be started, or None if starting is safe.
+
+    The risk is that restoring etcd quorum lets an old primary accept writes again after another site took over.
+    """
     for service, cluster in state.worlds.items():
         for database in state.list_database_hosts(service):
             members = {member.name for member in database.host.patroni.etcd_members}
@@ -54,9 +57,10 @@ def check_etcd_start(state: CloudState, host: HostState) -> StartBlocker | None:
 
 
 def is_takeover_active(state: CloudState, service: str) -> bool:
-    """Return whether an active site took over alone and the other sites have not rejoined yet.
+    """Return whether one active site has taken over by itself and the other sites have not rejoined yet.
 
-    etcd also lacks a member in the middle of a replacement. Only a takeover leaves fences or stopped databases.
+    A missing etcd member does not prove a takeover, because a member is also missing while it is being replaced. A
+    fenced site or a stopped or unreachable database is therefore required as well.
     """
     if state.worlds[service].forced == NO_SITE:
         return False
@@ -66,7 +70,10 @@ def is_takeover_active(state: CloudState, service: str) -> bool:
 
 
 def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
-    """Return whether a plan has work to do. A plan that undoes another is not needed once nothing is left to undo."""
+    """Return whether a recovery plan has work to do for a service.
+
+    For example, a plan that restarts databases is not needed if no database is being kept stopped.
+    """
     hosts = state.list_database_hosts(service)
     if kind is PlanKind.TAKE_BACK:
         is_replacing = any(host.report and host.report.etcd_has_data is False for host in state.hosts)

@@ -51,7 +51,7 @@ def show_units(names: list[str]) -> dict[str, dict[str, str]]:
 
 
 def list_own_units() -> list[str]:
-    """Return the enabled units that govcloud's roles wrote, the instances of timers among them."""
+    """Return the enabled govcloud-* systemd services and timers, including instances of templated timers."""
     links = Path("/etc/systemd/system").glob("*.target.wants/govcloud-*")
     return sorted({link.name for link in links if link.suffix in {".service", ".timer"}})
 
@@ -109,7 +109,10 @@ def describe_database(units: dict[str, dict[str, str]], kept_down: str) -> dict[
 
 
 def main(request: dict[str, Any]) -> None:
-    """Print the report. `request` names the `units`, the data `paths`, and the `kept_down` drop-in file to check."""
+    """Print the host's state as JSON.
+
+    `request` names the systemd `units`, the data `paths`, and the `kept_down` drop-in file that blocks Patroni.
+    """
     wanted = request["units"]
     units = show_units(list(dict.fromkeys([*wanted, *list_own_units(), CATCHUP])))
     report = {

@@ -1,4 +1,4 @@
-"""Observes a whole cloud for the diagnosis: the checks of `status`, hosts over SSH, servers in Nova, and clients."""
+"""Collects a cloud's state for `govcloud recover`: health checks, host reports, Nova status and client probes."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ DAY_S = 86400
 
 
 class CloudInspector:
-    """Observes one cloud repeatedly. `reopen` reconnects to it if no host accepted SSH earlier."""
+    """Collects the state of one cloud for diagnosis.
+
+    `reopen` reconnects to the cloud if no host accepted SSH earlier.
+    """
 
     def __init__(self, reopen: Callable[[], CloudConnection], note: Callable[[Text], None]) -> None:
         self._reopen = reopen
@@ -79,7 +82,10 @@ class CloudInspector:
         return CloudState(hosts, states, report.findings, fenced, api_errors.result(), clients, lag)
 
     def _probe_apis(self) -> dict[str, Text]:
-        """Return the API errors by site. Sites that have responded once, or have no credentials here, are skipped."""
+        """Log in to each site's OpenStack API and return the errors by site.
+
+        A site is skipped once it has responded, or if this machine has no credentials for it.
+        """
         if not self._unconfirmed_apis:
             return {}
         errors = check_site_logins(self._unconfirmed_apis, site_timeouts(self.opened.cloud))
@@ -112,7 +118,7 @@ class CloudInspector:
 
 
 def build_report_command(server: Host) -> tuple[str, ...]:
-    """Return the command that prints a host's report. It includes the script, so it works with any deployed version."""
+    """Return the command that prints a host's state as JSON. It embeds its script, so the host needs no copy of it."""
     paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", server.disk.path or "/var/lib"]
     request = {"units": list_units(server), "paths": paths, "kept_down": STOP_DROP_IN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)

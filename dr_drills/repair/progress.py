@@ -1,4 +1,4 @@
-"""Decides which repairs are due and how long `recover` keeps waiting. Pure: the caller supplies the time."""
+"""Decides which repairs are due and how long `govcloud recover` keeps waiting. The caller supplies the time."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dr_drills.repair.state import CloudState, Repair, RepairAction, RepairFinding
 
 STALL_S = 120.0
-"""How long to wait without progress: longer than a lease and the hosts' link and backup reporting intervals."""
+"""How long `govcloud recover` waits without progress.
+
+It is longer than the Patroni leader lease and than the intervals at which hosts report on links and backups.
+"""
 BLOCKED_STALL_S = 30.0
-"""The shorter wait used when an operator must act anyway: just long enough for the repairs to take effect."""
+"""How long to wait without progress if an operator must act anyway: just enough for the repairs to take effect."""
 BOOT_TIMEOUT_S = 300.0
 CONFIRM_S = 15.0
 RETRY_DELAY_S, MAX_REPAIR_ATTEMPTS = 20.0, 3
@@ -62,7 +65,7 @@ class RecoveryProgress:
             self._progress_at = now
 
     def select_due(self, findings: Sequence[RepairFinding], now: float) -> list[RepairFinding]:
-        """Return the findings whose repair has attempts left and was not tried just now."""
+        """Return the findings whose repair should run now: it has attempts left and its retry delay has passed."""
         tried = [(finding, self._attempts.get(finding.repair, [])) for finding in findings if finding.repair]
         return [
             finding
@@ -74,7 +77,7 @@ class RecoveryProgress:
         self._progress_at = now
 
     def is_settling(self, findings: Sequence[RepairFinding], now: float) -> bool:
-        """Return whether repairs are still taking effect, so that a plan made now could be needless."""
+        """Return whether recent repairs are still taking effect, which could make a recovery plan unnecessary."""
         is_recent = any(now - times[-1] < RETRY_DELAY_S for times in self._attempts.values())
         return is_recent or self._is_booting(findings, now)
 

@@ -44,7 +44,7 @@ def diagnose_services(state: CloudState, host: HostState, report: HostReport) ->
 
 
 def withhold_repair(finding: RepairFinding, hold: StartBlocker | None) -> RepairFinding:
-    """If a blocker is given, return the finding with its repair removed and the blocker's reason added."""
+    """Return the finding without its automatic repair, and with the reason, if `hold` forbids starting the service."""
     if hold is None:
         return finding
     cause = Text(f"{finding.cause.en}; {hold.value.en}", f"{finding.cause.zh}；{hold.value.zh}")
@@ -100,7 +100,9 @@ def _diagnose_database(
     elif database.boot_wait:
         why = database.boot_wait
         yield build_finding(
-            "database-waiting", f"the boot guard is delaying Patroni: {why}", f"开机检查正在推迟 Patroni 启动：{why}"
+            "database-waiting",
+            f"the boot guard (a split-brain check) is delaying Patroni: {why}",
+            f"开机检查正在推迟 Patroni 启动：{why}",
         )
     elif is_behind and database.replay_error:
         why = database.reseed_error or database.replay_error

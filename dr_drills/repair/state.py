@@ -1,4 +1,4 @@
-"""The observed state that the diagnosis works on, and the findings that it returns."""
+"""The data types of `govcloud recover`: the observed state of a cloud, and the findings and repairs derived from it."""
 
 from __future__ import annotations
 
@@ -35,9 +35,10 @@ class UnitState:
 class DatabaseHostState:
     """The state of PostgreSQL and Patroni on a host, beyond what its systemd units show.
 
-    `kept_down` means that a plan stopped and disabled it. `boot_wait` is why the boot guard has delayed Patroni, and
-    `boot_wait_s` for how long. `replay_error` is a recent log line about a replication failure, and `reseed_error` why
-    the last re-seed was refused. `copied` has the bytes moved so far by each process that rewinds, copies or replays.
+    `kept_down` means that a failover plan stopped and disabled Patroni. `boot_wait` is why the safety check at boot has
+    delayed Patroni, and `boot_wait_s` for how long. `replay_error` is a recent log line about a replication failure,
+    and `reseed_error` why the last re-seed was refused. `copied` has the bytes moved so far by each process that
+    rewinds, copies or replays.
     """
 
     running: bool = True
@@ -64,7 +65,10 @@ class HostReport:
 
 @dataclass(frozen=True)
 class HostState:
-    """One host. Without a `report`, `error` says why and `server` is Nova's status, empty if Nova did not answer."""
+    """The observed state of one host, with the `report` that it gave over SSH.
+
+    If there is no report, `error` says why, and `server` is the Nova status (empty if Nova did not answer).
+    """
 
     host: Host
     report: HostReport | None
@@ -91,7 +95,7 @@ class HostState:
 
 @dataclass(frozen=True)
 class ClientImpact:
-    """The result of using one service as its clients do. `database` is the database service that it depends on."""
+    """Whether one service works for its clients, according to a test request. `database` is the database it uses."""
 
     service: str
     kind: str
@@ -127,7 +131,7 @@ class CloudState:
 
 
 class FailedComponent(StrEnum):
-    """What kind of thing has failed."""
+    """The kind of component that a diagnosis reports as failed."""
 
     HOST = "host"
     SERVICE = "service"
@@ -163,9 +167,9 @@ class Repair:
 class RepairFinding:
     """One failed component and its visible cause.
 
-    `recover` carries out the `repair`. Without one, the finding may clear by itself unless it `needs_operator`.
-    `command` is what an operator can run; TOPOLOGY in it stands for the topology file. `rule` is the check of `status`
-    that it comes from, empty if the cause was seen directly.
+    `repair` is what `govcloud recover` will do about it. A finding without a repair may clear by itself, unless
+    `needs_operator` is set. `command` is what an operator can run; TOPOLOGY in it stands for the topology file. `rule`
+    is the ID of the `govcloud status` check behind the finding, empty if the cause was seen directly.
     """
 
     id: str

@@ -25,7 +25,10 @@ def is_scenario(name: str) -> bool:
 
 
 def find_scenario_file(name: str, drills: Iterable[str] = ()) -> Path:
-    """Return the file for a built-in scenario's name or a YAML path. `drills` are extra suggestions for a typo."""
+    """Return the scenario file for `name`, which is a built-in scenario's name or the path of a YAML file.
+
+    For an unknown name, raises WrongUsage and suggests similar names from the built-in scenarios and from `drills`.
+    """
     if name.endswith(SUFFIXES):
         return Path(name)
     if name not in list_scenario_names():

@@ -19,14 +19,14 @@ class ActiveFault(NamedTuple):
 
 
 class FaultInjector(Protocol):
-    """Injects and heals faults. Both are idempotent and raise a GovcloudError on failure."""
+    """Injects faults and undoes (heals) them. Each call is idempotent and raises a GovcloudError on failure."""
 
     def inject(self, fault: str, kind: str, name: str) -> None: ...
 
     def heal(self, fault: str, kind: str, name: str) -> None: ...
 
     def in_force(self) -> set[ActiveFault]:
-        """Return every active fault, whoever injected it."""
+        """Return every injected fault that is still active, including faults that other drills injected."""
 
 
 @dataclass(frozen=True)

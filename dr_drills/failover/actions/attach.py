@@ -1,4 +1,4 @@
-"""Turns the city cluster, running or stopped, into a standby cluster that replicates from the DR site."""
+"""Turns the active sites' Patroni cluster, running or stopped, into a standby cluster of the DR site."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from topology.planning.steps import PlanContext, PlanStep
 
 
 def attach_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Configure the city cluster to replicate from the DR site, then start its stopped databases.
+    """Make the active sites' Patroni cluster replicate from the DR site, then start its stopped databases.
 
-    A running cluster is reconfigured through Patroni, which shuts its primary down cleanly; a stopped one directly in
-    etcd. Raises Refused, OutsideFailed, NoAnswer.
+    A running cluster is reconfigured through Patroni, which shuts its primary down cleanly. A stopped cluster is
+    reconfigured directly in etcd. Raises Refused, OutsideFailed, NoAnswer.
     """
     del state, step
     reserve_city_slot(tools)

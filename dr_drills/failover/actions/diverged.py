@@ -1,4 +1,4 @@
-"""Saves the transactions that only the city has, before a failback rewinds or rebuilds its servers."""
+"""Saves the transactions that never reached the DR site, before a failback rewinds or rebuilds the old servers."""
 
 from __future__ import annotations
 
@@ -30,9 +30,10 @@ DivergenceReports = Mapping[str, Mapping[str, Any]]
 
 
 def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Count the commits after the timeline fork on every city server, and copy the data of servers that have any.
+    """Back up the data directories of active-site servers that have commits which the promoted DR site lacks.
 
-    Raises NoAnswer while a host is working or unreachable, NeedsOperator when one cannot save its data.
+    Those are the commits after the timeline fork. Raises NoAnswer while a host is still working or is unreachable, and
+    NeedsOperator when a host cannot save its data.
     """
     del state, context, step
     assert tools.database.dr is not None
@@ -49,9 +50,10 @@ def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanC
 
 
 def choose_hosts_to_copy(counts: DivergenceReports) -> list[str]:
-    """Return the hosts to copy: for each timeline history with commits after the fork, the host with the most WAL.
+    """Return the hosts whose data must be saved because they committed transactions after the timeline fork.
 
-    A count that is not exact may have missed commits, so it is treated as if there were some.
+    Of several hosts with the same timeline history, only the host with the most WAL is chosen. A host whose commit
+    count is not exact is treated as having such commits.
     """
     needed = {host: one for host, one in counts.items() if one and (one["transactions"] or not one["exact"])}
     ranked = sorted(needed, key=lambda host: (needed[host]["wal_bytes"], "path" in needed[host]))
@@ -59,7 +61,7 @@ def choose_hosts_to_copy(counts: DivergenceReports) -> list[str]:
 
 
 def describe_saved_writes(copies: Iterable[Mapping[str, Any]]) -> Text:
-    """Return a message that says how much was saved and which command queries it."""
+    """Return a message that says how many unreplicated transactions were saved, where, and how to query them."""
     texts = []
     for copy in copies:
         count, size, host = copy["transactions"], format_bytes(copy["wal_bytes"]), copy["host"]
@@ -97,7 +99,8 @@ def _run_on_hosts(tools: ActionTools, verb: str, history: TimelineHistory, names
             raise NoAnswer(output.reason, code="host-command-failed")
         if answers[host].get("busy"):
             raise NoAnswer(
-                Text(f"{host} is still saving its data", f"{host} 仍在保存数据"), code="diverged-save-running"
+                Text(f"{host} is still saving its data that never reached the DR site", f"{host} 仍在保存数据"),
+                code="diverged-save-running",
             )
     return answers
 

@@ -1,4 +1,4 @@
-"""Errors that an action raises when it definitely had no effect."""
+"""Errors that a failover action raises when it is certain that the action changed nothing."""
 
 from __future__ import annotations
 
@@ -6,8 +6,11 @@ from govcloud.errors import GateRefused
 
 
 class Refused(GateRefused):
-    """The action was not performed and will not take effect later. After any other error, its outcome is unknown."""
+    """A failover action was not performed and will not take effect later.
+
+    Any other error from an action leaves it unknown whether the action took effect.
+    """
 
 
 class NeedsOperator(Refused):
-    """Retrying the step cannot help: the plan is aborted, and the message says what the operator must do."""
+    """A plan step failed and a retry cannot help. The plan is aborted; the message says what the operator must do."""

@@ -21,7 +21,7 @@ FORCE_SECONDS = 25.0
 WIPE_SECONDS = 50.0
 JOIN_SECONDS = 20.0
 VERIFY_COMMAND = ("/usr/bin/python3", "/usr/local/lib/govcloud/etcd_member.py", "prove", "--wait=20")
-"""Waits until the member serves requests, then deletes its first-start file."""
+"""The command that waits until a new etcd member serves requests, then deletes its one-time bootstrap settings."""
 VERIFY_SECONDS = 25.0
 SCRIPT_PREFIX = (
     "set -eu; data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/etcd); token=/var/lib/govcloud/etcd-first-start; "

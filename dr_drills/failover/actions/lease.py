@@ -56,10 +56,10 @@ def release_lease(tools: ActionTools, state: ClusterState, context: PlanContext,
 
 
 def _nominate_successor(tools: ActionTools, context: PlanContext, address: str, keys: PatroniKeys) -> None:
-    """Write the failover key after the lease has expired. Raises Refused when the new site has no synchronous standby.
+    """Nominate a synchronous standby as the next primary, through Patroni's `failover` key, after the lease expired.
 
-    Without the key, Patroni does not promote a standby that lags by more than `maximum_lag_on_failover`, even if it
-    has every acknowledged write.
+    Without the key, Patroni does not promote a standby that lags by more than `maximum_lag_on_failover`, even if it has
+    every acknowledged write. Raises Refused if the target site has no synchronous standby.
     """
     last = tools.database.find_member(keys.sync_state[0])
     if last is None or last.site not in context.lost:
@@ -75,9 +75,10 @@ def _build_failover_value(keys: PatroniKeys, member: str) -> str:
 
 
 def build_release_transaction(keys: PatroniKeys, member: str) -> dict[str, Any]:
-    """Return the etcd transaction that deletes the lease and nominates `member`, if lease and sync keys are unchanged.
+    """Return the etcd transaction that deletes Patroni's leader key and nominates `member` as the next primary.
 
-    The failover key must also name the old leader: otherwise Patroni does not check that the candidate is synchronous.
+    The transaction applies only if the `leader` and `sync` keys are unchanged. The `failover` key must also name the
+    old leader: otherwise Patroni does not check that the candidate is synchronous.
     """
     leader, sync_key, failover = (
         encode_base64(build_key_path(keys.scope, name)) for name in ("leader", "sync", "failover")

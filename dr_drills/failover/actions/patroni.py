@@ -52,7 +52,7 @@ def send_patroni_request(
 
 
 def wait_for_patroni(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Do nothing: Patroni acquires the lease, or a standby joins, without intervention."""
+    """Do nothing. This is the action of steps that only wait for Patroni to elect a leader or start a standby."""
 
 
 def switch_over(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -114,7 +114,7 @@ def promote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, st
 
 
 def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Turn the DR cluster back into a standby cluster of the city, as the inventory declares it."""
+    """Turn the DR cluster back into a standby cluster that replicates from the active sites."""
     del state, context
     cluster = tools.get_cluster_at(step.target)
     source = {
@@ -127,7 +127,7 @@ def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, ste
 
 
 def promote_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Promote the city's standby cluster, with its primary at the target site."""
+    """Promote the active sites' Patroni cluster from standby during a failback, with its primary at the target site."""
     del step
     city = tools.database.city
     if state.holder not in {context.to, NO_SITE}:
@@ -148,7 +148,10 @@ def promote_city(tools: ActionTools, state: ClusterState, context: PlanContext, 
 
 
 def make_city_standby(tools: ActionTools) -> None:
-    """Make the running city cluster a standby of the DR site; its clean shutdown ships all its WAL. Raises Refused."""
+    """Reconfigure the active sites' running Patroni cluster as a standby cluster of the DR site.
+
+    The primary shuts down cleanly, which sends all its WAL to its standbys. Raises Refused.
+    """
     send_patroni_request(
         tools,
         _pick_responding_member(tools, tools.database.city),
@@ -160,7 +163,10 @@ def make_city_standby(tools: ActionTools) -> None:
 
 
 def reserve_city_slot(tools: ActionTools) -> None:
-    """Create a permanent replication slot on the DR cluster to retain WAL for the city. Raises NoAnswer, Refused."""
+    """Create a permanent replication slot on the DR cluster, to retain WAL for the active sites' cluster.
+
+    Raises NoAnswer, Refused.
+    """
     assert tools.database.dr is not None
     send_patroni_request(
         tools,
@@ -173,7 +179,7 @@ def reserve_city_slot(tools: ActionTools) -> None:
 
 
 def build_dr_source(tools: ActionTools) -> dict[str, Any]:
-    """Return the `standby_cluster` settings with which the city streams from its slot at the DR site."""
+    """Return the Patroni `standby_cluster` settings that make the active sites stream WAL from the DR site."""
     assert tools.database.dr is not None
     return {**build_standby_source(tools.database.dr), "primary_slot_name": next(iter(_build_city_slots(tools)))}
 
@@ -183,7 +189,7 @@ def _build_city_slots(tools: ActionTools) -> dict[str, dict[str, str]]:
 
 
 def build_standby_source(cluster: PatroniCluster) -> dict[str, Any]:
-    """Return the `standby_cluster` settings with which another cluster replicates from this one."""
+    """Return the Patroni `standby_cluster` settings that make another cluster replicate from `cluster`."""
     addresses = ",".join(host.address for host in cluster.servers)
     return {"host": addresses, "port": POSTGRESQL_PORT, "create_replica_methods": ["basebackup"]}
 

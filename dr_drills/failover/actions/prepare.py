@@ -17,13 +17,13 @@ from topology.planning.steps import PlanContext, PlanStep
 
 CHECKPOINT_COMMAND = ("runuser", "-u", "postgres", "--", "psql", "-XAtqc", "CHECKPOINT")
 CHECKPOINT_TIMEOUT_S = 86400.0
-"""An upper bound only: the step itself times out when the checkpoint stops making progress."""
+"""The upper limit for a CHECKPOINT. In practice the step times out sooner, once the checkpoint stops progressing."""
 CATCH_UP_TIMEOUT_S, POLL_S = 3.0, 0.1
 WAL_PAGE_BYTES = 8192
 
 
 def prepare_switchover(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Wait for the standbys that will take over, checkpoint the primary, and check the standbys again.
+    """Wait until the standbys that will take over have caught up, run CHECKPOINT on the primary, and check them again.
 
     Raises NoAnswer while a standby is behind, paused or unreachable.
     """
@@ -68,7 +68,10 @@ def _require_caught_up(tools: ActionTools, standbys: Sequence[Host]) -> None:
 
 
 def _has_caught_up(first: ReplayStatus, now: ReplayStatus) -> bool:
-    """A small lag counts only while replay advances: a stalled standby would hold up a move whose primary is down."""
+    """Return whether a standby has caught up, given its first and its latest replay status.
+
+    A small lag is accepted only while replay advances: a stalled standby would prolong the switchover's outage.
+    """
     if now.lag <= WAL_PAGE_BYTES or now.position >= first.position + first.lag:
         return True
     return now.lag <= CAUGHT_UP_LAG_BYTES and now.position > first.position

@@ -1,4 +1,4 @@
-"""Switches the database proxies between the city cluster and the DR cluster."""
+"""Switches the database proxies between the active sites' Patroni cluster and the DR site's cluster."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from topology.planning.cluster_state import ClusterState, NodeRole, Tristate, to
 from topology.planning.steps import Condition, PlanContext, PlanStep, StepAction
 
 ALL_BUT_PROVE_OFF = frozenset(StepAction) - {StepAction.PROVE_OFF}
-"""All actions except PROVE_OFF, which ends a split-brain by stopping the lost side and so must run during one."""
+"""All step actions except PROVE_OFF. That action stops a lost site's databases, so it must run even in split-brain."""
 PROMOTING_ACTIONS = frozenset(
     {StepAction.SWITCH, StepAction.RELEASE_LEASE, StepAction.PROMOTE_DR, StepAction.FORCE_STORE}
 )
@@ -19,9 +19,9 @@ PROMOTING_ACTIONS = frozenset(
 
 @dataclass(frozen=True)
 class SafetyInvariant:
-    """A safety condition that `holds` evaluates before and after each of `actions`.
+    """A safety condition, such as "at most one primary", that is checked before and after each of `actions`.
 
-    Unless `allows_unknown` is set, it must be known to be true before the action runs.
+    `holds` evaluates the condition. An unknown result blocks the action, unless `allows_unknown` is set.
     """
 
     id: str
@@ -33,7 +33,7 @@ class SafetyInvariant:
 
 @dataclass(frozen=True)
 class InvariantViolation:
-    """An invariant that does not hold. `answer` is NO, or UNKNOWN if the invariant must be known to be true."""
+    """A failed safety check. `answer` is NO if the condition is false, and UNKNOWN if it could not be confirmed."""
 
     invariant: SafetyInvariant
     answer: Tristate
@@ -97,7 +97,10 @@ INVARIANTS = (
 def find_violations(
     state: ClusterState, context: PlanContext, step: PlanStep, *, before: bool
 ) -> tuple[InvariantViolation, ...]:
-    """Return the invariants that a step violates. After the step, only those known to be false count."""
+    """Return the safety invariants that are violated before or after a plan step.
+
+    Before the step, an invariant that cannot be confirmed is a violation too, unless it has `allows_unknown`.
+    """
     invariants = (invariant for invariant in INVARIANTS if step.rule.action in invariant.actions)
     results = (InvariantViolation(invariant, invariant.holds(state, context, step.target)) for invariant in invariants)
     return tuple(

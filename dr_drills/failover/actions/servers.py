@@ -22,7 +22,7 @@ STOP_SECONDS = 60.0
 START_SECONDS = 60.0
 WIPE_SECONDS = 600.0
 CONFIRM_OFF_TIMEOUT_S = 240.0
-"""Covers three attempts in turn, each with its own timeout: SSH, the Nova API, and the site's power-off command."""
+"""Timeout for confirming that a site's databases are off. It allows for trying SSH, Nova and `power_off` in turn."""
 CHECK_STOPPED_SCRIPT = "! systemctl is-active --quiet patroni && ! pgrep -u postgres -x postgres >/dev/null"
 STOP_DROP_IN = "/etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
 DROP_IN_DIRECTORY = STOP_DROP_IN.rpartition("/")[0]
@@ -53,7 +53,10 @@ POWERED_OFF_TEXT = Text("the server is powered off", "云服务器已关机")
 
 @dataclass(frozen=True)
 class _StopFailure:
-    """A reachable host's failure to stop its database. `call_parallel` would turn a bare error into Unknown."""
+    """Wraps the error of a reachable host that failed to stop its database.
+
+    It is returned and not raised, because `call_parallel` would report a raised error as Unknown.
+    """
 
     error: OutsideFailed
 
@@ -101,7 +104,10 @@ def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanC
 
 
 def _stop_or_power_off(tools: ActionTools, host: Host, *, may_power_off: bool) -> OffProof | _StopFailure:
-    """Return proof that the database is down, or the host's error if stopping it failed, which overrides any proof."""
+    """Stop a host's database over SSH, or use the server's power state if SSH fails; return proof that it is down.
+
+    If the host is reachable but the stop command fails, returns that failure, which no other proof can override.
+    """
     try:
         return _stop_over_ssh(tools, host)
     except NoAnswer:
@@ -147,10 +153,10 @@ def _start_database(tools: ActionTools, host: Host) -> str:
 
 
 def rebuild_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Wipe the city's stopped databases, so that Patroni re-creates them from the DR primary.
+    """Wipe the stopped databases at the active sites, so that Patroni re-creates them from the DR primary.
 
-    The `initialize` key is deleted too: with that key and no data, every member waits for another one to bootstrap.
-    Raises OutsideFailed if a database is running.
+    Patroni's `initialize` key is deleted too: with that key and no data, every member waits for another member to
+    bootstrap. Raises OutsideFailed if a database is running.
     """
     del state, step
     hosts, city = tools.hosts, tools.database.city

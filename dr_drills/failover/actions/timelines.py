@@ -1,4 +1,4 @@
-"""Detects whether the city and the DR site have diverged, by comparing PostgreSQL timeline history files."""
+"""Detects whether the active sites and the DR site have diverged, by comparing PostgreSQL timeline history files."""
 
 from __future__ import annotations
 
@@ -34,16 +34,17 @@ TimelineForks = tuple[tuple[int, str], ...]
 
 @dataclass(frozen=True)
 class TimelineHistory:
-    """The timelines that a server knows, by ID. `current` is the timeline it is on, or 0 if it has no data."""
+    """The PostgreSQL timelines in a server's history files, by ID. `current` is its timeline, or 0 without data."""
 
     current: int
     timelines: Mapping[int, TimelineForks]
 
 
 def compare_timelines(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Record as evidence whether the timelines of the city and the DR site have diverged.
+    """Compare the PostgreSQL timelines of the active sites and the DR site, and record whether they have diverged.
 
-    Raises NoAnswer if a server's files cannot be read; powered-off city servers are then started for the next attempt.
+    Raises NoAnswer if a server's files cannot be read. Powered-off servers at the active sites are then started for the
+    next attempt.
     """
     del state, step
     assert tools.database.dr is not None
@@ -68,11 +69,11 @@ def compare_timelines(tools: ActionTools, state: ClusterState, context: PlanCont
 
 
 def has_diverged(city: TimelineHistory, dr: TimelineHistory) -> bool:
-    """Return whether a stopped city server's timeline history conflicts with that of the promoted DR server.
+    """Return whether the timeline history of a stopped active-site server (`city`) conflicts with the DR primary's.
 
-    Both sides may have used the same timeline ID. Extra WAL on the common timeline is not a conflict: pg_rewind removes
-    it. The DR server's current timeline began while the city was fenced, so a city timeline with the same ID is a
-    different timeline, even if it forked at the same LSN.
+    Extra WAL on a shared timeline is not a conflict, because pg_rewind removes it. Both sides may have used the same
+    timeline ID: the DR server's current timeline began while the active sites were fenced, so their timeline with that
+    ID is a different timeline, even if it forked at the same LSN.
     """
     if dr.current in city.timelines or city.current >= dr.current:
         return city.current > 0
@@ -81,7 +82,7 @@ def has_diverged(city: TimelineHistory, dr: TimelineHistory) -> bool:
 
 
 def parse_timeline_history(text: str) -> TimelineHistory:
-    """Parse the output of READ_HISTORY_SCRIPT."""
+    """Parse a server's timeline history files and pg_controldata output, as READ_HISTORY_SCRIPT prints them."""
     timelines: dict[int, list[tuple[int, str]]] = {}
     number, now = 0, 0
     for line in text.splitlines():
@@ -96,7 +97,7 @@ def parse_timeline_history(text: str) -> TimelineHistory:
 
 
 def _power_on_city(tools: ActionTools, context: PlanContext) -> None:
-    """Power on the city's servers, after pausing the Patroni cluster so that they do not start PostgreSQL."""
+    """Power on the active sites' database servers, after pausing Patroni so that it does not start PostgreSQL."""
     power, city = tools.power, tools.database.city
     off = [host.name for host in city.servers if power is not None and power.off(host.name)]
     if power is None or not off:

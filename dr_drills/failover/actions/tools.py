@@ -1,4 +1,4 @@
-"""What plan actions work with: the database service, access to its hosts and fences, and the evidence so far."""
+"""The context passed to each failover action: the database service, host access, and earlier steps' results."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ API_TIMEOUT_S = 5.0
 
 @dataclass
 class ActionTools:
-    """Everything that plan actions need to operate on one database service.
+    """Everything that failover actions need to operate on one database service.
 
-    `attestations` holds the power-off attestations by site. `evidence`, by service, is shared with the observer.
-    `show` prints the progress of a long step.
+    `attestations` holds the signed power-off statements by site. `evidence` holds what earlier steps established, by
+    service, and is shared with the cluster observer. `show_progress` prints the progress of a long step.
     """
 
     fleet: Fleet
@@ -38,7 +38,7 @@ class ActionTools:
 
     @classmethod
     def for_service(cls, fleet: Fleet, service: str, credentials: ProbeCredentials) -> ActionTools:
-        """Return the tools for one database service. Raises InputInvalid if there is no such service."""
+        """Return the context for acting on one database service. Raises InputInvalid if there is no such service."""
         databases = find_databases(fleet)
         if service not in databases:
             names = ", ".join(databases) or "-"
@@ -54,7 +54,7 @@ class ActionTools:
         return self.evidence.get(self.database.name, StepEvidence())
 
     def record_evidence(self, evidence: StepEvidence) -> None:
-        """Replace the evidence recorded for the service."""
+        """Store the facts that plan steps have established about this database service, replacing the earlier ones."""
         self.evidence[self.database.name] = evidence
 
     def create_client(self, seconds: float) -> ProbeClient:
@@ -62,7 +62,7 @@ class ActionTools:
         return ProbeClient(self.credentials, seconds)
 
     def get_cluster_at(self, site: str) -> PatroniCluster:
-        """Return the cluster that a site's servers belong to."""
+        """Return the Patroni cluster that a site's database servers belong to."""
         if self.database.dr and site == self.database.dr_site:
             return self.database.dr
         return self.database.city

@@ -38,7 +38,10 @@ class AcknowledgedWrite:
 
 
 def verify_write(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Make a test write through the proxies, or on the new primary if no application uses it. Raises NoAnswer."""
+    """Make a test write through the database proxies, and record which primary acknowledged it.
+
+    If no application uses the database, the write is made directly on the new primary. Raises NoAnswer if it fails.
+    """
     del state, step
     tools.record_evidence(
         tools.service_evidence.with_write(

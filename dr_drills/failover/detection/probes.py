@@ -60,7 +60,10 @@ def list_probe_targets(fleet: Fleet) -> dict[str, tuple[str, ...]]:
 def judge_reachability(
     sites: Mapping[str, Sequence[str]], lost: Sequence[str], answered: set[str]
 ) -> dict[str, bool | None]:
-    """Return whether each suspected site is reachable; None if no other site responds to this observer either."""
+    """Return whether each site in `lost` is reachable, given the endpoints that `answered` one observer.
+
+    A site's value is None if no other site answered either, because the observer itself may be cut off.
+    """
     reaches_others = any(answered & set(endpoints) for site, endpoints in sites.items() if site not in lost)
     return {
         site: True if answered & set(sites[site]) else False if reaches_others else None
@@ -70,7 +73,10 @@ def judge_reachability(
 
 
 def _probe_locally(sites: Mapping[str, Sequence[str]], lost: Sequence[str]) -> dict[str, bool | None]:
-    """Probe from this machine. SSH-forwarded addresses are skipped, because ssh itself accepts every connection."""
+    """Probe from this machine whether the `lost` sites are reachable.
+
+    Addresses behind an SSH tunnel are skipped, because the local end of a tunnel accepts every connection.
+    """
     ends: dict[str, str] = {}
     for target in _iter_endpoints(sites):
         address, _, port = target.rpartition(":")
@@ -103,7 +109,7 @@ def _build_proxy_probe(fleet: Fleet, client: ProbeClient, proxy: Host, lost: Seq
 
 
 def _choose_probe_host(fleet: Fleet, site: str) -> Host | None:
-    """Return the host from which a site probes: an etcd or database host, which may already reach the other sites."""
+    """Return the host that probes other sites from `site`: an etcd or database host, as those may reach other sites."""
     candidates = (*fleet.running(Component.ETCD), *fleet.running(Component.PATRONI))
     return next((host for host in candidates if host.site == site), None)
 

@@ -13,12 +13,12 @@ from topology.planning.cluster_state import Tristate
 MIN_UNREACHABLE_S = 0.8
 MIN_FAILED_PROBES = 3
 MAX_PROBE_AGE_S = 2.0
-"""An observer whose latest probe is older than this is ignored."""
+"""The maximum age of a reachability probe. An observer whose latest probe is older is ignored."""
 
 
 @dataclass(frozen=True)
 class ObserverKind:
-    """A kind of observer, with the reason why its report is meaningful."""
+    """A kind of place from which sites are probed (such as the operator's machine), and why its result is useful."""
 
     id: str
     reason: Text
@@ -49,7 +49,10 @@ PROXY_OBSERVER = ObserverKind(
 
 @dataclass(frozen=True)
 class SiteProbeResult:
-    """The result of one probe of a site. `sees` is None if the observer cannot reach any other site either."""
+    """The result of one reachability probe of a site.
+
+    `sees` says whether the site responded. It is None if the observer cannot reach any other site either.
+    """
 
     began_s: float
     ended_s: float
@@ -58,7 +61,10 @@ class SiteProbeResult:
 
 @dataclass(frozen=True)
 class ObserverReport:
-    """One observer's report on a site: unreachable for `silent_s` seconds and `looks` consecutive probes."""
+    """One observer's report on whether it can reach a site (`sees`).
+
+    `looks` is the number of consecutive failed probes, and `silent_s` is how many seconds those probes span.
+    """
 
     witness: str
     where: str

@@ -15,7 +15,7 @@ PROBE_INTERVAL_S = 0.1
 MAX_KEPT_RESULTS = 50
 
 SiteProbe = Callable[[], Mapping[str, bool | None]]
-"""Returns whether each site is reachable, or None if unknown. It must enforce its own timeout."""
+"""A function that returns whether each site is reachable (None if unknown). It must enforce its own timeout."""
 
 
 @dataclass(frozen=True)

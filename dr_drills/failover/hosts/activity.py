@@ -1,7 +1,8 @@
-"""Lists long-running PostgreSQL work with its I/O counters. Is sent to hosts, so it uses only the standard library.
+"""Lists long-running PostgreSQL work on a host, such as a rewind or a base backup, with its I/O counters.
 
-Routine work, such as a timed checkpoint or the replay of a running standby, is left out. It never ends on a busy
-server, so it would keep a step that is stuck from failing.
+Routine work, such as a timed checkpoint or the replay of a running standby, is left out: it never ends on a busy
+server, so it would make a stuck failover step look as if it were progressing. This script is sent to hosts, so it uses
+only the standard library.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ def classify_process(title: str, status: str, titles: Sequence[str]) -> str:
 
 
 def list_activities(uid: int, status: str) -> Iterator[dict[str, Any]]:
-    """Yield the kind, pid, bytes moved and context switches of each working process of a user."""
+    """Yield the kind of work, pid and I/O counters of each process of user `uid` that does long-running work."""
     titles: dict[Path, str] = {}
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):  # the process has ended
@@ -65,7 +66,7 @@ def list_activities(uid: int, status: str) -> Iterator[dict[str, Any]]:
 
 
 def read_postmaster_status() -> str:
-    """Return starting, ready, standby or stopping; "" when no server runs."""
+    """Return PostgreSQL's state from postmaster.pid (starting, ready, standby or stopping), or "" without that file."""
     for file in Path("/var/lib/postgresql").glob("*/main/postmaster.pid"):
         with suppress(OSError, IndexError):
             return file.read_text(encoding="utf-8").splitlines()[STATUS_LINE].strip()

@@ -13,8 +13,8 @@ from govcloud.text import Text
 TIMEOUT_FACTOR, MIN_TIMEOUT_S = 4.0, 0.5
 """The timeout is TIMEOUT_FACTOR times the slowest previous response, and at least MIN_TIMEOUT_S."""
 RECHECK_INTERVAL_S = 0.05
-"""How often a wait checks whether its remaining targets have been found unreachable."""
-NO_RESPONSE = Unknown(Text("no response, either now or in the previous poll", "本次及上一次轮询均无应答"))
+"""How often a poll checks whether the hosts it is still waiting for have been found unreachable."""
+NO_RESPONSE = Unknown(Text("the host did not respond to this poll or to the previous poll", "本次及上一次轮询均无应答"))
 
 
 class AdaptivePoller:
@@ -32,7 +32,7 @@ class AdaptivePoller:
         """The duration of each target's last call, including calls that finished after the poll had ended."""
 
     def __call__(self, calls: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
-        """Return the result of each call, or Unknown if it failed or has not finished."""
+        """Run the calls in parallel; return each one's result, or Unknown if it failed or has not finished."""
         if self._responsive is not None:
             self._responsive |= self._collect_late_responders()
         waited = set(calls) if self._responsive is None else self._responsive & set(calls)

@@ -25,7 +25,7 @@ TimelineAncestry = list[tuple[int, int]]
 """A server's timeline and its ancestors, oldest first, each with the WAL position at which it begins."""
 MAX_LSN = 1 << 64
 RESERVED_BYTES = 1 << 30
-"""Free space that must remain, for the rewind and for WAL."""
+"""Disk space that must stay free after the data directory is copied, for pg_rewind and for new WAL."""
 COMMAND_TIMEOUT_S = 7 * 86400
 MANIFEST = "diverged.json"
 COPY_SETTINGS = """\
@@ -59,7 +59,7 @@ stop
 
 
 class SaveError(Exception):
-    """The data could not be counted or saved; `facts` are what the controller needs to explain why."""
+    """Counting or saving the diverged transactions failed. `facts` holds the details that are sent back as JSON."""
 
     def __init__(self, error: str, **facts: int) -> None:
         super().__init__(error)
@@ -76,9 +76,9 @@ def format_lsn(position: int) -> str:
 
 
 def find_fork(own: TimelineAncestry, remote: TimelineAncestry) -> int:
-    """Return the position up to which two histories hold the same WAL.
+    """Return the WAL position at which this server's timeline history diverges from the DR primary's.
 
-    The DR site created its newest timeline, so a local one with the same number and start is still a different one.
+    The DR site created its newest timeline itself, so a local timeline with the same ID and start is a different one.
     """
     fork = 0
     for index, (mine, theirs) in enumerate(zip(own, remote[:-1], strict=False)):
@@ -90,7 +90,10 @@ def find_fork(own: TimelineAncestry, remote: TimelineAncestry) -> int:
 
 @dataclass
 class StoppedServer:
-    """A data directory and its programs; `lock` is inherited by child processes, which may outlive this one."""
+    """A stopped PostgreSQL server: its data directory and the directory of its binaries.
+
+    `lock` is the descriptor of the lock file. Child processes inherit it, because they may outlive this script.
+    """
 
     programs: Path
     data: Path
@@ -140,7 +143,10 @@ class StoppedServer:
         )
 
     def count(self, remote: TimelineAncestry) -> dict[str, Any]:
-        """Return the WAL and the commits beyond the fork; `exact` is false when some of that WAL is gone."""
+        """Return how many WAL bytes and commits this server has after the point where it diverged from the DR site.
+
+        `exact` is false in the result if some of that WAL no longer exists, so that commits may have been missed.
+        """
         control = self.read_control()
         size = int(control["Bytes per WAL segment"])
         segments = self.list_segments(size)
@@ -163,7 +169,10 @@ class StoppedServer:
         }
 
     def _scan(self, files: dict[int, Path], start: int, size: int) -> tuple[int, int]:
-        """Return where the WAL ends and the commits in it. pg_waldump reads one timeline, so links rename the files."""
+        """Read the WAL files with pg_waldump; return the position where the WAL ends and the number of commits.
+
+        pg_waldump reads only one timeline, so the files are symlinked under names of timeline 1.
+        """
         names: list[str] = []
         with tempfile.TemporaryDirectory() as folder:
             while file := files.get(start // size + len(names)):
@@ -179,7 +188,10 @@ class StoppedServer:
         raise SaveError(f"pg_waldump: {done.stderr.strip()[-400:]}")
 
     def save(self, counted: dict[str, Any], target: Path) -> dict[str, Any]:
-        """Copy the data, compare the copy, recover it, and only then give it its final name."""
+        """Copy the data directory to `target` as a read-only database that an operator can query.
+
+        The copy gets its final name only after it has been compared with the original and its WAL has been replayed.
+        """
         draft = target.parent / "incomplete"
         shutil.rmtree(draft, ignore_errors=True)
         size = int(self.run("du", "-sbL", self.data).stdout.split()[0])
@@ -222,7 +234,10 @@ class StoppedServer:
 
 
 def answer_request(server: StoppedServer, verb: str, remote: TimelineAncestry, folder: Path) -> dict[str, Any]:
-    """Return the count or the saved copy; each is made once for one state of the data."""
+    """Count the diverged transactions (`count`) or save a copy of the data directory (`save`); return the details.
+
+    Results are cached, so the work is not repeated while the data directory is unchanged.
+    """
     control = server.data / "global/pg_control"
     if not control.exists():  # wiped by a rebuild that was interrupted
         copies = (json.loads(file.read_text()) for file in sorted(folder.glob(f"timeline-*/{MANIFEST}")))
@@ -242,7 +257,10 @@ def answer_request(server: StoppedServer, verb: str, remote: TimelineAncestry, f
 
 
 def main(verb: str, programs: str, data: str, history: str) -> dict[str, Any]:
-    """Handle one request under the directory's lock. A failure is stored, as the caller may have stopped waiting."""
+    """Handle one `count` or `save` request while holding a lock, and return the JSON response.
+
+    A failure is stored in a file and returned by the next call, because the current caller may have timed out.
+    """
     os.umask(0o077)
     folder = Path(data).parents[1] / "diverged"
     folder.mkdir(exist_ok=True)

@@ -19,17 +19,23 @@ POLL_INTERVAL_S = 1.0
 
 
 class FallbackPowerControl:
-    """Implements PowerControl by trying `cloud` first, then the site's `power_off` commands from the topology."""
+    """Controls server power through the cloud API, and falls back to the site's `power_off` command in the topology."""
 
     def __init__(self, cloud: PowerControl, commands: Mapping[str, PowerOff]) -> None:
         self._cloud, self._commands = cloud, commands
 
     def off(self, host: str) -> bool:
-        """Return whether a host's server is off. Raises OutsideFailed if neither method responds."""
+        """Return whether a host's server is off, asking Nova and then the site's power query command.
+
+        Raises OutsideFailed if neither responds.
+        """
         return self._try_cloud_then_command(host, self._cloud.off, _is_off)
 
     def shut_off(self, host: str) -> bool:
-        """Power a host's server off and return whether it is off. Raises OutsideFailed if neither method responds."""
+        """Power a host's server off, through Nova or else the site's command, and return whether it is now off.
+
+        Raises OutsideFailed if neither responds.
+        """
         return self._try_cloud_then_command(host, self._cloud.shut_off, _power_off)
 
     def start(self, host: str) -> None:
@@ -53,7 +59,7 @@ def _is_off(host: str, commands: PowerOff, until: float) -> bool:
 
 
 def _power_off(host: str, commands: PowerOff, until: float) -> bool:
-    """Run the power-off command, then poll the query command: the first may exit before the server is off."""
+    """Run the site's power-off command, then poll until the server is off; return False if time runs out."""
     requested = False
     while not _is_off(host, commands, until):
         if not requested:

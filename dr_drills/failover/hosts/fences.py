@@ -24,12 +24,12 @@ RulesByHost = Mapping[Host, BlockedNetworks | Unknown]
 CRITICAL_COMPONENTS = (Component.PATRONI, Component.ETCD)
 """The components that elect the primary or acknowledge writes. A fence must cover every host that runs one."""
 FENCING_COMPONENTS = (*CRITICAL_COMPONENTS, Component.PROXY, Component.APP)
-"""All components that a lost site connects to."""
+"""The components whose hosts get fence rules: everything that a lost site connects to."""
 COMMAND_TIMEOUT_S = 4.0
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
 CACHE_TTL_S = 1.0
-"""How long the rules are cached, unless a fence is set or lifted. They do not change by themselves."""
+"""How long firewall rules read from the hosts are cached. Setting or lifting a fence invalidates the cache."""
 FENCE_DIRECTORY = "/var/lib/govcloud/fences"
 """The hosts' nftables.conf includes this directory, so fences survive a reboot or a reload of the rules."""
 FENCE_SCRIPT = """
@@ -43,10 +43,11 @@ mv "$1.$$" "$1/$2"
 sync "$1" "${1%/*}"
 nft -j list ruleset
 """
-"""Also kills established connections, or clients would keep waiting for a site that no longer responds.
+"""The shell script that loads a fence's nftables rules on a host and saves them so that they survive a reboot.
 
-The file is written outside the directory first, because a partial file there would stop all rules from loading. It is
-flushed before the fence is reported, so that a power cut cannot lift the fence.
+It also kills established connections, or clients would keep waiting for a site that no longer responds. The rules file
+is written outside the fence directory first, because a partial file there would stop all rules from loading. The file
+is flushed before the fence is reported, so that a power cut cannot lift the fence.
 """
 UNFENCE_SCRIPT = """
 set -e
@@ -59,7 +60,7 @@ LIST_RULES_COMMAND = ("nft", "-j", "list", "ruleset")
 
 
 class HostFirewallFencer:
-    """Implements SiteFencer with host firewalls, so that fencing needs no access to routers."""
+    """Fences a site with nftables rules on the other sites' hosts, so that no access to routers is needed."""
 
     def __init__(self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks) -> None:
         self._places = fleet.running(*FENCING_COMPONENTS)
@@ -71,7 +72,7 @@ class HostFirewallFencer:
         self._change_count = 0
         self._reachable_sites = set(networks)
         self._cache: tuple[int, float, FenceStatusBySite] = (-1, 0.0, {})
-        """The cached status: (change count, time, status). A read that overlapped a change has an outdated count."""
+        """The cached fence status as (change count, time, status). It is stale once the change count has moved on."""
 
     def fence(self, site: str) -> FenceStatus:
         """Block the site's networks on the hosts of every other site, and return which hosts confirm the rules.
@@ -90,7 +91,7 @@ class HostFirewallFencer:
         return self._build_status(site, results)
 
     def unfence(self, site: str) -> FenceStatus:
-        """Lift the fence and return which hosts still block the site. Raises OutsideFailed as `fence` does."""
+        """Lift the fence and return whether each host still blocks the site. Raises OutsideFailed if a host fails."""
         return self._build_status(
             site,
             self._change_rules(site, ("sh", "-c", UNFENCE_SCRIPT, "unfence", FENCE_DIRECTORY, fence_table_name(site))),
@@ -148,7 +149,7 @@ class HostFirewallFencer:
             en = "; ".join(f"{host}: {reason.en}" for host, reason in failed.items())
             zh = "；".join(f"{host}：{reason.zh}" for host, reason in failed.items())
             raise OutsideFailed(
-                Text(en or "no host at any other site responds", zh or "其他中心没有主机应答"),
+                Text(en or "cannot change the fence: no host at any other site responds", zh or "其他中心没有主机应答"),
                 code="fence-change-failed",
                 where=site,
             )

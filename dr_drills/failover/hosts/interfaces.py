@@ -8,7 +8,7 @@ from typing import Protocol
 FenceStatus = Mapping[str, bool | None]
 """Whether each firewall blocks a site's traffic, by host; None if the host did not respond."""
 FenceStatusBySite = Mapping[str, FenceStatus]
-"""The FenceStatus of each site."""
+"""For each site, whether each host's firewall blocks that site's traffic."""
 
 
 class SiteFencer(Protocol):
@@ -41,7 +41,7 @@ class PowerControl(Protocol):
         """Return whether a host's server is shut off."""
 
     def shut_off(self, host: str) -> bool:
-        """Shut a host's server off, and return whether it is."""
+        """Power a host's server off, and return whether it is now off."""
 
     def start(self, host: str) -> None:
         """Start a host's server unless it is already running."""

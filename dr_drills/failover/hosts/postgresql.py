@@ -7,10 +7,10 @@ POSTGRESQL_PATHS_SCRIPT = (
     "version=$(ls -d /usr/lib/postgresql/*/bin/postgres | head -1 | cut -d/ -f5); "
     "bin=/usr/lib/postgresql/$version/bin; data=/var/lib/postgresql/$version/main; "
 )
-"""The start of a shell script; it sets $bin and $data."""
+"""A shell script prefix that sets $bin and $data to PostgreSQL's binary directory and data directory."""
 
 
 @cache
 def build_script_command(module: str) -> tuple[str, ...]:
-    """Return the command that runs a self-contained module of this package on a host, which need not have it."""
+    """Return a `python3 -c` command that embeds a script of this package, so that a host can run it uninstalled."""
     return ("python3", "-I", "-S", "-c", (Path(__file__).parent / f"{module}.py").read_text(encoding="utf-8"))

@@ -1,4 +1,4 @@
-"""The command server at the remote end of an SSH connection. Is sent to hosts, so it uses only the standard library."""
+"""The command server at the remote end of an SSH connection. It runs on hosts, so it uses only the standard library."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ CLEAN_ENVIRONMENT = {
 
 
 def run_command(argv: list[str], seconds: float) -> dict[str, Any]:
-    """Run a command and return its result. After `seconds` it keeps running, and the exit code is None."""
+    """Run a command and return its exit code and output. On a timeout it keeps running, and the code is None."""
     try:
         process = subprocess.Popen(
             argv,

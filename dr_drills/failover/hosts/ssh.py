@@ -23,7 +23,7 @@ from inventories.jumps import ssh_environment
 from playbooks.controller.readiness import ssh_command
 
 KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
-"""After 6 s without a response the connection is closed: pending commands fail, and the next command reconnects."""
+"""SSH options that close a connection after 6 s of silence. Pending commands then fail, and the next one reconnects."""
 GRACE_S = 0.5
 """Extra time after a command's deadline for the host's timeout response to arrive."""
 RECONNECT_DELAY_S = 1.0
@@ -178,7 +178,7 @@ class SshCommandRunner:
         return self._get_connection(host).run(argv, seconds)
 
     def list_login_failures(self) -> dict[str, Text]:
-        """Return the reason for each host whose connection has failed or is not established yet."""
+        """Return, by host, why its SSH connection has failed or is not established yet."""
         with self._lock:
             return {host: connection.reason for host, connection in self._connections.items() if connection.reason}
 

@@ -40,10 +40,11 @@ def build_unfenced_status(fleet: Fleet) -> FenceStatusBySite:
 
 @dataclass(frozen=True)
 class PollSnapshot:
-    """The raw results of one poll.
+    """The raw results of polling Patroni, etcd, the proxies and the firewalls once.
 
-    `keys` and `records` are by scope; `records` are read from etcd members that have no quorum. `fences` is None if the
-    firewalls could not be read. `evidence` and `before` (the previous WAL positions) are by service.
+    `keys` holds Patroni's etcd keys by Patroni scope; `records` holds the same keys as read from etcd members without a
+    quorum. `fences` is None if the firewalls could not be read. `evidence` (facts from earlier plan steps) and `before`
+    (the previous WAL positions) are by service.
     """
 
     readings: Readings
@@ -55,12 +56,12 @@ class PollSnapshot:
 
 
 def build_cluster_states(fleet: Fleet, snapshot: PollSnapshot) -> dict[str, ClusterState]:
-    """Return the state of each database service."""
+    """Return the cluster state of each database service, by name, derived from one poll."""
     return {name: build_cluster_state(fleet, database, snapshot) for name, database in find_databases(fleet).items()}
 
 
 def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: PollSnapshot) -> ClusterState:
-    """Return the state of one database service."""
+    """Derive one database service's state (roles, leader lease, etcd quorum, fences, proxy route) from one poll."""
     evidence = snapshot.evidence.get(database.name, StepEvidence())
     sites = {site: _build_site_view(fleet, database, site, snapshot, evidence) for site in fleet.sites}
     nodes = {site: _build_node(database, site, sites[site], snapshot) for site in fleet.sites}
@@ -128,7 +129,10 @@ def _is_fenced(site: str, fences: FenceStatusBySite | None) -> Tristate:
 
 
 def _is_proven_off(database: DatabaseTopology, site: str, snapshot: PollSnapshot, evidence: StepEvidence) -> Tristate:
-    """Return whether a site's databases are proven off. A power-off proof is void once a server is running again."""
+    """Return whether a site's databases are proven to be stopped.
+
+    Proof from the power state or from an attestation no longer counts once one of the site's database hosts responds.
+    """
     hosts = [server.name for server in database.list_hosts_at(site)]
     if any(isinstance(snapshot.readings.of(read_patroni).get(host), PatroniReading) for host in hosts):
         return Tristate.NO
@@ -157,9 +161,10 @@ def _find_lease_holder(database: DatabaseTopology, city: PatroniKeys | None) -> 
 def _find_sync_sites(
     database: DatabaseTopology, city: PatroniKeys | None, *, has_leader: bool
 ) -> frozenset[str] | None:
-    """Return the sites that have every acknowledged write. A `sync` key written by an earlier leader gives none.
+    """Return the sites that have every acknowledged write, according to Patroni's `sync` key; None if it is unread.
 
-    While there is no known leader, the result includes the former primary that wrote the key, as it has every write.
+    The set is empty if an earlier leader wrote the key. While there is no known leader, the set includes the site of
+    the former primary that wrote the key, because that server has every write.
     """
     if city is None:
         return None
@@ -201,9 +206,10 @@ def _classify_etcd_members(
 
 
 def _find_forced_site(database: DatabaseTopology, keys: PatroniKeys | None) -> str:
-    """Return the site where a new etcd cluster was forced, or NOBODY.
+    """Return the site at which etcd was restarted with force-new-cluster, or NO_SITE.
 
-    This is inferred from declared members missing from the cluster, so any controller sees it until all have rejoined.
+    The site is inferred from declared members that are missing from the etcd cluster, so any operator machine can
+    detect it until all members have rejoined.
     """
     if keys is None or all(server.etcd.name in keys.members for server in database.city.etcd_hosts):
         return NO_SITE
@@ -212,9 +218,10 @@ def _find_forced_site(database: DatabaseTopology, keys: PatroniKeys | None) -> s
 
 
 def _is_single_etcd_cluster(cluster: PatroniCluster, readings: Readings) -> Tristate:
-    """Return whether there is only one etcd cluster.
+    """Return whether all etcd members belong to one cluster, that is, no second cluster has been forced.
 
-    A leader that only a minority follows means a forced second cluster. An unresponsive member could be one.
+    The answer is NO if only a minority follows some leader. It is UNKNOWN if a member does not respond, because that
+    member could be running a second cluster.
     """
     statuses, members = _list_etcd_statuses(cluster, readings), len(cluster.etcd_hosts)
     followers = Counter(status.leader for status in statuses if status.leader)

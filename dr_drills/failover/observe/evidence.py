@@ -1,4 +1,7 @@
-"""Facts about a service that plan steps have established. They hold until an observation contradicts them."""
+"""Facts that failover steps have established about a database service, such as that a site is powered off.
+
+Each fact holds until an observation contradicts it.
+"""
 
 from __future__ import annotations
 
@@ -39,10 +42,11 @@ class VerifiedWrite:
 class StepEvidence:
     """Facts about one database service that plan steps have established and that polling cannot observe.
 
-    `off` holds the power-off proofs by site. `forked` says whether the timelines of the city and the DR site have
-    diverged; it is None until they are compared. `forced` is the site where a new etcd cluster was forced, and `wiped`
-    are the sites whose etcd data was deleted. `prepared` is the target site of a prepared switchover. `saved` lists the
-    copies of the city's writes after the fork; it is empty if there were none, and None until they are counted.
+    `off` holds the power-off proofs by site. `forked` says whether the timelines of the active sites and the DR site
+    have diverged; it is None until they are compared. `forced` is the site where a new etcd cluster was forced, and
+    `wiped` are the sites whose etcd data was deleted. `prepared` is the target site of a prepared switchover. `saved`
+    lists the backups of writes that never reached the DR site; it is empty if there were no such writes, and None until
+    they are counted.
     """
 
     off: Mapping[str, OffProof] = field(default_factory=dict)
@@ -67,7 +71,7 @@ class StepEvidence:
         return replace(self, off={**self.off, site: proof})
 
     def with_write(self, wrote: VerifiedWrite | None) -> StepEvidence:
-        """Return the evidence after a verified write. That ends a switchover, so the next one is prepared again."""
+        """Return a copy that records a successful test write and clears the switchover preparation, now used up."""
         return replace(self, wrote=wrote, prepared="")
 
     def with_fork_result(self, *, forked: bool | None) -> StepEvidence:
@@ -83,6 +87,9 @@ class StepEvidence:
         return replace(self, wiped=self.wiped - {site})
 
     def with_started(self, *sites: str) -> StepEvidence:
-        """Return the evidence without the facts that starting these sites' databases invalidates."""
+        """Return a copy without the facts that become invalid when these sites' databases start.
+
+        Those are the sites' power-off proofs, the timeline comparison, and the list of saved diverged writes.
+        """
         off = {site: proof for site, proof in self.off.items() if site not in sites}
         return replace(self, off=off, forked=None, saved=None)

@@ -54,7 +54,7 @@ class PatroniKeys:
 
     @property
     def leader(self) -> str:
-        """The name of the member that holds the leader lease, or NOBODY."""
+        """The name of the Patroni member that holds the leader lease, or NO_SITE if no member holds it."""
         return self.get_text("leader") or NO_SITE
 
     @property
@@ -96,8 +96,11 @@ def read_patroni_keys(client: ProbeClient, address: str, scope: str, *, serializ
 
 
 def read_from_first_member(client: ProbeClient, cluster: PatroniCluster, site: str) -> tuple[str, PatroniKeys]:
-    """Return the address and keys of the first etcd member that responds, trying `site` first. Raises NoAnswer."""
-    reason = Text("no members are configured", "未配置任何成员")
+    """Read Patroni's keys from the first etcd member that responds; return that member's address and the keys.
+
+    Members at `site` are tried first. Raises NoAnswer if no member responds.
+    """
+    reason = Text("no etcd members are configured", "未配置任何成员")
     for address in cluster.sort_etcd_addresses(site):
         try:
             return address, read_patroni_keys(client, address, cluster.scope)
@@ -118,7 +121,7 @@ def read_from_all_members(
     *,
     serializable: bool = False,
 ) -> dict[str, PatroniKeys | Unknown]:
-    """Query all etcd members of each cluster in parallel; return the newest keys, or the error, by scope.
+    """Read Patroni's keys from all etcd members in parallel; return the newest keys, or the error, by Patroni scope.
 
     If a member at a `trusted` address responds, the others are ignored: they may belong to a replaced etcd cluster.
     With `serializable`, each member answers from its own data, which may be stale.

@@ -31,13 +31,17 @@ awk -F 'desc: ' '
 
 @dataclass(frozen=True)
 class DataLossEstimate:
-    """A data loss estimate: only writes after `newest` can be lost. `rows_per_s` is the write rate, if known."""
+    """An estimate of the data that a failover to the DR site would lose.
+
+    `newest` is the time of the last transaction replayed there, so only later writes can be lost. `rows_per_s` is the
+    write rate, if known.
+    """
 
     newest: datetime
     rows_per_s: float | None = None
 
     def seconds(self, now: datetime) -> float:
-        """Return the upper bound in seconds: the city may have written until now."""
+        """Return the most seconds of writes that can be lost, assuming the old primary kept writing until `now`."""
         return max(0.0, (now - self.newest).total_seconds())
 
     def rows(self, now: datetime) -> int | None:
@@ -48,7 +52,7 @@ class DataLossEstimate:
 def estimate_data_loss(
     servers: Sequence[Host], client: ProbeClient, hosts: CommandRunner | None
 ) -> DataLossEstimate | None:
-    """Estimate the loss if these servers are promoted; None unless each reports its last replayed transaction."""
+    """Estimate the data lost if these standbys are promoted; None if any does not report its last replay time."""
     statuses = call_parallel(
         {server: partial(read_patroni, client, server.address) for server in servers}, QUERY_TIMEOUT_S
     )

@@ -22,7 +22,10 @@ ROLE_BY_PATRONI_NAME = {
     "replica": NodeRole.STANDBY,
 }
 ROLE_PRECEDENCE = (NodeRole.PRIMARY, NodeRole.UNKNOWN, NodeRole.STANDBY_LEADER, NodeRole.STANDBY)
-"""Which role represents a site with several servers. UNKNOWN outranks the standby roles, as it may be a primary."""
+"""The order in which roles are chosen to represent a site with several database servers.
+
+UNKNOWN comes before the standby roles, because a server whose role is unknown may be a primary.
+"""
 
 
 def derive_role(status: PatroniReading | Unknown | None) -> NodeRole:
@@ -78,7 +81,7 @@ def _is_streaming(
     statuses: PatroniStatuses,
     before: WalPositions,
 ) -> Tristate:
-    """Return whether a server's replay keeps up with its upstream, judged by WAL positions and not by its own state."""
+    """Return whether a server keeps up with its upstream, judged by WAL positions and not by the state it reports."""
     status = statuses.get(server.name)
     if derive_role(status) is NodeRole.PRIMARY:
         return Tristate.YES
@@ -116,7 +119,7 @@ def _find_upstream(
 
 
 def _has_replayed_all(server: Host, other: PatroniCluster | None, statuses: PatroniStatuses) -> Tristate:
-    """Return whether a server has replayed all WAL of the other cluster, and that cluster has stopped writing."""
+    """Return whether a server has replayed all WAL of the `other` Patroni cluster, which must no longer be writing."""
     status = statuses.get(server.name)
     leader = find_leader_status(other, statuses) if other else None
     if not isinstance(status, PatroniReading) or leader is None or status.replayed is None:

@@ -1,4 +1,4 @@
-"""Polls the state of a cloud's database services and combines it with the evidence from plan steps."""
+"""Polls the state of a cloud's database services and combines it with facts that failover steps have established."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ POLLED_COMPONENTS = (Component.PATRONI, Component.ETCD, Component.PROXY)
 """Only these components affect a database's state, so only their hosts are polled."""
 READERS = (read_patroni, read_etcd, read_proxy, read_host)
 POLL_TIMEOUT_S = 1.5
-"""Timeout for one poll. Only the first poll waits this long for an unreachable site."""
+"""Timeout for one poll of the database hosts. Only the first poll waits this long for an unreachable site."""
 CALL_TIMEOUT_FRACTION = 0.9
 """The fraction of the poll timeout that one call gets, so that it fails with its own error before the poll ends."""
 TIMEOUT_MARGIN_S = 1.0
@@ -38,7 +38,10 @@ MAX_STATE_AGE_S = 0.3
 
 
 class ClusterObserver:
-    """Polls the database clusters. `evidence`, by service, is shared with the actions; `seconds` limits one poll."""
+    """Polls Patroni, etcd, the proxies and the firewalls, and derives the state of each database service.
+
+    `evidence` holds the facts that failover steps have established, by service. `seconds` limits one poll.
+    """
 
     def __init__(
         self,
@@ -75,7 +78,7 @@ class ClusterObserver:
         return self._last
 
     def observe_unless_fresh(self) -> dict[str, ClusterState]:
-        """Return the last poll's result if it is fresh, as it is between consecutive steps; otherwise poll again."""
+        """Return each database service's state, reusing the last poll if it is less than MAX_STATE_AGE_S old."""
         return self._last if time.monotonic() < self._polled_s + MAX_STATE_AGE_S else self.observe_all()
 
     def observe_service(self, service: str) -> ClusterState:
@@ -88,7 +91,10 @@ class ClusterObserver:
         return target in self._sites and self.is_site_unreachable(self._sites[target])
 
     def _poll_hosts(self, calls: Mapping[Any, Callable[[], Any]], seconds: float) -> dict[Any, Any]:
-        """Poll hosts, reading node metrics only where no service responded: they are costly and only show liveness."""
+        """Poll the hosts' services, and read node metrics only from hosts where no service responded last time.
+
+        The metrics are expensive to read and only show that the host is up.
+        """
         wanted = {key: call for key, call in calls.items() if key[0] is not read_host or key[1] not in self._serving}
         results = self._hosts(wanted, seconds)
         self._serving = {
@@ -97,9 +103,10 @@ class ClusterObserver:
         return results
 
     def _proves_liveness(self, reader: object, host: str) -> bool:
-        """Return whether a response makes node metrics unnecessary.
+        """Return whether a response to this probe shows that the host is up, so its node metrics need not be read.
 
-        On a database host only Patroni's does, because a power-off proof is checked against Patroni and the metrics.
+        On a database host only Patroni's response counts, because a power-off proof is checked against both Patroni and
+        the node metrics.
         """
         return reader is read_patroni if host in self._database_hosts else reader is not read_host
 

@@ -1,4 +1,4 @@
-"""Detects whether database servers are making progress, so that a wait ends on a stall and not on a fixed time."""
+"""Detects whether database servers are making progress, so that a wait fails on a stall and not after a fixed time."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from inventories.fleet import Host
 
 SAMPLE_INTERVAL_S = 2.0
 RESPONSE_TIMEOUT_S = 4.0
-"""Generous, because a host that is busy with the watched work responds slowly."""
+"""Timeout for a host to report its progress. It is long because a host that is copying or replaying responds slowly."""
 REPORT_INTERVAL_S = 10.0
 MIN_BYTES = 256 << 10
 """The least I/O per sample that counts as progress. A process that only polls for a missing file reads less."""
 MAX_RESTARTS = 3
-"""Work that starts again more often than this is a crash loop, not progress."""
+"""How often work such as pg_rewind may restart and still count as progress. More restarts mean a crash loop."""
 ACTIVITIES = {
     "rewind": Text("pg_rewind", "pg_rewind 回退"),
     "base-backup": Text("base backup", "基础备份"),
@@ -62,7 +62,7 @@ class ReplayStatus:
 
 @dataclass(frozen=True)
 class ProgressSample:
-    """One observation, by host: the replay of standbys, and the processes that hosts/activity.py lists."""
+    """One progress measurement, by host: each standby's WAL replay, and long-running work such as pg_rewind."""
 
     replays: Mapping[str, ReplayStatus] = field(default_factory=dict)
     activities: Mapping[str, Sequence[Mapping[str, Any]]] = field(default_factory=dict)
@@ -81,7 +81,7 @@ def join_texts(texts: Sequence[Text]) -> Text:
 
 
 def read_replays(client: ProbeClient, servers: Sequence[Host]) -> dict[str, ReplayStatus]:
-    """Return the replay of each standby among the servers that answer."""
+    """Return the WAL replay position and lag of each standby that responds, by host name."""
     answers = call_parallel(
         {server.name: partial(_read_status, client, server) for server in servers}, RESPONSE_TIMEOUT_S
     )
@@ -107,7 +107,7 @@ def _read_status(client: ProbeClient, server: Host) -> dict[str, Any]:
 def take_sample(
     client: ProbeClient, hosts: CommandRunner | None, servers: Sequence[Host], watched: Sequence[Host]
 ) -> ProgressSample:
-    """Return a sample of the `watched` servers; all `places` of the service are read to find their lag."""
+    """Measure WAL replay and long-running work on the `watched` servers. All `servers` are read to compute lag."""
     names = [server.name for server in watched]
     probes: dict[str, Callable[[], Any]] = {"": partial(read_replays, client, servers)}
     if hosts is not None:
@@ -124,7 +124,7 @@ def take_sample(
 
 
 class ProgressWatch:
-    """Compares samples during one wait, and reports what advances through `note`.
+    """Tracks whether database servers make progress while a step waits, and reports that progress through `note`.
 
     Samples are taken in the background and only once the wait has lasted a while, so a fast step is not delayed.
     """
@@ -141,7 +141,7 @@ class ProgressWatch:
         self._sampler: Thread | None = None
 
     def has_advanced(self) -> bool:
-        """Return whether there was progress since the last call; never blocks."""
+        """Return whether any watched server has made progress since the last call. Never blocks."""
         if time.monotonic() >= self._due_s and not (self._sampler and self._sampler.is_alive()):
             self._due_s = time.monotonic() + SAMPLE_INTERVAL_S
             self._sampler = Thread(target=lambda: self.record(self._sample()), daemon=True)
@@ -150,7 +150,7 @@ class ProgressWatch:
         return self._polled > before
 
     def record(self, sample: ProgressSample) -> None:
-        """Compare a sample with the previous one."""
+        """Compare a progress sample with the previous sample, and count and report any progress between them."""
         advancing = [*self._compare_replays(sample), *self._compare_activities(sample)]
         # A host that missed this sample is compared with its last answer next time.
         self._last = ProgressSample(sample.replays, {**self._last.activities, **sample.activities})
@@ -166,7 +166,7 @@ class ProgressWatch:
         return any(replay.paused for replay in self._last.replays.values())
 
     def describe_stall(self) -> Text:
-        """Return which standbys are paused or far behind; empty when none is."""
+        """Return a message that names the standbys whose replay is paused or far behind; empty if there are none."""
         replays = self._last.replays.items()
         descriptions = [
             replay.describe(host) for host, replay in replays if replay.paused or replay.lag > CAUGHT_UP_LAG_BYTES
@@ -205,7 +205,7 @@ def watch_servers(
     watched: Sequence[Host],
     note: Callable[[Text], None],
 ) -> ProgressWatch:
-    """Return a watch on some of the servers of one database service."""
+    """Return a tracker that detects progress on the `watched` subset of a database service's `servers`."""
     return ProgressWatch(partial(take_sample, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, servers, watched), note)
 
 

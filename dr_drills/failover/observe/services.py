@@ -1,4 +1,7 @@
-"""Describes a cloud's database services: each has a Patroni cluster in the city and optionally one at the DR site."""
+"""Describes a cloud's database services.
+
+Each has one Patroni cluster across the active sites (the "city" cluster) and optionally one at the DR site.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ class PatroniCluster:
     servers: tuple[Host, ...]
     etcd_addresses: tuple[str, ...]
     etcd_hosts: tuple[Host, ...] = ()
-    """The hosts of the etcd members, as far as they are in the inventory."""
+    """The hosts that run the cluster's etcd members. A member that is not in the inventory is left out."""
 
     def sort_etcd_addresses(self, site: str) -> tuple[str, ...]:
         """Return the etcd addresses, those at `site` first, as they are the most likely to be reachable from it."""
@@ -59,7 +62,7 @@ class DatabaseTopology:
 
 
 def find_databases(fleet: Fleet) -> dict[str, DatabaseTopology]:
-    """Return the database services by name; one whose city cluster is not in the fleet is left out."""
+    """Return the database services by name. A service with no hosts at the active sites in `fleet` is left out."""
     clusters = {scope: _build_cluster(fleet, scope, places) for scope, places in fleet.patroni_clusters().items()}
     databases: dict[str, DatabaseTopology] = {}
     for cluster in clusters.values():
