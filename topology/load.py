@@ -39,7 +39,7 @@ def load_cloud(path: Path) -> Cloud:
     """Return the cloud that the topology at `path` describes.
 
     Raises:
-        TopologyInvalid: carries every error of the run.
+        TopologyInvalid: the topology has errors; the exception lists all of them.
         InputInvalid: the file or folder cannot be read at all.
     """
     return cloud_of(read(path))
@@ -53,7 +53,7 @@ def cloud_of(reading: Reading) -> Cloud:
 
 
 def read(path: Path) -> Reading:
-    """Return the cloud and all findings, in the order of the files.
+    """Read a topology file or folder; return the cloud, if it is valid, and all findings in file order.
 
     Raises:
         InputInvalid: the file or folder cannot be read at all.

@@ -134,7 +134,10 @@ class Template(Strict):
 
 
 class Application(Strict):
-    """A department's application. `count` and `dr_count` override those of its template."""
+    """An application that a department runs, on servers built from a template.
+
+    `count` (servers per active site) and `dr_count` (servers per DR site) override the template's values if set.
+    """
 
     template: Name
     tier: Name
@@ -146,7 +149,7 @@ class Application(Strict):
 class Service(Strict):
     """A replicated shared service. `placement` is servers per site; `sync` selects synchronous replication.
 
-    `uses` lists the services it depends on. For a required kind that is not listed, the cloud's only one is used.
+    `uses` lists the services it depends on. If a required kind is not listed, the only service of that kind is used.
     """
 
     kind: ServiceKind
@@ -215,9 +218,10 @@ class Party(Strict):
 
 
 class Supervisor(Party):
-    """A supervising organisation.
+    """An organisation that oversees the cloud with read-only access, but does not operate it.
 
-    An approvers list is valid if one of `keys` signed it. `evidence` receives the hash-chain heads of drill journals.
+    The list of people who may approve data loss is valid if one of the SSH `keys` signed it. `evidence` is the URL that
+    receives the hash of each drill journal's last event, so that later changes to the journal can be detected.
     """
 
     keys: Annotated[tuple[PublicKey, ...], Field(max_length=8)] = ()
@@ -233,7 +237,7 @@ class Duties(Strict):
 
 
 class Rules(Strict):
-    """Safety rules every plan is checked against."""
+    """The safety limits that every plan is checked against: minimum active sites and maximum primaries."""
 
     min_active_sites: Annotated[int, Field(ge=1, le=10, strict=True)] = 1
     max_primaries: Annotated[int, Field(ge=1, le=1, strict=True)] = 1
@@ -295,7 +299,7 @@ class Cloud(Strict):
 
     @property
     def releases(self) -> tuple[Suite, ...]:
-        """The Debian releases of its images, oldest first."""
+        """The Debian releases of the cloud's boot images, oldest first."""
         declared = {image.release for image in self.images.values()} or {DEFAULT}
         return tuple(suite for suite in RELEASES if suite in declared)
 
@@ -313,7 +317,7 @@ class Cloud(Strict):
         return {name: service for name, service in self.services.items() if service.kind == kind}
 
     def management_at(self, site: str) -> tuple[IPv4Network, ...]:
-        """Return the networks from which a site's servers accept operators: the cloud's and the site's own."""
+        """Return the source networks from which operators may reach a site's servers: cloud-wide and site-specific."""
         own = self.sites[site].access.management
         return tuple(collapse_addresses((self.management, own or self.management)))
 

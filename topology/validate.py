@@ -1,4 +1,4 @@
-"""Validates topologies: first their errors and, if there are none, a design review."""
+"""Validates topologies: checks each for errors and, if there are none, reviews its design for risks."""
 
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ from topology.load import read
 from topology.review.acceptance import Acceptance, apply_acceptances
 from topology.review.run import ReviewResult, SkippedCheck, review_topology
 
-_REVIEW_SKIPPED = SkippedCheck(Text("the design, until the errors are fixed", "设计评审：请先更正错误"), frozenset())
+_REVIEW_SKIPPED = SkippedCheck(
+    Text("the design review, which runs only after the errors are fixed", "设计评审：请先更正错误"), frozenset()
+)
 
 
 @dataclass(frozen=True)

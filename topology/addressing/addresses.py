@@ -1,4 +1,7 @@
-"""The address plan: derives a subnet per zone, site and department from the topology and its address ledger."""
+"""The address plan: derives a subnet per zone, site and department from the topology and its address ledger.
+
+The ledger is the file that records earlier address assignments, so that they stay stable.
+"""
 
 from __future__ import annotations
 
@@ -36,17 +39,24 @@ def fixed_range(subnet: IPv4Network) -> AddressRange:
 
 
 def allocation_pool(subnet: IPv4Network) -> AddressRange:
-    """Return the allocation pool: all host addresses after the first nine (the first half, if there are under 18)."""
+    """Return the addresses of a subnet that Neutron may allocate: all host addresses after the first nine.
+
+    A subnet with fewer than 18 host addresses reserves its first half instead.
+    """
     return AddressRange(subnet.network_address + _count_reserved(subnet) + 1, subnet.broadcast_address - 1)
 
 
 def edge_gateway(subnet: IPv4Network, external: External) -> IPv4Address:
-    """Return the gateway of an external subnet: the declared one, or else the first host address."""
+    """Return an external subnet's gateway: the one declared in the topology, or else the first host address."""
     return external.gateway or gateway_address(subnet)
 
 
 def edge_pool(subnet: IPv4Network, external: External) -> AddressRange:
-    """Return the allocation pool of an external subnet: the declared one, or else the default without the gateway."""
+    """Return the range from which Neutron allocates floating IPs and router addresses in an external subnet.
+
+    This is the `pool` declared in the topology, or else the default allocation pool. If the gateway lies inside the
+    default pool, the larger part before or after the gateway is used.
+    """
     if external.pool:
         return AddressRange(external.pool[0], external.pool[-1])
     free, router = allocation_pool(subnet), edge_gateway(subnet, external)
@@ -62,7 +72,7 @@ def _count_reserved(subnet: IPv4Network) -> int:
 
 @dataclass(frozen=True)
 class AddressPlan:
-    """The subnets of a cloud. Write `ledger` to disk before deploying anything from this plan.
+    """The subnets of a cloud. Write `ledger`, the record of address assignments, to disk before deploying.
 
     `provider_ranges` holds the providers' CIDRs by (edge zone, site); None if the topology does not state the CIDR.
     Methods raise KeyError for an unknown name, and ValueError for an edge zone whose range at the site is unknown.
@@ -87,7 +97,10 @@ class AddressPlan:
         return self._slot(zone, site, self.ledger.departments[department])
 
     def zone_subnet(self, zone: str, site: str) -> IPv4Network:
-        """Return the zone's own network at a site: slot 0 of a tenant zone, the whole block of an edge zone."""
+        """Return the subnet of a zone at a site that belongs to no department.
+
+        In a tenant zone this is the first subnet of the site's address block; in an edge zone it is the whole block.
+        """
         if self.zones[zone].kind == "edge":
             return self.site_block(zone, site)
         return self._slot(zone, site, ZONE_SLOT)
@@ -113,7 +126,10 @@ class AddressPlan:
 
 
 def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> AddressPlan:
-    """Return the address plan. Raises TopologyInvalid if the zones are too small or the ledger conflicts."""
+    """Return the cloud's address plan, keeping the earlier address assignments recorded in `ledger`.
+
+    Raises TopologyInvalid if the zones are too small or the recorded assignments conflict.
+    """
     previous = ledger or AddressLedger()
     findings = find_allocation_errors(cloud, previous)
     if findings:

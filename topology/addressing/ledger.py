@@ -18,12 +18,18 @@ SIZE_LIMIT = 4 * 1024 * 1024
 
 
 def ledger_path(topology: Path) -> Path:
-    """Return the ledger's path: `addresses.yaml` in a folder, `<stem>.addresses.yaml` beside a file."""
+    """Return the path of the address ledger, the file that records a topology's address assignments.
+
+    It is `addresses.yaml` inside a topology folder, or `<stem>.addresses.yaml` beside a topology file.
+    """
     return topology / "addresses.yaml" if topology.is_dir() else topology.with_name(f"{topology.stem}.addresses.yaml")
 
 
 def load_address_plan(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
-    """Return a cloud's address plan, using its topology's ledger. Ledger findings point to lines of that file."""
+    """Return a cloud's address plan, keeping the assignments recorded in its address ledger file.
+
+    Errors in those assignments are reported with their line in the ledger file.
+    """
     ledger, places = _load(ledger_path(topology))
     try:
         return addresses.plan_addresses(cloud, ledger)
@@ -33,12 +39,15 @@ def load_address_plan(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
 
 
 def read_ledger(path: Path) -> AddressLedger:
-    """Read a ledger. A missing file is an empty ledger; a damaged one raises TopologyInvalid with all findings."""
+    """Read the address ledger, the file of recorded address assignments. A missing file gives an empty ledger.
+
+    Raises TopologyInvalid with all findings if the file is damaged.
+    """
     return _load(path)[0]
 
 
 def write_ledger(path: Path, ledger: AddressLedger) -> bool:
-    """Write the ledger atomically if it differs from the file, and return whether the file changed."""
+    """Save the address assignments atomically if they differ from the file; return whether the file changed."""
     if path.exists() and read_ledger(path) == ledger:
         return False
     try:
@@ -60,14 +69,16 @@ def _read_text(path: Path) -> str | None:
         if not path.exists():
             return None
         if not path.is_file() or path.stat().st_size > SIZE_LIMIT:
-            raise _unreadable_error(path, Text("not a regular file of at most 4 MiB", "不是 4 MiB 以内的普通文件"))
+            raise _unreadable_error(
+                path, Text("the address ledger is not a regular file of at most 4 MiB", "不是 4 MiB 以内的普通文件")
+            )
         return path.read_text(encoding="utf-8")
     except OSError as error:
         raise _unreadable_error(
             path, Text(f"cannot be read: {error.strerror}", f"无法读取：{error.strerror}")
         ) from error
     except UnicodeDecodeError as error:
-        raise _unreadable_error(path, Text("not UTF-8 text", "不是 UTF-8 文本")) from error
+        raise _unreadable_error(path, Text("the address ledger is not UTF-8 text", "不是 UTF-8 文本")) from error
 
 
 def _unreadable_error(path: Path, what: Text) -> InputInvalid:

@@ -1,4 +1,4 @@
-"""The validation rules for an address ledger."""
+"""The validation rules for the address ledger, the file that records a topology's address assignments."""
 
 from __future__ import annotations
 

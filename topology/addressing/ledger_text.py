@@ -1,4 +1,4 @@
-"""Parses the address ledger strictly, recording each entry's line, and renders it with one name per line."""
+"""Parses and renders the address ledger, the YAML file that records a topology's address assignments."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ LedgerPositions = dict[str, Place]
 
 
 def render_ledger(ledger: AddressLedger) -> str:
-    """Return the file's content. It is sorted, so branches that add different names merge without conflicts."""
+    """Return the address ledger as YAML, sorted so that git branches adding different names merge without conflicts."""
     content = {
         "version": VERSION,
         "sites": dict(sorted(ledger.sites.items())),
@@ -50,7 +50,10 @@ def render_ledger(ledger: AddressLedger) -> str:
 
 
 def parse_ledger(text: str, file: str) -> tuple[AddressLedger, LedgerPositions]:
-    """Return the ledger and each entry's position by path. Raises TopologyInvalid with all findings."""
+    """Parse an address ledger file; return the address assignments and each entry's position in the file.
+
+    Raises TopologyInvalid with all findings.
+    """
     reader = _LedgerParser(file)
     ledger = reader.ledger(_compose(text, file))
     if not reader.findings:
@@ -67,7 +70,9 @@ def _compose(text: str, file: str) -> yaml.Node | None:
         for event in yaml.parse(text, Loader=yaml.CSafeLoader):
             depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
             if depth > DEPTH_LIMIT or isinstance(event, yaml.AliasEvent):
-                what = Text("aliases and deep nesting are not allowed in a ledger", "台账中不允许别名和过深嵌套")
+                what = Text(
+                    "aliases and deep nesting are not allowed in the address ledger", "台账中不允许别名和过深嵌套"
+                )
                 raise TopologyInvalid(
                     [ledger_rules.SHAPE.make_finding(_to_place(file, event.start_mark), _ROOT, what, RESTORE_HINT)]
                 )
@@ -84,7 +89,7 @@ def _compose(text: str, file: str) -> yaml.Node | None:
 
 
 class _LedgerParser:
-    """Converts the YAML nodes of a ledger, collecting all findings instead of stopping at the first."""
+    """Converts the YAML nodes of an address ledger file to an AddressLedger, collecting all errors it finds."""
 
     def __init__(self, file: str) -> None:
         self.file = file
@@ -125,14 +130,14 @@ class _LedgerParser:
                 self.report(ledger_rules.NAME, what, path, value, RESTORE_HINT)
             elif not _NUMBER.fullmatch(number) or (number == "0" and path.endswith("departments")):
                 text = self.scalar(value)[:40]
-                what = Text(f"{text!r} is not a valid ledger number", f"{text!r} 不是可用的编号")
+                what = Text(f"{text!r} is not a valid number in the address ledger", f"{text!r} 不是可用的编号")
                 self.report(ledger_rules.NUMBER, what, f"{path}.{name}", value, RESTORE_HINT)
             else:
                 found[name] = int(number)
         return found
 
     def mapping(self, node: yaml.Node | None, path: str) -> dict[str, yaml.Node]:
-        """Return the values by key, reporting wrong types, duplicate keys and unknown keys."""
+        """Return a YAML mapping as a dict, recording findings for a wrong type and for duplicate or unknown keys."""
         if node is None or (isinstance(node, yaml.ScalarNode) and node.tag.endswith(":null")):
             return {}
         if not isinstance(node, yaml.MappingNode):

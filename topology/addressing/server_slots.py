@@ -1,4 +1,7 @@
-"""Assigns each service server a fixed address slot in its subnet. The ledger keeps it while the server exists."""
+"""Assigns each server of a service a slot: the index of its fixed IP address within its subnet.
+
+The address ledger file records the slot for as long as the server exists.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from topology.model import Cloud
 
 
 class ServerIdentity(NamedTuple):
-    """The identity of a service server. The first three fields identify its subnet."""
+    """Identifies one server of a service. `department`, `zone` and `site` together identify its subnet."""
 
     department: str
     zone: str
@@ -20,7 +23,7 @@ class ServerIdentity(NamedTuple):
 
     @property
     def key(self) -> str:
-        """The server's key in the ledger."""
+        """The server's key in the address ledger file: `department/zone/site/service/number`."""
         return "/".join(map(str, self))
 
 
@@ -29,7 +32,10 @@ def subnet_of(key: str) -> str:
 
 
 def find_free_slot(name: str, capacity: int, taken: Container[int]) -> int:
-    """Return the first free slot from the name's hash onwards, wrapping around. A free slot must exist."""
+    """Return the first address index below `capacity` that is not taken, starting at the hash of `name`.
+
+    The search wraps around, and a free index must exist.
+    """
     start = int.from_bytes(sha256(name.encode()).digest()[:8]) % capacity
     return next(number for number in ((start + step) % capacity for step in range(capacity)) if number not in taken)
 
@@ -46,7 +52,9 @@ def servers_by_subnet(cloud: Cloud) -> dict[tuple[str, str, str], list[ServerIde
 
 
 def assign_slots(servers: Sequence[ServerIdentity], capacity: int, held: Mapping[str, int]) -> dict[str, int]:
-    """Return a slot below `capacity` for each server of one subnet, by key. Servers that do not fit get none.
+    """Return the slot (index of the fixed IP address) of each server of one subnet, by server key.
+
+    Slots are below `capacity`; servers that do not fit get none.
 
     Servers in `held` keep their slot. A new server takes the first free slot from its name's hash onwards. If possible
     it avoids the slots of servers being removed, because their ports still exist when new ports are created.

@@ -1,4 +1,8 @@
-"""Assigns each site an address block number and each department a slot number, kept stable by the address ledger."""
+"""Numbers the sites and departments, which determines their IP addresses.
+
+A site's number selects its address block in each zone. A department's number (its slot) selects its subnet in that
+block. The address ledger file records the numbers, so that they stay stable.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ SITE_BITS = 3
 SITE_BLOCKS = range(1 << SITE_BITS)
 ZONE_SLOT = 0
 LONGEST_EDGE_PREFIX = 26
-_BOTH = Text("this name is retired and in use at once", "该名称同时处于停用和在用状态")
+_BOTH = Text("the address ledger lists this name both as in use and as retired", "该名称同时处于停用和在用状态")
 _UNDO_MERGE = Text("delete the line under `retired`", "请删除 retired 下的这一行")
 _REASSIGN_HINT = Text(
     "after a merge, delete the line of the entry that is not deployed yet; it gets a new number (docs/addresses.md)",
@@ -32,7 +36,7 @@ _ZONE_SHRUNK_HINT = Text(
 
 @dataclass(frozen=True)
 class AddressLedger:
-    """The address ledger: the block number (0..7) of each site and the slot number (from 1) of each department.
+    """The recorded address assignments: each site's block number (0..7) and each department's subnet number (from 1).
 
     Retired names keep their number in case they return. Each number belongs to one name, retired or not.
     `servers` holds the 0-based index of each service server's fixed address within its subnet.
@@ -46,12 +50,17 @@ class AddressLedger:
 
 
 def count_slots(cloud: Cloud) -> int:
-    """Return how many subnets fit into a site block of the smallest tenant zone, including the zone's own."""
+    """Return how many subnets fit into one site's address block in the smallest tenant zone.
+
+    The count includes the one subnet that belongs to no department.
+    """
     return min((_count_zone_slots(zone) for zone in cloud.zones.values() if zone.kind == "tenant"), default=0)
 
 
 def assign_numbers(cloud: Cloud, ledger: AddressLedger) -> AddressLedger:
-    """Return the ledger with a number for every site and department. `find_allocation_errors` must have found none.
+    """Return the address assignments with a number for every site and department.
+
+    Call this only if `find_allocation_errors` found no errors.
 
     Existing names keep their number, returning names get theirs back, and new names get a free one chosen by their
     hash. A retired number is reused only when no other is free.
@@ -81,13 +90,13 @@ def _assign_section(
 
 
 def _take_free_number(name: str, numbers: range, free: list[int]) -> int:
-    """Remove and return the first free number from the name's hash onwards, wrapping around."""
+    """Pick a number for `name` and remove it from `free`: the first one at or after the name's hash, wrapping."""
     preferred = numbers[int.from_bytes(sha256(name.encode()).digest()) % len(numbers)]
     return free.pop(bisect_left(free, preferred) % len(free))
 
 
 def find_allocation_errors(cloud: Cloud, ledger: AddressLedger) -> tuple[Finding, ...]:
-    """Return all findings that prevent address allocation: `zone-*` findings and violations of the ledger rules.
+    """Return all errors that prevent address allocation, in the zones or in the recorded assignments (`ledger`).
 
     Ledger paths start with `ledger.`. The position is just the cloud's name; callers may substitute a precise one.
     """
@@ -179,7 +188,7 @@ def _check_zone_sizes(cloud: Cloud) -> Iterator[Finding]:
 
 
 def _sites_using_zone_range(cloud: Cloud, zone: str) -> tuple[str, ...]:
-    """Return the sites that use a block of an edge zone's own range because they declare no provider range."""
+    """Return the sites that declare no provider network for an edge zone, and so take addresses from its `cidr`."""
     given = {
         name for name, site in cloud.sites.items() if (had := site.external.get(zone)) and (had.cidr or had.network)
     }

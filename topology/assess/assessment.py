@@ -21,6 +21,7 @@ SubjectOutcome = tuple[AssessedSubject, GradedOutcome]
 class Assessment:
     """The graded outcome of every single and double failure for every service and application of a cloud.
 
+    A subject is a service, or a group of identically placed applications.
     `effects` lists the site and link failures; `findings` also covers failures of single hosts.
     `inoperable` lists subjects that do not work even without a failure; they are excluded from the failure analysis.
     `spare_capacity` gives the spare capacity after each site failure, by index into `effects`.
@@ -39,7 +40,7 @@ class Assessment:
 
     @property
     def violations(self) -> tuple[tuple[FailureKey, AssessedSubject, GradedOutcome], ...]:
-        """The single failures that violate a tier's objectives, each with the affected subject and its outcome."""
+        """The single failures that violate a tier's RTO or RPO, each with the affected workload and its outcome."""
         return tuple(
             (key, found.subject, graded)
             for found in self.findings
@@ -48,18 +49,18 @@ class Assessment:
         )
 
     def outcomes(self, key: FailureKey) -> Iterator[SubjectOutcome]:
-        """Yield the outcome of a single failure for each subject that is exposed to it."""
+        """Yield each service or application group that is exposed to one failure, with the outcome for it."""
         return ((found.subject, found.singles[key]) for found in self.findings if key in found.singles)
 
     @property
     def shared_failures(self) -> tuple[FailureKey, ...]:
-        """The single failures that can affect several subjects, which excludes those of an application's own hosts."""
+        """The failures of sites, links and service hosts, each of which can affect several services or applications."""
         met = (key for found in self.findings for key in found.singles)
         return tuple(dict.fromkeys(key for key in met if isinstance(key, int) or key.service))
 
     @property
     def site_lost(self) -> dict[str, tuple[SubjectOutcome, ...]]:
-        """The outcomes for all graded subjects when one active site is lost, by site."""
+        """For each active site, the outcome of losing that site for every graded service and application."""
         active = [name for name, site in self.cloud.sites.items() if site.role is SiteRole.ACTIVE]
         alone = {effect.sites: number for number, effect in enumerate(self.effects) if not effect.lines}
         return {
@@ -68,7 +69,10 @@ class Assessment:
 
 
 def assess_cloud(cloud: Cloud, measured: MeasuredDurations | None = None) -> Assessment:
-    """Grade every single and double failure. `measured` holds step durations measured in this cloud's drills."""
+    """Assess how each service and application copes with every single failure and every pair of failures.
+
+    `measured` holds the durations of recovery steps that were measured in this cloud's drills.
+    """
     effects, known = list_failure_effects(cloud), measured or {}
     search = FailureSearch(cloud, effects, known)
     placed = list_subjects(cloud)

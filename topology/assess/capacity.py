@@ -44,7 +44,7 @@ class CloudCapacity:
         }
 
     def compute_spare_without(self, failed_sites: Collection[str]) -> SpareCapacity:
-        """Return the needed and the free resources after the given sites fail."""
+        """Return the resources that the failed sites' servers need, and the resources free at each remaining site."""
         lost = sum((self.used[site] for site in failed_sites), ResourceAmounts())
         return SpareCapacity(
             lost, {site: has - self.used[site] for site, has in self._has.items() if site not in failed_sites}

@@ -30,7 +30,10 @@ NameAndTier = tuple[str, str]
 
 
 class GradeChange(NamedTuple):
-    """A change in the grade of one failure for subjects of one tier. `before` is None for new subjects."""
+    """A change, between two topology revisions, in how well services or applications of one tier survive a failure.
+
+    `part` is the failed component. `before` is None if the earlier revision has no grade to compare with.
+    """
 
     part: FailureComponent
     tier: str
@@ -72,12 +75,15 @@ class TopologyComparison:
 
     @cached_property
     def verdicts(self) -> tuple[GradeChange, ...]:
-        """All changed grades. A new subject is included only if its grade is worse than its tier's previous worst."""
+        """The failure grades that differ between the two topology revisions.
+
+        A newly added service or application is included only if it fares worse than anything in its tier did before.
+        """
         return tuple(_compare_grades(_collect_grades(self.before.assessment), _collect_grades(self.after.assessment)))
 
     @property
     def worse(self) -> tuple[GradeChange, ...]:
-        """The grades that the change made worse."""
+        """The failures that a service or application survives less well after the topology change than before."""
         return tuple(one for one in self.verdicts if one.before is None or one.before < one.after)
 
     @cached_property
@@ -86,7 +92,7 @@ class TopologyComparison:
 
     @cached_property
     def drills_to_repeat(self) -> tuple[str, ...]:
-        """The scenarios, passed before or scheduled in the topology, that must be drilled again."""
+        """The drill scenarios that must be run again after the change, out of those passed or declared before it."""
         known = [drill.scenario for drill in self.drills if drill.verdict == "pass"]
         known += [drill.scenario for drill in self.before.cloud.drills.values()]
         return tuple(list_drills_to_repeat(self.before.cloud, self.after.cloud, known))
@@ -98,13 +104,13 @@ class TopologyComparison:
 
     @cached_property
     def newly_inoperable(self) -> tuple[str, ...]:
-        """The subjects that, because of the change, do not work even without a failure."""
+        """The services and applications that the topology change breaks even when nothing has failed."""
         old, new = (dict.fromkeys(_list_inoperable(side.assessment)) for side in (self.before, self.after))
         return tuple(name for name in new if name not in old)
 
     @property
     def exit_code(self) -> int:
-        """1 if the change causes or worsens a violation of an objective, 6 if it might, otherwise 0."""
+        """The exit code: 1 if the change causes or worsens an RTO or RPO violation, 6 if it might, otherwise 0."""
         worst = max((one.after for one in self.worse), default=Grade.KEPT)
         if self.newly_inoperable or worst >= Grade.BROKEN:
             return AnswerNo.exit_code

@@ -24,7 +24,7 @@ class ComponentKind(StrEnum):
 
 @dataclass(frozen=True)
 class FailureComponent:
-    """A component that can fail."""
+    """A part of the infrastructure that can fail: a site, city, power feed, WAN link, duct, carrier or host."""
 
     kind: ComponentKind
     name: str
@@ -40,7 +40,10 @@ class FailureEffect:
 
 
 def list_failure_effects(cloud: Cloud) -> tuple[FailureEffect, ...]:
-    """Return the distinct effects of all site and link failures. A site fails if any one of its power feeds does."""
+    """Return each distinct set of sites or WAN links that the failure of a single component takes down.
+
+    A site goes down if any one of its power feeds fails.
+    """
     found: dict[tuple[Names, Names], list[FailureComponent]] = {}
     for part, sites in _list_site_failures(cloud):
         found.setdefault((sites, frozenset()), []).append(part)

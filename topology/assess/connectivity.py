@@ -26,7 +26,7 @@ class Connectivity:
 
 
 class ConnectivityCache:
-    """Creates and interns the Connectivity objects of one cloud."""
+    """Computes and caches which sites reach each other after failures. Equal results share one Connectivity object."""
 
     def __init__(self, cloud: Cloud) -> None:
         self._sites = tuple(cloud.sites)

@@ -15,9 +15,9 @@ GradeCounts = Counter[Grade]
 
 
 class FailureCounter:
-    """Counts a cloud's failures by the worst grade that each causes for any graded subject.
+    """Counts a cloud's failures by severity: the worst grade that each causes for any service or application.
 
-    A failed site, link or service host can affect several subjects; an application's host affects only its owner.
+    A failed site, link or service host can affect several workloads; an application's host affects only its owner.
     """
 
     def __init__(
@@ -48,7 +48,7 @@ class FailureCounter:
     def count_doubles(self) -> GradeCounts:
         """Return how many pairs of failures there are of each grade.
 
-        A pair of failures with no subject in common has the grade of the worse of the two.
+        If no service or application is exposed to both failures, the pair gets the grade of the worse failure.
         """
         singles, counts, below = self.count_singles(), Counter[Grade](), 0
         for grade in Grade:

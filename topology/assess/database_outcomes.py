@@ -51,7 +51,10 @@ class DatabaseOutcome(NamedTuple):
 def predict_database_outcomes(
     database: DatabaseModel, states: Iterable[DatabaseModelState], failures: FailureState
 ) -> frozenset[DatabaseOutcome]:
-    """Return the outcome of each state, assuming the best recovery plan wherever an operator must act."""
+    """Return a database's outcome for each possible cluster state after the failures.
+
+    Where an operator must act, the best recovery plan is assumed.
+    """
     return frozenset(
         _predict_outcome(database, state, failures)._replace(quorum=bool(state.etcd_leader)) for state in states
     )

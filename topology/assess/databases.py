@@ -66,7 +66,7 @@ class DatabaseModelState(NamedTuple):
 
 
 def count_etcd_voters(servers: int) -> int:
-    """Return how many servers of a DR cluster are members of its own etcd: the largest odd number."""
+    """Return how many of a DR site's database servers are etcd members: `servers`, rounded down to an odd number."""
     return servers if servers % 2 else max(servers - 1, 0)
 
 
@@ -85,7 +85,7 @@ def list_healthy_states(database: DatabaseModel, failures: FailureState) -> froz
 def settle_states(
     database: DatabaseModel, states: Iterable[DatabaseModelState], failures: FailureState
 ) -> frozenset[DatabaseModelState]:
-    """Return the states that the cluster can reach by itself from `states` after further failures."""
+    """Return the states in which the database cluster can end up after `failures`, without operator action."""
     return frozenset(after for state in states for after in _settle_state(database, state, failures))
 
 
@@ -155,6 +155,6 @@ def _set_sync_standby(state: DatabaseModelState, copy: DatabaseNode | None) -> D
 
 
 def is_node_up(node: DatabaseNode, failures: FailureState) -> bool:
-    """Return whether a server is up."""
+    """Return whether a modelled database server is still running: neither its site nor its host has failed."""
     site, number = node
     return site in failures.connectivity.near and number >= failures.failed_hosts.count(ServerSlot("database", site))

@@ -58,7 +58,7 @@ def serialize_inoperable(assessment: Assessment, pair: SubjectOutcome) -> JSON:
 
 
 def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
-    """Return the outcome for one subject as JSON values.
+    """Return the outcome of a failure for one service or application group as JSON values.
 
     `seconds` is the predicted outage without operator decision time; `usual_seconds` is the outage seen in drills.
     """
@@ -85,7 +85,9 @@ def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
 
 
 def serialize_components(assessment: Assessment, key: FailureKey, found: SubjectResults | None = None) -> list[JSON]:
-    """Return the components of a failure: all that have the same effect, or a group of which any one host fails.
+    """Return, as JSON values, the components that can cause a failure.
+
+    These are all sites or links whose failure has the same effect, or one host group in which any one host fails.
 
     `any_of` names the service's servers, or the applications that each have `number` servers at the site.
     """
@@ -133,7 +135,7 @@ def _serialize_capacity(room: SpareCapacity | None) -> JSON | None:
 
 
 def _serialize_phases(assessment: Assessment) -> JSON:
-    """Return the description of each outage phase and the source of its duration."""
+    """Return, as JSON values, what happens in each part of a predicted outage and where its duration comes from."""
     measured = assessment.measured
     graded = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
     graded += [one for _, one in assessment.city_lost]

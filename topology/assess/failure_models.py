@@ -1,4 +1,7 @@
-"""Failure models of services. They hold placements but no names, so identical placements share one result."""
+"""The simplified models of services on which failures are simulated.
+
+A model holds server counts per site but no names, so identically placed services share one result.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ class AppModel(NamedTuple):
 
 
 class ServerPoolModel(NamedTuple):
-    """The model of interchangeable servers. Those at DR sites serve only after an operator redirects users there."""
+    """The failure model of interchangeable servers. DR site servers serve only after an operator redirects users."""
 
     active: Placement
     dr: Placement = ()

@@ -20,7 +20,7 @@ class ServerSlot(NamedTuple):
 
 
 class FailureState(NamedTuple):
-    """A failure state: the remaining site connectivity, and one entry per additional failed host."""
+    """The situation after some failures: which sites still reach each other, and which individual hosts are down."""
 
     connectivity: Connectivity
     failed_hosts: tuple[ServerSlot, ...] = ()
@@ -40,7 +40,10 @@ class EtcdModel(NamedTuple):
     members: Placement
 
     def list_leader_sites(self, failures: FailureState, before: str = "") -> tuple[str, ...]:
-        """Return the sites that can host the etcd leader; only the previous leader's site if it still has a quorum."""
+        """Return the sites that reach an etcd quorum and so can host the etcd leader.
+
+        If the previous leader's site (`before`) is among them, only that site is returned.
+        """
         up = {site: failures.count_up(ServerSlot("store", site), count) for site, count in self.members}
         most = sum(count for _, count in self.members)
         able = tuple(
@@ -51,7 +54,7 @@ class EtcdModel(NamedTuple):
         return (before,) if before in able else able
 
     def list_connected_sites(self, failures: FailureState, leader: str) -> frozenset[str]:
-        """Return the sites that reach an etcd member connected to this leader; none if there is no leader."""
+        """Return the sites whose clients can use etcd while its leader is at site `leader`; none without a leader."""
         return frozenset(self._iter_connected_sites(failures, leader)) if leader else frozenset()
 
     def _iter_connected_sites(self, failures: FailureState, leader: str) -> Iterator[str]:

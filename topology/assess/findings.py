@@ -1,4 +1,4 @@
-"""Reports the effect of single failures on tier objectives as findings at their lines in the topology file."""
+"""Reports how single failures affect each tier's RTO and RPO, as findings that point to lines of the topology."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ class _FindingBuilder:
     def findings(
         self, outcomes: Iterable[SubjectOutcome], parts: Sequence[FailureComponent], failure: Text
     ) -> Iterator[Finding]:
-        """Yield the findings that a failure causes, one for each group of identically placed subjects."""
+        """Yield the findings that a failure causes, one per service or group of identically placed applications."""
         for subject, graded in outcomes:
             names = [name for name in subject.members if self._should_report(name, parts)]
             if names and subject.is_graded and graded.grade is not Grade.KEPT:
@@ -103,7 +103,7 @@ class _FindingBuilder:
                 yield self._finding(rule, (subject, graded), failure, names)
 
     def list_inoperable(self) -> Iterator[Finding]:
-        """Yield findings for subjects that do not work even without a failure."""
+        """Yield findings for the services and applications that do not work even when nothing has failed."""
         for subject, graded in self.assessment.inoperable:
             names = [name for name in subject.members if self.since is None or name in self.since.newly_inoperable]
             if names and subject.is_graded:

@@ -1,4 +1,4 @@
-"""Grades a failure outcome against the RTO and RPO of the subject's tier."""
+"""Grades the outcome of a failure against the RTO and RPO of the affected service or application."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ OUTAGE_MARGIN = SAFE_RTO / AWAIT_LEASE.predicted_s
 def grade_worst_outcome(
     predictions: Collection[FailureOutcome], tier: Tier | None, measured: MeasuredDurations
 ) -> GradedOutcome:
-    """Grade the possible outcomes and return the worst."""
+    """Grade each possible outcome of a failure against the tier's RTO and RPO, and return the worst."""
     graded = max(
         (grade_outcome(prediction, tier, measured) for prediction in predictions),
         key=lambda one: (one.grade, one.seconds or 0.0),
@@ -72,7 +72,7 @@ def grade_worst_outcome(
 
 
 def grade_outcome(prediction: FailureOutcome, tier: Tier | None, measured: MeasuredDurations) -> GradedOutcome:
-    """Grade one outcome. Without a tier there is no RTO or RPO, and only survival counts."""
+    """Grade a failure's outcome against the tier's RTO and RPO; without a tier, only by whether service resumes."""
     phases = apply_measured_durations(prediction.phases, measured)
     seconds, usual = sum(phase.seconds for phase in phases), sum(phase.usual for phase in phases)
     grade = _BY_SURVIVAL[prediction.survival]
@@ -86,7 +86,7 @@ def grade_outcome(prediction: FailureOutcome, tier: Tier | None, measured: Measu
 
 
 def _exceeds_rto(seconds: float, usual: float, tier: Tier) -> Tristate:
-    """Return whether an outage exceeds the RTO; unknown if the RTO is within the prediction's margin."""
+    """Return whether an outage exceeds the RTO; unknown if the prediction is too close to the RTO to be sure."""
     return Tristate.YES if usual > tier.rto else to_tristate(None if seconds * OUTAGE_MARGIN > tier.rto else False)
 
 

@@ -12,7 +12,10 @@ from topology.model import Cloud, Service, SiteRole
 
 
 class HostGroup(NamedTuple):
-    """A group of interchangeable servers, numbered from `first`. `service` is empty for an application's servers."""
+    """The interchangeable servers of one service or application at one site: `size` servers, numbered from `first`.
+
+    `service` is the service's name, or empty if the servers belong to a department's application.
+    """
 
     service: str
     site: str
@@ -21,7 +24,7 @@ class HostGroup(NamedTuple):
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names of the servers. Valid only for a service: an application's servers are named after it."""
+        """The host names of the servers. Valid only for a service, because the group stores no application name."""
         numbers = range(self.first, self.first + self.size)
         return tuple(server_name(f"{self.service}-{self.site}", number) for number in numbers)
 

@@ -24,13 +24,16 @@ MAX_NAMES_SHOWN = 3
 
 
 def label_component(part: FailureComponent) -> Text:
-    """Return a component's display name. A host without a name stands for any of the subject's own servers."""
+    """Return a failed component's display name, such as `site anxi`.
+
+    A host without a name stands for any one of an application's own servers.
+    """
     kind = _KINDS[part.kind]
     return _ANY_OWN if not part.name else Text(f"{kind.en} {part.name}", f"{kind.zh} {part.name}")
 
 
 def label_effect(effect: FailureEffect) -> Text:
-    """Return the name of the first component with this effect, followed by the others that have the same effect."""
+    """Return a failure's display name: the first component that causes it, then any others with the same effect."""
     first, *others = map(label_component, effect.parts)
     if not others:
         return first
@@ -39,7 +42,7 @@ def label_effect(effect: FailureEffect) -> Text:
 
 
 def label_hosts(hosts: HostGroup, subject: AssessedSubject) -> Text:
-    """Return the server's name, or the owner's name if any one of several servers may fail."""
+    """Return the display name of a host failure: `server NAME`, or `any server of SERVICE at SITE` for a group."""
     if hosts.service and hosts.size == 1:
         return Text(f"server {hosts.names[0]}", f"服务器 {hosts.names[0]}")
     owner = Text(hosts.service, hosts.service) if hosts.service else abbreviate_names(subject.members)
@@ -47,7 +50,7 @@ def label_hosts(hosts: HostGroup, subject: AssessedSubject) -> Text:
 
 
 def abbreviate_names(names: Sequence[str]) -> Text:
-    """Return the first few names and the number of remaining ones."""
+    """Return a list of names shortened for display, such as `a, b, c and 4 more`."""
     shown, more = names[:MAX_NAMES_SHOWN], len(names) - MAX_NAMES_SHOWN
     en, zh = ", ".join(shown), "、".join(shown)
     return Text(f"{en} and {more} more", f"{zh} 等 {len(names)} 项") if more > 0 else Text(en, zh)

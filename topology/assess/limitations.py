@@ -10,7 +10,7 @@ from topology.assess.subjects import APPLICATION, AssessedSubject
 
 
 def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
-    """Yield the aspects that were not assessed, with the number of affected applications."""
+    """Yield a phrase for each risk that a topology cannot reveal, such as unreplicated data on application volumes."""
     placed = list(subjects)
     applications = sum(len(one.members) for one in placed if one.kind == APPLICATION)
     storing = sum(len(one.members) for one in placed if one.kind == APPLICATION and one.has_volumes)

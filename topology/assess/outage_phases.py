@@ -1,4 +1,4 @@
-"""The phases that make up a predicted outage, each with its duration and the source of that figure."""
+"""The consecutive parts (phases) of a predicted outage, such as lease expiry and promotion, and their durations."""
 
 from __future__ import annotations
 
@@ -24,7 +24,9 @@ MeasuredDurations = Mapping[str, MeasuredDuration]
 
 
 class OutagePhase(NamedTuple):
-    """One phase of an outage. `id` is a key of OUTAGE_PHASES or the ID of a step rule.
+    """One part of an outage, such as waiting for the lease to expire, with its duration.
+
+    `id` is a key of OUTAGE_PHASES or the ID of a recovery step's rule.
 
     `usual_s` is the duration seen in drills if `seconds` includes a margin; 0 means the same as `seconds`.
     """
@@ -39,7 +41,7 @@ class OutagePhase(NamedTuple):
 
 
 class PhaseDescription(NamedTuple):
-    """The description of an outage phase and the source of its duration."""
+    """What happens during one part of an outage, and where the figure for its duration comes from."""
 
     what: Text
     source: Text
@@ -81,13 +83,16 @@ def list_lease_failover_phases(lease_s: int) -> tuple[OutagePhase, ...]:
 
 
 def list_plan_phases(plan: Plan) -> tuple[OutagePhase, ...]:
-    """Return the phases of a plan until clients are served. The final test write delays no client and is excluded."""
+    """Return the recovery steps of a plan as parts of an outage, each with its predicted duration.
+
+    The final test write is left out, because clients are already served by then.
+    """
     steps = (step.rule for step in plan.steps if step.rule.action is not StepAction.VERIFY_WRITE)
     return tuple(OutagePhase(rule.id, rule.predicted_s, rule.usual_s) for rule in steps)
 
 
 def apply_measured_durations(phases: tuple[OutagePhase, ...], measured: MeasuredDurations) -> tuple[OutagePhase, ...]:
-    """Return the phases with the durations measured in this cloud's drills, where available."""
+    """Return the parts of an outage with predicted durations replaced by those measured in drills, where available."""
     if [phase.id for phase in phases] == [LEASE, TAKE_OVER] and AWAIT_LEASE.id in measured:
         return (OutagePhase(AWAIT_LEASE.id, measured[AWAIT_LEASE.id].seconds),)
     return tuple(
@@ -96,7 +101,7 @@ def apply_measured_durations(phases: tuple[OutagePhase, ...], measured: Measured
 
 
 def describe_phase(phase: OutagePhase, measured: MeasuredDurations) -> PhaseDescription:
-    """Return the description of a phase and the source of its duration."""
+    """Return what happens during one part of an outage, and where the figure for its duration comes from."""
     description = OUTAGE_PHASES.get(phase.id) or PhaseDescription(_RULES[phase.id].reason, _STEP_SOURCE)
     if phase.id not in measured:
         return description

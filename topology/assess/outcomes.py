@@ -42,7 +42,7 @@ class OutcomePredictor:
         self._known: dict[tuple[type, FailureModel, FailureSequence], frozenset[FailureOutcome]] = {}
 
     def predict(self, model: FailureModel, path: FailureSequence) -> frozenset[FailureOutcome]:
-        """Return the possible outcomes; there are several if they depend on where the primary was."""
+        """Return a service's possible outcomes after a failure sequence; they can differ by where the primary was."""
         # Models of different types can be equal as tuples, so the type is part of the cache key.
         cache_key = type(model), model, path
         if cache_key not in self._known:
@@ -109,7 +109,7 @@ def _has_failed_server(placed: Placement, failures: FailureState) -> bool:
 
 
 def _predict_for_object_store(model: ObjectStoreModel, failures: FailureState) -> FailureOutcome:
-    """Predict the outcome for the worst-placed object, whose replicas are on exactly the failed servers."""
+    """Predict an object store's outcome for the worst case: an object whose replicas are on the failed servers."""
     down = {site: count - failures.count_up(ServerSlot("server", site), count) for site, count in model.servers}
     each = model.copies // len(down)
     copies = {site: max(0, each - gone) for site, gone in down.items()}

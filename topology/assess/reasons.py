@@ -25,7 +25,7 @@ _UNMEASURED = Text(
 
 
 def explain_outcome(subject: AssessedSubject, graded: GradedOutcome, tier: Tier | None) -> Text:
-    """Return the explanation of a subject's outcome; empty if the subject is unaffected."""
+    """Explain in a sentence what a failure does to a service or application; empty if the failure has no effect."""
     prediction = graded.prediction
     if prediction.survival is Survival.NOT:
         return _WRITES_BLOCKED if prediction.leader else _explain_outage(subject)

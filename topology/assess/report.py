@@ -19,7 +19,7 @@ from topology.standards.levels import LossScope, RequirementResult, TierLevel, e
 from topology.standards.requirement import StandardSource
 
 DRILL_TARGET_BY_LOSS = {LossScope.SITE: "site", LossScope.CITY: "active-sites"}
-"""For each scope of loss, the component that a drill must fail to count as evidence."""
+"""What a drill must take down to count as evidence for surviving the loss of one site, or of all active sites."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class AssessmentReport:
         return tuple(limitations.list_not_assessed(found.subject for found in self.assessment.findings))
 
     def find_drill(self, lost: LossScope) -> DrillEvidence | None:
-        """Return the latest passed drill that covers this scope of loss."""
+        """Return the latest passed drill that simulated this loss: of one active site, or of all active sites."""
         return find_last_passed_drill(self.drills, DRILL_TARGET_BY_LOSS[lost])
 
     @property
@@ -53,7 +53,7 @@ class AssessmentReport:
 
     @property
     def exit_code(self) -> int:
-        """0 if all objectives are met after every single failure, 1 if one is violated, 6 if that is unknown."""
+        """The exit code: 0 if every RTO and RPO is met after any single failure, 1 if not, 6 if that is unknown."""
         if self.assessment.violations or self.has_inoperable:
             return AnswerNo.exit_code
         return OutcomeUnknown.exit_code if self.assessment.singles[Grade.UNKNOWN] else 0

@@ -1,4 +1,4 @@
-"""Enumerates the single and double failures of a subject's dependencies and grades each in its worst order."""
+"""Grades every single and double failure that can affect a service or application, assuming the worst order."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ class _Failure(NamedTuple):
 
 @dataclass(frozen=True)
 class SubjectResults:
-    """The graded failures of one subject. `doubles` holds only the pairs that are worse than either failure alone."""
+    """The graded failures of one service or application group.
+
+    `doubles` holds only the pairs of failures that are worse than either failure alone.
+    """
 
     subject: AssessedSubject
     singles: dict[FailureKey, GradedOutcome]
@@ -39,7 +42,7 @@ class SubjectResults:
 
 
 class FailureSearch:
-    """Enumerates and grades the failures of one cloud's subjects."""
+    """Enumerates the failures that can affect a cloud's services and applications, and grades each against its tier."""
 
     def __init__(self, cloud: Cloud, effects: Sequence[FailureEffect], measured: MeasuredDurations) -> None:
         self._cloud, self._effects, self._learned = cloud, effects, measured
@@ -48,11 +51,11 @@ class FailureSearch:
         self._fates = OutcomePredictor(self._whole.connectivity)
 
     def grade_baseline(self, subject: AssessedSubject) -> GradedOutcome:
-        """Grade a subject with no failure."""
+        """Grade whether a service or application group works when nothing has failed."""
         return self._grade_failures(subject, ())
 
     def grade_all_failures(self, subject: AssessedSubject) -> SubjectResults:
-        """Grade every single and double failure for a subject."""
+        """Grade the outcome of every single and double failure for one service or application group."""
         units = [_Failure(number, effect=effect) for number, effect in enumerate(self._effects)]
         # Use the same order for every subject, so that each pair has a single key.
         units += [_Failure(hosts, slot=slot) for hosts, slot in sorted((h, p) for p, h in subject.host_groups.items())]
@@ -68,7 +71,7 @@ class FailureSearch:
     def grade_failure(
         self, subject: AssessedSubject, effect: FailureEffect, failed_hosts: Iterable[ServerSlot] = ()
     ) -> GradedOutcome:
-        """Grade an arbitrary failure, which need not be a single one. Hosts may fail in addition."""
+        """Grade the outcome for a service or application when any given sites, links and hosts fail together."""
         return self._grade_failures(
             subject, (_Failure(0, effect=effect), *(_Failure(0, slot=slot) for slot in failed_hosts))
         )

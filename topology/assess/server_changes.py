@@ -104,7 +104,7 @@ def list_server_changes(before: Cloud, after: Cloud) -> Iterator[ServerChange]:
 
 
 def predict_write_pause(cloud: Cloud, service: str) -> WritePause | None:
-    """Return a service's measured write outage while its servers restart, or None if it is not a database.
+    """Return how long a database's writes pause while its servers restart, or None if the service is no database.
 
     A single server has no standby to switch over to, and a strict tier blocks writes while its only standby is down.
     """
@@ -119,7 +119,7 @@ def predict_write_pause(cloud: Cloud, service: str) -> WritePause | None:
 
 
 def serialize_write_pause(pause: WritePause | None) -> dict[str, bool | float | None]:
-    """Return a write outage as JSON values."""
+    """Return whether a database's writes pause during server restarts, and for how many seconds, as JSON values."""
     return {"writes_stop": pause is not None, "writes_stop_s": pause.seconds if pause else None}
 
 
@@ -130,7 +130,10 @@ def _format_server_name(place: OwnerAndSite, number: int) -> str:
 
 
 def _index_server_sets(cloud: Cloud) -> dict[OwnerAndSite, ServerSet]:
-    """Return the server sets by owner and site. `zone` is extended by the OpenStack cloud and availability zone."""
+    """Return the groups of identical servers, keyed by the topology path of their service or application, and site.
+
+    The OpenStack cloud and availability zone are appended to `zone`, so that changing either counts as a zone change.
+    """
     sites = cloud.sites
     return {
         (one.path, one.site): one._replace(

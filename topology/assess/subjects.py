@@ -38,7 +38,10 @@ class AssessedSubject:
 
 
 def list_subjects(cloud: Cloud) -> tuple[AssessedSubject, ...]:
-    """Return the services in file order, then the application groups. Those without servers are omitted."""
+    """Return what is assessed: the services in file order, then the groups of identically placed applications.
+
+    Services and applications without servers are omitted.
+    """
     placed = (name for name, service in cloud.services.items() if any(service.placement.values()))
     return (*(_build_service_subject(cloud, name) for name in placed), *_group_applications(cloud))
 

@@ -18,14 +18,14 @@ MAX_EXPLAINED = 5
 
 
 class UnsurvivedFailure(NamedTuple):
-    """A single failure after which objectives are not known to be met, with the affected subjects."""
+    """A single failure that violates or may violate an RTO or RPO, with the affected services and applications."""
 
     failure: Text
     outcomes: tuple[SubjectOutcome, ...]
 
 
 def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
-    """Yield the lines of the summary."""
+    """Yield the lines of an assessment's text summary: how many failures are survived, which are not, and why."""
     yield _summarize_singles(assessment)
     if idle := tuple(one for one in assessment.inoperable if one[0].is_graded):
         yield Text("not working even without a failure:", "没有任何故障时也无法工作：")
@@ -78,7 +78,7 @@ def _list_unsurvived(assessment: Assessment) -> Iterator[UnsurvivedFailure]:
 
 
 def _explain_outcomes(assessment: Assessment, outcomes: tuple[SubjectOutcome, ...]) -> Iterator[Text]:
-    """Yield one line per explanation, naming all subjects that it applies to."""
+    """Yield one line per distinct explanation of an outcome, naming the services and applications it applies to."""
     alike: dict[Text, list[str]] = {}
     for subject, graded in outcomes:
         tier = assessment.cloud.tiers[subject.tier] if subject.tier else None

@@ -1,4 +1,4 @@
-"""The validation checks that every topology must pass, one module per subject."""
+"""The validation checks that every topology must pass, one module per topic."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def run_checks(cloud: Cloud | None, data: dict[str, Any], places: Places, *, who
     """Run all checks and return their findings.
 
     References are checked in the raw `data`, and everything else in `cloud`, the part of it that could be parsed.
-    `whole` is true if all of it was parsed.
+    `whole` is true if the entire topology was parsed.
     """
     findings = find_dangling_references(data, places)
     if cloud is not None:

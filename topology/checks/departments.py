@@ -38,7 +38,7 @@ def _find_long_names(cloud: Cloud) -> Iterator[Problem]:
                 f"the server name {stem} has {len(stem)} characters", f"服务器名 {stem} 有 {len(stem)} 个字符"
             )
             fix = Text(
-                f"shorten the two names to at most {MAX_PREFIX_LENGTH} characters together, including the dash",
+                f"shorten the name's two parts to at most {MAX_PREFIX_LENGTH} characters together, including the dash",
                 f"两个名称连同连字符至多 {MAX_PREFIX_LENGTH} 个字符",
             )
             yield Problem(path, message, fix)
@@ -51,9 +51,10 @@ def _find_duplicate_names(cloud: Cloud) -> Iterator[Problem]:
         if other != path:
             where = ".".join(map(str, other))
             message = Text(
-                f"its servers would be named {stem}, like those of {where}", f"其服务器将命名为 {stem}，与 {where} 相同"
+                f"these servers would be named {stem}, like those of {where}",
+                f"其服务器将命名为 {stem}，与 {where} 相同",
             )
-            yield Problem(path, message, Text("rename one of the two", "请将其中之一改名"))
+            yield Problem(path, message, Text("rename one of the two applications or services", "请将其中之一改名"))
 
 
 DEPARTMENT_CHECKS = (

@@ -30,7 +30,7 @@ def _find_non_edge_externals(cloud: Cloud) -> Iterator[Problem]:
 
 
 def list_floating_pools(cloud: Cloud) -> Iterator[tuple[str, str, AddressRange]]:
-    """Yield (zone, site, range) for each allocation pool in a provider's range that the topology determines."""
+    """Yield (zone, site, address range) for each floating IP pool that follows from a site's `external` settings."""
     for path, zone, external in list_external_networks(cloud):
         if len(external.pool) == 2:
             yield zone, str(path[1]), AddressRange(*external.pool)
@@ -39,7 +39,7 @@ def list_floating_pools(cloud: Cloud) -> Iterator[tuple[str, str, AddressRange]]
 
 
 def _find_invalid_addresses(cloud: Cloud) -> Iterator[Problem]:
-    """Yield gateways and pools that are malformed, are outside the provider's range, or have no range declared."""
+    """Yield a problem for each provider gateway or pool that is malformed or not inside a declared `cidr`."""
     for path, _, external in list_external_networks(cloud):
         found = [("gateway", external.gateway), *(("pool", address) for address in external.pool)]
         for key, address in found:
@@ -51,13 +51,13 @@ def _find_invalid_addresses(cloud: Cloud) -> Iterator[Problem]:
         elif external.pool and external.cidr and _pool_contains(external.pool, edge_gateway(external.cidr, external)):
             router = edge_gateway(external.cidr, external)
             message = Text(f"the pool includes {router}, the provider's gateway", f"地址池包含服务商的网关 {router}")
-            yield Problem((*path, "pool"), message, Text("exclude it from the pool", "请将其排除在地址池之外"))
+            yield Problem((*path, "pool"), message, Text("exclude the gateway from the pool", "请将其排除在地址池之外"))
 
 
 def _explain_invalid_host(address: IPv4Address, cidr: IPv4Network | None) -> Text | None:
     """Return why an address is not a valid host address in the range, or None if it is."""
     if cidr is None:
-        return Text(f"{address} is given, but no `cidr` is declared for it", f"{address} 没有所属网段")
+        return Text(f"{address} is given, but this external network declares no `cidr`", f"{address} 没有所属网段")
     if address not in cidr:
         return Text(f"{address} is not in the range {cidr}", f"{address} 不在网段 {cidr} 内")
     if address in {cidr.network_address, cidr.broadcast_address}:
@@ -76,12 +76,15 @@ def _find_flat_with_segment(cloud: Cloud) -> Iterator[Problem]:
         if external.segment and external.type == "flat":
             message = Text("a flat network has no segment", "flat 网络没有 VLAN 编号")
             yield Problem(
-                (*path, "segment"), message, Text("leave it out, or use type: vlan", "请省略，或改用 type: vlan")
+                (*path, "segment"), message, Text("remove `segment`, or use type: vlan", "请省略，或改用 type: vlan")
             )
 
 
 def _find_segment_conflicts(cloud: Cloud) -> Iterator[Problem]:
-    """Yield external networks of one site that would use the same segment. Planned VLAN IDs never collide."""
+    """Yield a problem if two external networks of a site would use the same VLAN or flat physical network.
+
+    Automatically allocated VLAN IDs never collide, so they are not checked.
+    """
     first: dict[tuple[object, ...], str] = {}
     for path, zone, external in list_external_networks(cloud):
         if external.network or (external.type == "vlan" and external.segment is None):
@@ -110,7 +113,7 @@ def _find_overlapping_pools(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_unknown_sources(cloud: Cloud) -> Iterator[Problem]:
-    """Yield ingress rules whose source is an edge zone with an undeclared range at some site."""
+    """Yield a problem for each ingress rule whose source is an edge zone whose CIDR some site does not declare."""
     edges = [network for network in list_external_networks(cloud) if cloud.zones[network[1]].kind == "edge"]
     unknown = {zone: path for path, zone, external in edges if external.network and not external.cidr}
     owners = [(("templates", name), one.openings) for name, one in cloud.templates.items()]

@@ -18,7 +18,10 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class ReferenceRule:
-    """A rule that the values at path `at` (its keys if `keys`) are defined in section `to` or listed in `also`."""
+    """A rule that the names used at topology path `at` must be defined in section `to`, or be listed in `also`.
+
+    With `keys`, the names are the mapping keys at that path instead of the values.
+    """
 
     rule: ValidationRule
     at: str
@@ -72,7 +75,7 @@ REFERENCES = (
 
 
 def find_dangling_references(data: dict[str, Any], places: Places) -> list[Finding]:
-    """Return a finding for each undefined name. Parts of the data that have the wrong type are skipped."""
+    """Return a finding for each name that the topology uses but does not define. Malformed sections are skipped."""
     found = (
         finding
         for reference in REFERENCES
@@ -100,7 +103,10 @@ def _build_finding(reference: ReferenceRule, path: Path, name: str, known: Colle
 
 
 def _is_section_readable(data: dict[str, Any], section: str) -> bool:
-    """Return whether a section's names can be read: it is not malformed, missing though required, or misspelt."""
+    """Return whether the names defined in a topology section are known, so that references to them can be checked.
+
+    They are not known if the section is malformed, is required but missing, or appears to be misspelt.
+    """
     if section in data:
         return isinstance(data[section], dict)
     unknown_keys = [key for key in data if key not in Cloud.model_fields]
@@ -108,7 +114,10 @@ def _is_section_readable(data: dict[str, Any], section: str) -> bool:
 
 
 def _iter_matching_values(node: Any, pattern: tuple[str, ...], path: Path = ()) -> Iterator[tuple[Path, Any]]:
-    """Yield each path that matches the pattern, with its value. A missing last key yields its default value."""
+    """Yield (path, value) for each topology entry that matches a pattern such as `services.*.zone`.
+
+    If the pattern's last key is omitted in the topology, its default value is yielded.
+    """
     if not pattern:
         yield path, node
         return

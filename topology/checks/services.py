@@ -34,7 +34,7 @@ def _find_ambiguous_dependencies(cloud: Cloud) -> Iterator[Problem]:
         if len(found) > 1 and not need.many:
             names, first = ", ".join(found), found[0]
             message = Text(
-                f"it needs exactly one service of kind {need.kind}, but several match: {names}",
+                f"{name} needs exactly one service of kind {need.kind}, but several match: {names}",
                 f"需要一个 {need.kind} 类型的服务，但可能是 {names}",
             )
             fix = Text(
@@ -50,7 +50,9 @@ def _find_self_dependencies(cloud: Cloud) -> Iterator[Problem]:
             if other == name:
                 message = Text(f"{name} depends on itself", f"{name} 依赖自身")
                 yield Problem(
-                    ("services", name, "uses", index), message, Text("remove it from uses", "请从 uses 中去掉它")
+                    ("services", name, "uses", index),
+                    message,
+                    Text("remove the service from its own `uses`", "请从 uses 中去掉它"),
                 )
 
 

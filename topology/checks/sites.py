@@ -52,7 +52,10 @@ def _find_too_few_active_sites(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_invalid_power_commands(cloud: Cloud) -> Iterator[Problem]:
-    """Yield power-off settings with a relative program path, a query equal to the command, or a bad timeout."""
+    """Yield a problem for each mistake in a site's `power_off` settings.
+
+    The mistakes are a relative program path, a `query` identical to `command`, and a timeout out of range.
+    """
     for name, site in cloud.sites.items():
         if site.power_off is None:
             continue
@@ -75,7 +78,10 @@ def _find_invalid_power_commands(cloud: Cloud) -> Iterator[Problem]:
             message = Text(
                 "this power-off timeout is outside the range that a takeover allows", "该断电超时超出接管所允许的范围"
             )
-            fix = Text(f"set it between 1s and {MAX_POWER_OFF_TIMEOUT_S}s", f"至少 1s，至多 {MAX_POWER_OFF_TIMEOUT_S}s")
+            fix = Text(
+                f"set the timeout between 1s and {MAX_POWER_OFF_TIMEOUT_S}s",
+                f"至少 1s，至多 {MAX_POWER_OFF_TIMEOUT_S}s",
+            )
             yield Problem((*path, "limit"), message, fix)
 
 

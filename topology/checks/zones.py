@@ -27,7 +27,7 @@ def _build_addressing_check(kind: str) -> Callable[[Cloud], Iterator[Problem]]:
 
 
 def _list_ranges(cloud: Cloud) -> Iterator[tuple[Path, str, IPv4Network]]:
-    """Yield the path, zone and CIDR of each range: first those of the zones, then those of the providers."""
+    """Yield (topology path, zone, CIDR) for each declared address range: the zones' first, then the providers'."""
     yield from ((("zones", name, "cidr"), name, zone.cidr) for name, zone in cloud.zones.items() if zone.cidr)
     for path, zone, external in list_external_networks(cloud):
         if external.cidr:
@@ -49,7 +49,7 @@ def _find_unusable_ranges(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_overlaps(cloud: Cloud) -> Iterator[Problem]:
-    """Yield zones that overlap, and providers' ranges that overlap another zone's."""
+    """Yield a problem for each zone CIDR or provider CIDR that overlaps the addresses of another zone."""
     yield from _build_addressing_check("zone-overlap")(cloud)
     ranges = list(_list_ranges(cloud))
     for index, (path, zone, net) in enumerate(ranges):
@@ -57,7 +57,9 @@ def _find_overlaps(cloud: Cloud) -> Iterator[Problem]:
             if other != zone and net.overlaps(taken):
                 message = Text(f"{net} overlaps zone {other} ({taken})", f"{net} 与网络区 {other} ({taken}) 重叠")
                 yield Problem(
-                    path, message, Text("correct it, or change the zone's range", "请更正，或调整该网络区的网段")
+                    path,
+                    message,
+                    Text("correct the provider's cidr, or change the zone's range", "请更正，或调整该网络区的网段"),
                 )
                 break
 
@@ -95,7 +97,9 @@ def _find_management_overlaps(cloud: Cloud) -> Iterator[Problem]:
                     f"{pool_site} 在 {zone} 中分配 {management} 内的地址",
                 )
                 yield Problem(
-                    path, message, Text("restrict it to the operators' own network", "请只填写运维人员所在的网段")
+                    path,
+                    message,
+                    Text("restrict `management` to the operators' own network", "请只填写运维人员所在的网段"),
                 )
 
 

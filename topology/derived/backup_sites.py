@@ -18,7 +18,11 @@ def distance_km(one: Location, other: Location) -> float:
 
 
 def find_backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]:
-    """Return the sites that may hold backups of a database's servers at `site`. An unknown distance is too near."""
+    """Return the sites far enough from `site` to hold a database's backups.
+
+    They are in another city and at least the tier's `backup_km` away, if that is set. A site whose distance is unknown
+    does not satisfy `backup_km`.
+    """
     least, here = _min_backup_km(cloud, database), cloud.sites[site]
     return tuple(
         name
@@ -32,19 +36,19 @@ def find_backup_sites(cloud: Cloud, database: str, site: str) -> tuple[str, ...]
 
 
 def explain_no_backup_site(cloud: Cloud, database: str, site: str, store: str) -> tuple[Text, Text]:
-    """Return the message and the fix for an object store that has no server far enough away."""
+    """Return the error message and fix for a backup store that has no server far enough from the database."""
     least, here = _min_backup_km(cloud, database), cloud.sites[site]
     placed = [name for name, count in cloud.services[store].placement.items() if count]
     away = {name: cloud.sites[name].location for name in placed if cloud.sites[name].city != here.city}
     if not away:
         return Text(
-            f"there is no place for its backups: {store} has no server outside {here.city}",
+            f"there is no place for the database's backups: {store} has no server outside {here.city}",
             f"备份无处存放：{store} 在 {here.city} 以外没有服务器",
         ), Text(f"place {store} in another city as well", f"请把 {store} 也部署到另一座城市")
     if here.location is None or None in away.values():
         names = ", ".join(name for name in (site, *away) if cloud.sites[name].location is None)
         return Text(
-            f"its backups must be {least} km away, and the location of {names} is not known",
+            f"the database's backups must be {least} km away, and the location of {names} is not known",
             f"备份须相距 {least} 公里，而 {names} 的位置未知",
         ), Text(
             "give each site `location: {latitude: 24.9, longitude: 118.7}`",
@@ -52,7 +56,7 @@ def explain_no_backup_site(cloud: Cloud, database: str, site: str, store: str) -
         )
     farthest = int(max(distance_km(here.location, location) for location in away.values() if location))
     return Text(
-        f"its backups must be {least} km from {site}, but the farthest server of {store} is {farthest} km away",
+        f"backups must be {least} km from {site}, but the farthest server of {store} is {farthest} km away",
         f"备份须距 {site} {least} 公里，而 {store} 最远只有 {farthest} 公里",
     ), Text(
         f"place {store} at a site farther away, or lower backup_km", f"请把 {store} 部署到更远的中心，或调低 backup_km"

@@ -32,7 +32,7 @@ class BackupSpace:
 
 
 def estimate_backup_space(volume_gb: int, tier: Tier | None) -> BackupSpace:
-    """Return the peak, which is reached just before a new full backup lets the oldest one expire."""
+    """Estimate the peak space that a database's backups need: just before the oldest full backup expires."""
     data = volume_gb * DATA_SHARE
     daily = tier is not None and tier.full_backup == "daily"
     days = (tier.backup_days if tier else None) or DEFAULT_DAYS

@@ -12,7 +12,10 @@ MAX_CANDIDATES = 12
 
 
 def find_candidates(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
-    """Return the services of `kind` that `service` may depend on: those in its `uses`, or else all, in file order."""
+    """Return the services of `kind` that `service` may depend on, in file order.
+
+    If `service` lists any of that kind under `uses`, only those are returned; otherwise all of that kind are.
+    """
     of_kind = tuple(name for name in cloud.of_kind(kind) if name != service)
     listed = tuple(name for name in of_kind if name in cloud.services[service].uses)
     return listed or of_kind

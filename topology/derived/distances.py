@@ -60,7 +60,7 @@ def _direct_round_trips(links: Iterable[Link], *, transit_only: bool) -> dict[Si
 
 def _no_link_error(one: str, other: str, where: str) -> InputInvalid:
     return InputInvalid(
-        Text(f"no link connects its members at {one} and {other}", f"{one} 与 {other} 的成员之间没有线路"),
+        Text(f"no link connects the cluster's members at {one} and {other}", f"{one} 与 {other} 的成员之间没有线路"),
         code="sites-not-linked",
         where=where,
         fix=Text(

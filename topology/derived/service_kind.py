@@ -30,7 +30,10 @@ SERVICE = "service:"
 
 @dataclass(frozen=True)
 class ServiceDependency:
-    """A dependency on another service kind: exactly one service, one or more with `many`, or none if `optional`."""
+    """A service kind's need for a service of another kind, such as an app's need for a database.
+
+    Exactly one such service is required, unless `many` allows several or `optional` allows none.
+    """
 
     kind: str
     reason: Text

@@ -12,9 +12,12 @@ MIN_TTL = 20
 """The lowest ttl that Patroni 4 accepts."""
 DEFAULT_TTL = 30
 MIN_RTO = 25
-"""A lower RTO is an error: even a normal failover with the shortest lease takes about this long."""
+"""The lowest allowed RTO in seconds: even a normal failover with the shortest lease takes about this long."""
 SAFE_RTO = 35
-"""A lower RTO is a warning. If etcd's leader is lost too, its successor renews every lease (docs/benchmarks.md)."""
+"""The lowest RTO in seconds that causes no warning.
+
+A failover takes longer if etcd's leader is lost too, because its successor renews every lease (docs/benchmarks.md).
+"""
 REQUIRED_OBSERVERS = 2
 """A site counts as lost only if observers at this many locations cannot reach it."""
 MIN_HEARTBEAT_MS = 100
@@ -32,7 +35,10 @@ AGENT_TIMEOUT_SHARE = 0.4
 
 
 def has_fast_failover(cloud: Cloud, database: str) -> bool:
-    """Return whether failover agents watch a database. They need synchronous commits to avoid losing writes."""
+    """Return whether a database fails over without waiting for its lease to expire.
+
+    That needs `failover: fast` in its tier, and synchronous commits so that no writes are lost.
+    """
     service = cloud.services[database]
     return service.sync == "city" and service.tier is not None and cloud.tiers[service.tier].failover == "fast"
 

@@ -32,7 +32,7 @@ class ValidationRule:
 
 
 def _escape_unprintable(text: Text) -> Text:
-    """Escape the unprintable characters of a message, which may quote names from an untrusted file."""
+    """Escape unprintable characters in a message, because the message may quote names from an untrusted file."""
     return Text(*(part if part.isprintable() else repr(part)[1:-1] for part in text))
 
 
@@ -59,7 +59,7 @@ class Problem(NamedTuple):
 class TopologyCheck:
     """A topology rule and the function that yields its violations. `run` does no I/O and never raises.
 
-    A check with `needs_all` runs only on a fully valid cloud; otherwise it would report dropped entries as missing.
+    A check with `needs_all` runs only if every entry was parsed; it would report invalid entries as missing.
     """
 
     rule: ValidationRule

@@ -41,7 +41,7 @@ def _findings_at(path: Path, revision: str) -> tuple[Finding, ...]:
 
 
 def _find_unmatched(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield the findings that match no known finding, either by path or by an identical message at another path."""
+    """Yield the findings that are not in `known`. Two findings match if they share a rule and a path or message."""
     at_path = Counter((finding.id, finding.path) for finding in findings)
     left = Counter[tuple[str, Text]]()
     for finding in known:

@@ -30,7 +30,7 @@ def summarize_counts(checked: Checked) -> Text:
 
 
 def list_notes(checked: Checked) -> Iterator[Text]:
-    """Yield the additional notes, and a line that lists what was not checked."""
+    """Yield the informational lines of a validation, such as the next drill, and a line listing skipped checks."""
     yield from checked.remarks
     if checked.unseen:
         unseen = Text("; ".join(what.en for what in checked.unseen), "；".join(what.zh for what in checked.unseen))
@@ -47,7 +47,7 @@ def format_lines(checked: Checked) -> tuple[Text, ...]:
 
 
 def build_document(checked: Checked) -> dict[str, Any]:
-    """Return {ok, findings: [{id, severity, path, file, line, column, message: {en, zh}, fix: {en, zh}}], ...}.
+    """Return a validation result as JSON values: `ok`, and `findings` with their texts in both languages.
 
     `accepted` holds findings with their reason and expiry date; `not_looked_at` and `remarks` hold {en, zh} texts.
     """
@@ -72,6 +72,6 @@ def build_suites(checked: Checked) -> tuple[JunitSuite, ...]:
 
 
 def _build_case(finding: Finding) -> JunitCase:
-    """Name the test case by rule and path, because the line number changes with every edit above it."""
+    """Return the JUnit test case for a finding, named by rule and topology path because line numbers shift."""
     name = f"{finding.id} {finding.path or finding.place}"
     return JunitCase(Text(name, name), (finding,))

@@ -30,7 +30,7 @@ RESERVED_NAMES = frozenset(
 def _find_closed_apps(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.of_kind("app").items():
         if all(opening.port != PORT for opening in service.openings):
-            message = Text(f"clients cannot reach it: port {PORT} is closed", f"端口 {PORT} 未开放，用户无法访问")
+            message = Text(f"clients cannot reach this app: port {PORT} is closed", f"端口 {PORT} 未开放，用户无法访问")
             fix = Text(
                 f"add {{port: {PORT}, source: any}} to its openings",
                 f"请在 openings 中添加 {{port: {PORT}, source: any}}",
@@ -42,10 +42,10 @@ def _find_reserved_names(context: ReviewContext) -> Iterator[Problem]:
     for name in context.cloud.of_kind("app"):
         if name in RESERVED_NAMES or name.startswith("pg-"):
             message = Text(
-                f"its database and database role would be named {name}, which is reserved by PostgreSQL or govcloud",
+                f"the app's database and role would be named {name}, which is reserved by PostgreSQL or govcloud",
                 f"其数据库与账户将命名为 {name}，而该名称在 PostgreSQL 或本工具中另有含义",
             )
-            yield Problem(("services", name), message, Text("give it another name", "请另取名称"))
+            yield Problem(("services", name), message, Text("give the app another name", "请另取名称"))
 
 
 def _build_failure_model(cloud: Cloud, name: str) -> tuple[AppModel, Mapping[ServerSlot, HostGroup]]:

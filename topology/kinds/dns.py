@@ -20,7 +20,7 @@ FIRST_POOL_PORT = 6432
 def list_proxied_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     """Return the databases that a `dns` service's proxy routes to, in file order.
 
-    These are the ones it lists in `uses` (by default all of the cloud's), plus those of its applications.
+    These are the databases in the service's `uses` (by default all databases), plus those that its applications use.
     """
     wanted = set(find_candidates(cloud, entrance, "postgresql"))
     for app in cloud.of_kind("app"):

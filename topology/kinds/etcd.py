@@ -64,7 +64,8 @@ def _find_distant_members(context: ReviewContext) -> Iterator[Problem]:
                 f"超过 etcd 上限 {MAX_ELECTION_MS}",
             )
             fix = Text(
-                "check latency_ms of the links, or place its members closer", "请检查线路的 latency_ms，或就近部署成员"
+                "check latency_ms of the links, or place the etcd members closer",
+                "请检查线路的 latency_ms，或就近部署成员",
             )
             yield Problem(("services", name, "placement"), message, fix)
 
@@ -82,7 +83,7 @@ KIND = ServiceKindSpec(
     ),
     drilled=True,
     shape=_build_failure_model,
-    down=Text("it has lost its quorum", "成员不足多数"),
+    down=Text("etcd has lost its quorum", "成员不足多数"),
     reviews=(
         warning_rule(
             "T344",

@@ -32,12 +32,13 @@ def _find_webhook_problems(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.services.items():
         if service.kind == "monitoring" and not service.webhook:
             message = Text(
-                "it has no webhook, so its alerts are not delivered", "未设置 webhook，其告警不会发送给任何人"
+                "this monitoring service has no webhook, so its alerts are not delivered",
+                "未设置 webhook，其告警不会发送给任何人",
             )
             yield Problem(("services", name), message, Text("add webhook: URL", "请添加 webhook: URL"))
         elif service.kind != "monitoring" and service.webhook:
             message = Text(f"a service of kind {service.kind} sends no alerts", f"{service.kind} 类型的服务不发送告警")
-            fix = Text("move it to a service of kind monitoring", "请移到 monitoring 类型的服务下")
+            fix = Text("move the webhook to a service of kind monitoring", "请移到 monitoring 类型的服务下")
             yield Problem(("services", name, "webhook"), message, fix)
 
 

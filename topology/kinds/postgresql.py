@@ -28,10 +28,10 @@ def _find_sync_without_standby(cloud: Cloud) -> Iterator[Problem]:
         cities = Counter(site.city for site in database_sites if site.role is SiteRole.ACTIVE)
         if service.sync == "city" and max(cities.values(), default=0) < 2:
             message = Text(
-                "sync: city needs replicas at two active sites in the same city, but it has fewer",
+                "sync: city needs replicas at two active sites in the same city, but this database has fewer",
                 "sync: city 要求同城第二个生产中心也有副本，但没有",
             )
-            fix = Text("place it at two active sites in one city", "请部署到同城的两个生产中心")
+            fix = Text("place the database at two active sites in one city", "请部署到同城的两个生产中心")
             yield Problem(("services", name, "sync"), message, fix)
 
 
@@ -43,7 +43,9 @@ def _find_databases_without_active_site(context: ReviewContext) -> Iterator[Prob
                 "该数据库在生产中心没有服务器，无法产生主库",
             )
             yield Problem(
-                ("services", name, "placement"), message, Text("place it at an active site", "请部署到生产中心")
+                ("services", name, "placement"),
+                message,
+                Text("place the database at an active site", "请部署到生产中心"),
             )
 
 
@@ -72,7 +74,7 @@ def _find_strict_without_sync(context: ReviewContext) -> Iterator[Problem]:
     for name, _, waits in _list_strict_databases(context):
         if not waits:
             message = Text(
-                "its tier is strict, but its commits do not wait for a synchronous standby",
+                "the database's tier is strict, but its commits do not wait for a synchronous standby",
                 "其等级为严格同步，但提交并不等待第二份副本",
             )
             fix = Text("set sync: city, or remove strict from the tier", "请写 sync: city，或去掉等级中的 strict")
@@ -83,7 +85,7 @@ def _find_strict_without_spare(context: ReviewContext) -> Iterator[Problem]:
     for name, copies, waits in _list_strict_databases(context):
         if waits and copies < MIN_STRICT_REPLICAS:
             message = Text(
-                f"its tier is strict, so with only {copies} replicas the loss of one site stops all writes",
+                f"the database's tier is strict, so with only {copies} replicas the loss of one site stops all writes",
                 f"其等级为严格同步，仅有 {copies} 份副本时，失去一个中心即停止全部写入",
             )
             fix = Text("place a third replica at the DR site", "请在灾备中心放置第三份副本")
@@ -121,17 +123,19 @@ def _find_cluster_name_conflicts(context: ReviewContext) -> Iterator[Problem]:
                     f"this name is already used by the DR cluster of {name}",
                     f"{name} 在灾备中心的集群已使用该名称",
                 )
-                yield Problem(("services", other), message, Text("rename one of the two", "请将其中之一改名"))
+                yield Problem(("services", other), message, Text("rename one of the two services", "请将其中之一改名"))
 
 
 def _find_multiple_dr_sites(context: ReviewContext) -> Iterator[Problem]:
     for name, sites in _list_dr_sites(context):
         if len(sites) > 1:
             message = Text(
-                f"it has replicas at the DR sites {' and '.join(sites)}, but failover plans support only one DR site",
+                f"{name} has replicas at the DR sites {' and '.join(sites)}, but failover plans support only one",
                 f"它在灾备中心 {'、'.join(sites)} 均有副本，而切换计划只支持其中一个",
             )
-            fix = Text(f"place it at one DR site: remove {sites[-1]}", f"请只部署在一个灾备中心：去掉 {sites[-1]}")
+            fix = Text(
+                f"place the database at one DR site: remove {sites[-1]}", f"请只部署在一个灾备中心：去掉 {sites[-1]}"
+            )
             yield Problem(("services", name, "placement", sites[-1]), message, fix)
 
 
@@ -163,7 +167,10 @@ def _find_release_mismatches(context: ReviewContext) -> Iterator[Problem]:
     for user, store in stores:
         own, other = cloud.release_of(user), cloud.release_of(store)
         if own != other:
-            message = Text(f"it runs {own}, and {store} runs {other}", f"它运行 {own}，而 {store} 运行 {other}")
+            message = Text(
+                f"{user} runs {own}, but its backup store {store} runs {other}",
+                f"它运行 {own}，而 {store} 运行 {other}",
+            )
             fix = Text(f"name an object store on {own} in `uses`", f"请在 `uses` 中指定运行 {own} 的对象存储")
             yield Problem(("services", user), message, fix)
 

@@ -61,12 +61,14 @@ def describe_invisible(character: str) -> tuple[Text, Text]:
     """Return the message and the fix for an invisible character."""
     name = f"U+{ord(character):04X}"
     what = Text(f"invisible character {name}", f"字符 {name} 不可见")
-    return what, Text("delete it; a value must be one line of visible characters", "请删除；值须为单行可见文本")
+    return what, Text(
+        "delete the character; a value must be one line of visible characters", "请删除；值须为单行可见文本"
+    )
 
 
 def _describe_wrong_encoding(content: bytes) -> tuple[Text, Text]:
     """Return the message and the fix for content that is not UTF-8, naming GBK if it looks like that."""
-    fix = Text("save it as UTF-8 in your editor", "请在编辑器中另存为 UTF-8")
+    fix = Text("save the file as UTF-8 in your editor", "请在编辑器中另存为 UTF-8")
     try:
         chinese = _CHINESE.search(content.decode("gb18030"))
     except UnicodeDecodeError:

@@ -1,4 +1,4 @@
-"""Detects input that is not exactly one topology: several clouds in a folder, or a fragment of a cloud."""
+"""Detects input that is not exactly one topology: several clouds in a folder, or only part of a topology."""
 
 from __future__ import annotations
 
@@ -35,12 +35,15 @@ def find_extra_clouds(documents: Sequence[YamlDocument]) -> Iterator[Finding]:
 
 
 def is_fragment(data: Collection[str]) -> bool:
-    """Return whether the top-level keys are all valid sections but include none of the required ones."""
+    """Return whether the input looks like only one part of a multi-file topology, such as a `departments` file.
+
+    Such a part has only valid top-level keys, but none of the required ones (`cloud`, `sites`, `zones`).
+    """
     return bool(data) and not REQUIRED_SECTIONS & set(data) and set(data) <= set(Cloud.model_fields)
 
 
 def fragment_finding(path: Path, data: Collection[str]) -> Finding:
-    """Return the finding for a topology fragment, naming the enclosing topology folder if one is found."""
+    """Return the error for input that is only part of a topology, suggesting the enclosing folder if one is found."""
     sections = ", ".join(data)
     message = Text(
         f"this is only part of a topology: it has {sections} but lacks {', '.join(sorted(REQUIRED_SECTIONS))}",
@@ -50,12 +53,12 @@ def fragment_finding(path: Path, data: Collection[str]) -> Finding:
         (folder for folder in islice(path.absolute().parents, MAX_PARENT_FOLDERS) if _has_cloud(folder)), None
     )
     where = f": {printable_path(topology_folder)}" if topology_folder else ""
-    fix = Text(f"pass the folder that it belongs to{where}", f"请指定其所属的文件夹{where}")
+    fix = Text(f"pass the topology folder that this file belongs to{where}", f"请指定其所属的文件夹{where}")
     return FRAGMENT.make_finding(Place(printable_path(path), 1, 1), (), message, fix)
 
 
 def suggest_folder(path: Path, data: Collection[str], findings: Sequence[Finding]) -> list[Finding]:
-    """Replace errors about a missing section with a hint to pass the folder, if a nearby file has that section."""
+    """Replace undefined-name errors with a hint to pass the whole folder, if a nearby file has the missing section."""
     away = {reference.rule.id: reference.to for reference in REFERENCES if reference.to not in data}
     missing = [finding for finding in findings if finding.id in away]
     if not missing or not path.is_file():

@@ -15,7 +15,7 @@ IMAGE = "debian-12.yaml"
 
 
 def write_template(directory: Path, name: str | None = None) -> list[Path]:
-    """Write `<name>.yaml` and the image recipe it names into `directory`; return the files written.
+    """Write a starter topology, `<name>.yaml`, and its image build recipe into `directory`; return the new files.
 
     Without a name, the cloud is named after the folder. A recipe that is already there is kept.
 

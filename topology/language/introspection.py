@@ -23,7 +23,10 @@ def object_at(path: Path) -> type[Strict] | None:
 
 
 def empty_value_at(path: Path) -> dict[str, Any] | list[Any] | None:
-    """Return the value of a key with nothing under it: an empty section if the key is optional, else None."""
+    """Return the value to use for a YAML key with nothing under it: `{}` or `[]` if it is an optional section.
+
+    For any other key the result is None.
+    """
     owner = object_at(path[:-1])
     info = owner.model_fields.get(str(path[-1])) if owner else None
     if info is None or info.is_required():

@@ -26,7 +26,10 @@ def merge_documents(name: str, documents: Sequence[YamlDocument]) -> tuple[dict[
 
 
 class _DocumentMerger:
-    """Merges documents. It copies a section before extending it, so a value shared by a YAML alias never changes."""
+    """Merges the YAML files of a topology folder into one mapping.
+
+    A section is copied before it is extended, so a value shared through a YAML alias never changes.
+    """
 
     def __init__(self) -> None:
         self.root: dict[str, Any] = {}
@@ -34,7 +37,7 @@ class _DocumentMerger:
         self.copied: set[str] = set()
 
     def add(self, document: YamlDocument) -> list[Finding]:
-        """Merge one file and return the findings for keys that were already defined."""
+        """Merge one YAML file into the topology; return an error for each key that an earlier file already defined."""
         self.marks.update(document.marks)
         top = self.marks[id(self.root)]
         findings: list[Finding] = []

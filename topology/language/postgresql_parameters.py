@@ -10,7 +10,7 @@ from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud, Service
 
 RESERVED_CONNECTIONS = 10
-"""Added to `connections` for Patroni, pg_rewind, backups and monitoring."""
+"""Connections allowed in addition to a service's `connections`, for Patroni, pg_rewind, backups and monitoring."""
 MIN_POOLER_CLIENTS = 2000
 DATABASE_KEYS = ("connections", "parameters", "pooler")
 CLUSTER_WIDE = {"max_locks_per_transaction": 32, "max_prepared_transactions": 0, "max_worker_processes": 2}
@@ -33,7 +33,9 @@ TUNABLE = re.compile(
     re.VERBOSE,
 )
 CHOICES = {"shared_preload_libraries": ("pg_stat_statements",), "huge_pages": ("try", "off")}
-_REMOVE = Text("remove it; docs/replication.md lists what can be set", "请删除；可设置的参数见 docs/replication.md")
+_REMOVE = Text(
+    "remove the parameter; docs/replication.md lists what can be set", "请删除；可设置的参数见 docs/replication.md"
+)
 _REASONS = (
     ("max_connections", Text("it follows from `connections`", "它由 `connections` 决定")),
     (
@@ -61,7 +63,7 @@ _UNKNOWN = Text("it is not a known tuning parameter", "它不是已知的调优�
 
 
 def count_pooler_clients(service: Service) -> int:
-    """Return how many clients the pooler of a database accepts; 0 without one."""
+    """Return how many client connections a database's PgBouncer accepts; 0 if the database has no pooler."""
     return 0 if service.pooler == "none" else max(MIN_POOLER_CLIENTS, 10 * service.connections)
 
 
@@ -79,7 +81,7 @@ def _find_misplaced_keys(cloud: Cloud) -> Iterator[Problem]:
                     f"{key} has no effect on a service of kind {service.kind}",
                     f"{key} 对 {service.kind} 类型的服务无效",
                 )
-                fix = Text("move it to a service of kind postgresql", "请移到 postgresql 类型的服务下")
+                fix = Text("move this key to a service of kind postgresql", "请移到 postgresql 类型的服务下")
                 yield Problem(("services", name, key), message, fix)
 
 

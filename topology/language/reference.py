@@ -39,7 +39,7 @@ RULE_TABLE_HEADER = "| id 编号 | severity 级别 | reason 理由 |\n| --- | --
 
 
 def render_reference() -> str:
-    """Return the whole page, ending in a newline."""
+    """Return the Markdown reference page of the topology language, ending in a newline."""
     parts = [TITLE, INTRO, "## Objects 对象"]
     for name, (kind, places) in _collect_object_types().items():
         parts.append("\n".join(_render_object(name, kind, places)))
@@ -113,7 +113,7 @@ def _format_scalar_type(kind: Any, schema: dict[str, Any]) -> str:
 
 
 def _item_schema(schema: dict[str, Any]) -> dict[str, Any]:
-    """Return the schema of the items of a list or mapping."""
+    """Given the JSON Schema of a list or mapping, return the JSON Schema that describes each of its values."""
     items = [schema["items"]] if "items" in schema else schema.get("prefixItems")
     patterns = schema.get("patternProperties") or {"": schema.get("additionalProperties")}
     found: dict[str, Any] = next(iter(items or patterns.values()))

@@ -37,14 +37,16 @@ class _Blob(NamedTuple):
 def checkout_revision(path: Path, revision: str) -> Iterator[Path]:
     """Yield a temporary copy of the topology and its companion files, as of the merge base of HEAD and `revision`.
 
-    Raises NotThere if the topology does not exist there, InputInvalid if it cannot be read or is too large.
+    Raises NotThere if the topology did not exist then, InputInvalid if it cannot be read or is too large.
     """
     folder = path if path.is_dir() else path.parent
     commit = _find_merge_base(folder, revision)
     wanted = ["."] if path.is_dir() else [path.name, ledger_path(path).name, *sorted(EXCLUDED_FOLDERS)]
     blobs = _list_blobs(folder, commit, wanted)
     if not any(path.is_dir() or blob.name == path.name for blob in blobs):
-        raise NotThere(Text(f"it did not exist at {revision}", f"在 {revision} 时尚不存在"), where=str(path), fix=_FIX)
+        raise NotThere(
+            Text(f"the topology did not exist at {revision}", f"在 {revision} 时尚不存在"), where=str(path), fix=_FIX
+        )
     if len(blobs) > MAX_FILES or sum(blob.size for blob in blobs) > MAX_TOTAL_BYTES:
         what = Text(f"the topology's files at {revision} are too large", f"{revision} 时的内容过大")
         raise InputInvalid(what, code="topology-too-large", where=str(path), fix=_FIX)

@@ -15,7 +15,7 @@ MAX_ROUNDS = 4
 
 
 def salvage_cloud(data: dict[str, Any], invalid: Iterable[Path]) -> Cloud | None:
-    """Return the cloud without the entries that contain the `invalid` paths, or None if nothing valid remains."""
+    """Return the cloud without its invalid entries, so that the rest can be checked; None if that is invalid too."""
     rest = copy.deepcopy(data)
     for _ in range(MAX_ROUNDS):
         _drop_entries(rest, invalid)
@@ -27,7 +27,10 @@ def salvage_cloud(data: dict[str, Any], invalid: Iterable[Path]) -> Cloud | None
 
 
 def _drop_entries(data: dict[str, Any], invalid: Iterable[Path]) -> None:
-    """Remove the smallest named entry that contains each path, last first so that list indexes stay valid."""
+    """Remove from the topology data the entry, such as a site or an application, that contains each invalid path.
+
+    Entries are removed last first, so that list indexes stay valid.
+    """
     entries = {_enclosing_entry(path) for path in invalid}
     for entry in sorted(entries, key=lambda path: [str(part).rjust(12) for part in path], reverse=True):
         _remove(data, entry)

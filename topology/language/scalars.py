@@ -34,7 +34,7 @@ ScalarValue = str | int | float | bool | None
 
 
 class ResolvedScalar(NamedTuple):
-    """A scalar's type and value. `ambiguity` says how another YAML parser would interpret it."""
+    """The type and value of an unquoted YAML scalar. `ambiguity` is set if other YAML parsers read it differently."""
 
     kind: str
     value: ScalarValue

@@ -20,7 +20,7 @@ SCHEMA_ID = "urn:govcloud:topology:1"
 
 
 def json_schema() -> dict[str, Any]:
-    """Return the schema (draft 2020-12) with types, patterns, limits, defaults and descriptions.
+    """Return the topology's JSON Schema (draft 2020-12), with types, patterns, limits, defaults and descriptions.
 
     It cannot express the semantic checks: references between sections, overlapping ranges and address capacity.
     """
@@ -65,7 +65,7 @@ def _add_descriptions(part: dict[str, Any], name: str, fields: dict[str, FieldIn
 
 
 def _forbid_invalid_keys(part: Any) -> None:
-    """Forbid mapping keys that are not valid names, as the loader does."""
+    """Modify a JSON Schema so that it rejects mapping keys that are not valid names, as the topology loader does."""
     if isinstance(part, dict):
         if "patternProperties" in part:
             part["additionalProperties"] = False

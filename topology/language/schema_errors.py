@@ -41,7 +41,7 @@ class FieldError:
 
     @property
     def name(self) -> str:
-        """Return the last part of the path."""
+        """The last part of the error's topology path, usually the name of the invalid key."""
         return str(self.path[-1]) if self.path else ""
 
 
@@ -57,7 +57,7 @@ class SchemaErrorSpec:
 
 
 def parse_cloud(data: dict[str, Any], places: Places) -> ParsedCloud:
-    """Validate plain data against the model and return the cloud or the findings."""
+    """Validate parsed YAML against the pydantic topology model; return the cloud, or findings for the errors."""
     try:
         cloud = Cloud.model_validate(data)
     except ValidationError as error:
@@ -122,7 +122,7 @@ def _pattern_fix(error: FieldError) -> Text:
             "a name starts with a-z, continues with a-z, 0-9 and -, and has at most 31 characters",
             "名称以 a-z 开头，后接 a-z、0-9 和 -，最长 31 个字符",
         )
-    return Text(f"it must match {error.context['pattern']}", f"须匹配 {error.context['pattern']}")
+    return Text(f"the value must match {error.context['pattern']}", f"须匹配 {error.context['pattern']}")
 
 
 def _map_fix(error: FieldError) -> Text:
@@ -156,7 +156,7 @@ _LENGTHS = Text(
     "A list or mapping must have a number of entries that its key allows.", "列表或映射的条目数须在允许范围内。"
 )
 _TITLES = Text("A title has 1 to 200 characters.", "标题为 1 至 200 个字符。")
-_QUOTES = ("write it without quotes, as a plain number", "请不加引号，直接写数字")
+_QUOTES = ("write the value without quotes, as a plain number", "请不加引号，直接写数字")
 
 SCHEMA_ERROR_SPECS = (
     _error_spec(
@@ -303,7 +303,7 @@ SCHEMA_ERROR_SPECS = (
         "T121",
         Text("A date must have the form YYYY-MM-DD.", "日期的格式须为 YYYY-MM-DD。"),
         _expected_message("a date", "日期"),
-        _fixed_text('write it in quotes, such as "2027-06-30"', '请加引号书写，如 "2027-06-30"'),
+        _fixed_text('write the date in quotes, such as "2027-06-30"', '请加引号书写，如 "2027-06-30"'),
     ),
     _error_spec(
         "value_error",
@@ -319,7 +319,7 @@ SCHEMA_ERROR_SPECS = (
         "control",
         INVISIBLE_CHARACTER,
         _fixed_text("the text contains an invisible character", "含有不可见字符"),
-        _fixed_text("delete it", "请删除"),
+        _fixed_text("delete the invisible character", "请删除"),
     ),
 )
 SPEC_BY_ERROR_TYPE = {row.type: row for row in SCHEMA_ERROR_SPECS}

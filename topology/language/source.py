@@ -66,7 +66,7 @@ def find_symlinked_folders(path: Path) -> list[Path]:
 
 
 def hash_sources(files: Sequence[TopologyFile], root: Path) -> str:
-    """Return the SHA-256 of names (relative to `root`) and contents, in hexadecimal."""
+    """Return the hexadecimal SHA-256 of a topology's file names (relative to `root`) and file contents."""
     total = hashlib.sha256()
     for file in files:
         name = os.path.relpath(file.path, root).encode("utf-8", "surrogateescape")
@@ -108,7 +108,7 @@ def _walk(folder: Path) -> Iterator[Path]:
 
 
 def _walk_folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
-    """Yield each folder of a topology with the names of its folders and files."""
+    """Walk a topology folder like `os.walk`, skipping hidden folders and `images`."""
 
     def stop(error: OSError) -> None:
         raise _unreadable_error(Path(error.filename or folder), error) from error

@@ -26,7 +26,7 @@ def find_closest(word: object, known: Iterable[str]) -> str | None:
 
 @lru_cache(maxsize=16)
 def _sort_both_ways(words: tuple[str, ...]) -> tuple[list[str], list[str]]:
-    """Return the words sorted, and the reversed words sorted."""
+    """Return two sorted lists for finding similar words: the words as written, and the words spelt backwards."""
     return sorted(words), sorted(word[::-1] for word in words)
 
 
@@ -42,7 +42,7 @@ def suggest_value(word: object, known: Iterable[str]) -> Text:
     if close:
         return Text(f"did you mean {close}?", f"是否应为 {close}？")
     if not words:
-        return Text("none is defined yet", "尚未定义任何一个")
+        return Text("no name of this kind is defined yet", "尚未定义任何一个")
     listed = ", ".join(words[:12]) + (", ..." if len(words) > 12 else "")
     return Text(f"valid values: {listed}", f"此处可用：{listed}")
 

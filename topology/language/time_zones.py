@@ -25,7 +25,7 @@ def add_time_zone(cloud: Cloud, calendar: str) -> str:
 
 
 def drill_calendars(cloud: Cloud) -> dict[str, str]:
-    """Return the calendar expression of each scheduled drill."""
+    """Return each scheduled drill's systemd calendar expression, with the cloud's time zone added, by drill name."""
     return {name: add_time_zone(cloud, drill.schedule) for name, drill in cloud.drills.items() if drill.schedule}
 
 

@@ -15,7 +15,10 @@ _MERGED = re.compile(r"([A-Za-z][\w-]*)\s*([:：])\s*(\S.*)")
 
 
 class YamlTypo(NamedTuple):
-    """A common YAML typo. The first group of `pattern` locates it; with `here`, only the error's line is searched."""
+    """A common YAML typo, with its message and fix. The first group of `pattern` matches the wrong character.
+
+    With `here`, only the line of the syntax error is searched, not the lines before it.
+    """
 
     pattern: re.Pattern[str]
     message: Text
@@ -72,6 +75,6 @@ def find_typo(text: str, line: int, column: int) -> tuple[int, int, YamlTypo] | 
 
 
 def split_merged_key(key: str) -> tuple[str, str, YamlTypo] | None:
-    """Split a flow mapping key that swallowed its value, as in `{role:active}`, into (key, value, typo)."""
+    """Split text such as `role:active`, which YAML read as one key, into (key, value, the typo that caused it)."""
     found = _MERGED.fullmatch(key)
     return (found[1], found[3], FULL_WIDTH_COLON if found[2] == "：" else MISSING_SPACE) if found else None

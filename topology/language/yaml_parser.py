@@ -99,7 +99,7 @@ class _DocumentBuilder:
         }
 
     def handle_event(self, event: yaml.Event) -> None:
-        """Process one parser event."""
+        """Add one YAML parser event, such as a scalar or the start of a mapping, to the document being built."""
         handler = self.handlers.get(type(event))
         if handler:
             handler(event)
@@ -112,7 +112,7 @@ class _DocumentBuilder:
             fix = Text("`govcloud init` creates a starter topology", "`govcloud init` 可生成一个起始拓扑")
             self._stop(text_rules.EMPTY, start, what, fix)
         if not isinstance(self.root, dict):
-            what = Text("the top level is not a mapping", "顶层不是映射")
+            what = Text("the top level is not a mapping of sections (`key: value` lines)", "顶层不是映射")
             fix = Text(
                 "start with `cloud: NAME`, then `sites:`, `zones:` and so on",
                 "请以 `cloud: 名称` 开头，再写 `sites:`、`zones:` 等",
@@ -120,7 +120,7 @@ class _DocumentBuilder:
             self._stop(text_rules.NOT_MAPPING, start, what, fix)
 
     def record_syntax_error(self, error: yaml.YAMLError, text: str) -> None:
-        """Record a syntax error: the common typo in `text` that caused it, or else the parser's own message."""
+        """Record a YAML syntax error, with the common typo that caused it or else the parser's own message."""
         mark = getattr(error, "problem_mark", None)
         place = _to_place(self.file, mark) if mark else Place(self.file, 1, 1)
         typo = typos.find_typo(text, place.line, place.column)
@@ -138,13 +138,13 @@ class _DocumentBuilder:
         self.findings.append(text_rules.SYNTAX.make_finding(place, (), what, fix))
 
     def build_document(self, *, whole: bool) -> YamlDocument:
-        """Return the result. Its data is empty if parsing stopped early."""
+        """Return the parsed YAML document with its findings. Its data is empty if parsing stopped early."""
         return YamlDocument(self.file, self.root if whole else {}, self.marks, tuple(self.findings), whole)
 
     def _document(self, event: yaml.DocumentStartEvent) -> None:
         self.documents += 1
         if self.documents > 1:
-            what = Text("a second document begins here", "此处开始了第二份文档")
+            what = Text("a second document begins here; a topology file holds only one", "此处开始了第二份文档")
             fix = Text("remove `---`, or use a folder of files", "请删除 `---`，或改用含多个文件的文件夹")
             self._stop(text_rules.MULTIPLE_DOCUMENTS, _to_place(self.file, event.start_mark), what, fix)
 
@@ -185,7 +185,7 @@ class _DocumentBuilder:
                 place,
                 what,
                 Text(
-                    "define the anchor with & earlier in the file, or write the value out",
+                    "define the anchor with & earlier in the file, or replace the alias with the value itself",
                     "请先用 & 设置锚点，或直接写出该值",
                 ),
             )
@@ -193,7 +193,9 @@ class _DocumentBuilder:
             what = Text(
                 f"the alias *{event.anchor} is inside the value it refers to", f"*{event.anchor} 位于其自身引用的值之内"
             )
-            self._stop(text_rules.RECURSIVE, place, what, Text("write the value out", "请直接写出该值"))
+            self._stop(
+                text_rules.RECURSIVE, place, what, Text("replace the alias with the value itself", "请直接写出该值")
+            )
         self._put(known[0], place, known[1])
 
     def _scalar(self, event: yaml.ScalarEvent) -> None:
@@ -235,7 +237,12 @@ class _DocumentBuilder:
         merges = text == "<<" and self._expects_key()
         if merges:
             what = Text("merge keys (<<) are not supported", "不支持合并键（<<）")
-            self._add(text_rules.MERGE, place, what, Text("write the keys out", "请把各键直接写出"))
+            self._add(
+                text_rules.MERGE,
+                place,
+                what,
+                Text("replace << with the keys and values that it would merge", "请把各键直接写出"),
+            )
         elif ambiguity:
             self._add(text_rules.AMBIGUOUS_SCALAR, place, *_describe_ambiguity(text, ambiguity))
         return value
@@ -282,7 +289,7 @@ class _DocumentBuilder:
         frame = self.stack[-1]
         frame.size += size
         if frame.size > MAX_VALUES:
-            what = Text(f"more than {MAX_VALUES:,} values", f"值多于 {MAX_VALUES:,} 个")
+            what = Text(f"the file has more than {MAX_VALUES:,} values", f"值多于 {MAX_VALUES:,} 个")
             self._stop(
                 text_rules.TOO_MANY,
                 place,
@@ -323,7 +330,10 @@ class _DocumentBuilder:
         frame.node[key] = value  # type: ignore[call-overload]  # frames with keys are mappings
 
     def _resolve_empty_entry(self, frame: _Frame, key: str, place: Place) -> tuple[str, Any]:
-        """Resolve an entry without a value: either a `key:value` typo or an empty optional section."""
+        """Return the key and value for a YAML entry that has no value.
+
+        Such an entry is either a `key:value` typo (no space after the colon) or an empty optional section.
+        """
         merged = typos.split_merged_key(key)
         if merged:
             frame.key, text, typo = merged
@@ -363,7 +373,7 @@ def duplicate_key_finding(path: Path, second: Place, first: Place) -> Finding:
         f"duplicate key {format_value(key)}, first defined at {first}",
         f"键 {format_value(key)} 重复；首次出现于 {first}",
     )
-    fix = Text("keep one of the two", "请保留其中一个")
+    fix = Text("keep one of the two definitions", "请保留其中一个")
     return text_rules.DUPLICATE.make_finding(second, path, what, fix)
 
 

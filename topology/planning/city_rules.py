@@ -89,7 +89,10 @@ AWAIT_LEASE = StepRule(
 
 
 def expect_etcd_forced(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
-    """Return the state in which the surviving site is etcd's only member and the lost primary still has the lease."""
+    """Return the state expected after etcd is restarted with the surviving site as its only member.
+
+    The lost primary still holds the leader lease at that point.
+    """
     alone = replace(state, quorum=Tristate.YES, forced=context.to)
     for site in context.lost:
         alone = alone.with_member(site, EtcdMemberState.OLD)

@@ -16,7 +16,7 @@ class Tristate(StrEnum):
 
 
 class NodeRole(StrEnum):
-    """The role of a database node. A `standby-leader` leads a Patroni standby cluster, which replicates the other."""
+    """The Patroni role of a database node. A `standby-leader` leads a standby cluster and replicates from a primary."""
 
     PRIMARY = "primary"
     STANDBY = "standby"
@@ -108,7 +108,7 @@ class ClusterState:
     prepared: str = NO_SITE
 
     def following(self, side: ClusterSide) -> Tristate:
-        """Return whether a cluster replicates from the other. Normally only the DR cluster does."""
+        """Return whether the given Patroni cluster (main or DR) replicates from the other. Normally only DR does."""
         return (self.follows or {ClusterSide.CITY: Tristate.NO, ClusterSide.DR: Tristate.YES})[side]
 
     def member(self, site: str) -> EtcdMemberState:
@@ -116,26 +116,26 @@ class ClusterState:
         return (self.members or {}).get(site, EtcdMemberState.IN)
 
     def with_site(self, name: str, **changes: Tristate) -> ClusterState:
-        """Return a copy with changed observations of one site."""
+        """Return a copy of the state in which one site's `reached`, `fenced` or `off` value is changed."""
         return replace(self, sites={**self.sites, name: replace(self.sites[name], **changes)})
 
     def with_nodes(self, roles: Mapping[str, NodeRole], streaming: Tristate = Tristate.YES) -> ClusterState:
-        """Return a copy in which the given nodes have the given roles."""
+        """Return a copy of the state in which the database nodes at the given sites have the given roles."""
         return replace(
             self, nodes={**self.nodes, **{site: ObservedNode(role, streaming) for site, role in roles.items()}}
         )
 
     def with_complete(self, *sites: str) -> ClusterState:
-        """Return a copy in which the given sites have replayed the other cluster's last WAL record."""
+        """Return a copy of the state in which the given sites have replayed the other cluster's last WAL record."""
         nodes = {site: replace(self.nodes[site], complete=Tristate.YES) for site in sites}
         return replace(self, nodes={**self.nodes, **nodes})
 
     def with_follows(self, side: ClusterSide, value: Tristate) -> ClusterState:
-        """Return a copy that changes whether one cluster replicates from the other."""
+        """Return a copy of the state with a new value for whether a Patroni cluster replicates from the other."""
         return replace(self, follows={**{s: self.following(s) for s in ClusterSide}, side: value})
 
     def with_member(self, site: str, member: EtcdMemberState) -> ClusterState:
-        """Return a copy with a changed state of one site's etcd member."""
+        """Return a copy of the cluster state in which one site's etcd member has the given state."""
         return replace(self, members={**{s: self.member(s) for s in self.sites}, site: member})
 
 
@@ -148,7 +148,7 @@ def tristate_all(answers: Iterable[Tristate]) -> Tristate:
 
 
 def to_tristate(fact: bool | None) -> Tristate:  # noqa: FBT001 - the boolean is the value to convert, not a flag
-    """Convert an optional boolean to a Tristate; None becomes unknown."""
+    """Convert True, False or None to Tristate.YES, NO or UNKNOWN."""
     return Tristate.UNKNOWN if fact is None else Tristate.YES if fact else Tristate.NO
 
 

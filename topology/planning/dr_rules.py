@@ -1,4 +1,4 @@
-"""Plans that move a service between the city and the DR site."""
+"""Plans that move a database's primary between the city (the two same-city active sites) and the DR site."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ from topology.planning.shared_rules import (
 from topology.planning.steps import PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
 FAILBACK_UNDER_WAY = predicates.any_of(predicates.city_follows, predicates.dr_follows)
-"""Holds once a failback has restarted the city as a standby, or got further. Earlier steps must not be repeated."""
+"""True once a failback has restarted the active sites as standbys; its earlier steps must then not be repeated."""
 
 
 def expect_dr_promoted(state: ClusterState, _context: PlanContext, _target: str) -> ClusterState:
-    """Return the state after the DR cluster is promoted. The city's timeline may have diverged from it."""
+    """Return the state expected after the DR cluster is promoted. The old primary's timeline may have diverged."""
     alone = state.with_follows(ClusterSide.DR, Tristate.NO).with_nodes({state.dr: NodeRole.PRIMARY})
     return replace(alone, writes=Tristate.UNKNOWN, forked=Tristate.UNKNOWN, saved=Tristate.UNKNOWN)
 
@@ -140,7 +140,7 @@ REBUILD_CITY = StepRule(
 
 
 def expect_city_attached(state: ClusterState, _context: PlanContext, _target: str) -> ClusterState:
-    """Return the state in which the city cluster runs as a standby of the DR primary."""
+    """Return the state expected once the active sites' Patroni cluster runs as a standby of the DR primary."""
     back = state
     for site in state.city:
         back = back.with_site(site, off=Tristate.NO)

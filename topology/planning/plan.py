@@ -24,7 +24,7 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
 
 
 def build_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> Plan | PlanRefusal:
-    """Return the remaining steps, or a refusal for the first step whose precondition does not hold.
+    """Return the steps of a failover or recovery plan that are not done yet, or a refusal if a precondition fails.
 
     Every plan keeps these invariants:
     - At most one cluster acknowledges writes.
@@ -48,7 +48,7 @@ def build_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> Pla
 
 
 def find_rule_index(kind: PlanKind, step: PlanStep) -> int:
-    """Return the index of a step's rule among the rules of its plan kind."""
+    """Return a step's position in the ordered list of step rules for this kind of plan, such as a failover."""
     return [rule.id for rule in RULES_BY_PLAN_KIND[kind]].index(step.rule.id)
 
 

@@ -21,7 +21,7 @@ from topology.planning.steps import Condition, PlanContext
 
 @dataclass(frozen=True)
 class AllOf:
-    """A conjunction of conditions. It keeps its parts so that a refusal can name the unmet ones."""
+    """A condition that holds if all its parts hold. The parts are kept so that an error can name the unmet ones."""
 
     conditions: tuple[Condition, ...]
 
@@ -99,7 +99,10 @@ def lease_is_known(state: ClusterState, _context: PlanContext, _target: str) -> 
 
 
 def lease_is_held_by_lost(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
-    """Return whether a lost site holds the lease, or it is free (a surviving site is then already acquiring it)."""
+    """Return whether the leader lease is held by a failed site or by nobody.
+
+    If nobody holds the lease, a surviving site is already acquiring it.
+    """
     if state.holder == UNKNOWN_SITE:
         return Tristate.UNKNOWN
     return to_tristate(state.holder in (*context.lost, NO_SITE))
@@ -119,14 +122,14 @@ def holds_lease(state: ClusterState, context: PlanContext, _target: str) -> Tris
 
 
 def city_has_primary(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
-    """Return whether the city cluster has a primary that holds the lease."""
+    """Return whether one of the two same-city active sites has a primary that holds the leader lease."""
     if state.holder == UNKNOWN_SITE:
         return Tristate.UNKNOWN
     return to_tristate(state.holder != NO_SITE and state.nodes[state.holder].role is NodeRole.PRIMARY)
 
 
 def dr_has_primary(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
-    """Return whether the DR node is a primary and its cluster no longer replicates from the city."""
+    """Return whether the DR node is a primary and its cluster no longer replicates from the active sites."""
     role = state.nodes[state.dr].role
     written = to_tristate(None if role is NodeRole.UNKNOWN else role is NodeRole.PRIMARY)
     return tristate_all((written, tristate_not(state.following(ClusterSide.DR))))
@@ -141,7 +144,7 @@ def city_follows(state: ClusterState, _context: PlanContext, _target: str) -> Tr
 
 
 def city_streams(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
-    """Return whether every node of the city cluster is streaming from the DR primary."""
+    """Return whether every database node at the same-city active sites is streaming from the DR primary."""
     return tristate_all((state.following(ClusterSide.CITY), *(state.nodes[site].streaming for site in state.city)))
 
 
@@ -210,7 +213,7 @@ def no_site_took_over(state: ClusterState, _context: PlanContext, _target: str) 
 
 
 def city_lease_is_authoritative(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
-    """Return whether the city cluster's own leader lease determines the primary."""
+    """Return whether the active sites' leader lease decides the primary: etcd has a quorum and they are no standby."""
     return tristate_all((state.quorum, tristate_not(state.following(ClusterSide.CITY))))
 
 

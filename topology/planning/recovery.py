@@ -41,7 +41,7 @@ class DiagnosisRule:
 
 @dataclass(frozen=True)
 class ServiceDiagnosis:
-    """The diagnosis of one service and its recovery `plan`. Without a plan, `refused` lists the blocked steps.
+    """The diagnosis of one database service, with its recovery `plan` or else the steps that are blocked (`refused`).
 
     `leader` is the site of the primary, or NO_SITE if no primary is known.
     """
@@ -60,7 +60,7 @@ class ServiceDiagnosis:
 
 
 def diagnose_service(state: ClusterState, to: str = "") -> ServiceDiagnosis:
-    """Diagnose a service and choose its recovery plan. `to` is the preferred site of the primary, given a choice."""
+    """Diagnose a database service and choose its recovery plan. `to` is the preferred site for the new primary."""
     found = next(rule for rule in DIAGNOSIS_RULES if rule.holds(state))
     refused: list[PlanRefusal] = []
     for kind, cases in found.candidate_plans:
@@ -85,7 +85,7 @@ def diagnose_service(state: ClusterState, to: str = "") -> ServiceDiagnosis:
 
 
 def choose_planned_move(state: ClusterState, to: str) -> tuple[PlanKind, PlanContext] | None:
-    """Return the kind and context of the planned move of the primary to site `to`, or None if there is no primary."""
+    """Choose the switchover or failback that moves the primary to site `to`; None if there is no primary."""
     if _dr_has_primary(state):
         return PlanKind.FAILBACK, PlanContext(state.city, to)
     if not _city_has_primary(state):
@@ -124,13 +124,13 @@ def _dr_has_primary(state: ClusterState) -> bool:
 
 
 def _is_replication_blocked(state: ClusterState) -> bool:
-    """Return whether replication is blocked because a city database is stopped or the primary's site is fenced."""
+    """Return whether replication is blocked: a database at an active site is stopped, or the primary is fenced."""
     stopped = any(_holds(predicates.is_stopped, state, site) for site in state.city)
     return stopped or state.sites[state.holder].fenced is not Tristate.NO
 
 
 def _lacks_sync_standby(state: ClusterState) -> bool:
-    """Return whether a city site other than the primary's is fenced or is not a synchronous standby."""
+    """Return whether the active site that does not host the primary is fenced or has no synchronous standby."""
     return any(
         state.sites[site].fenced is Tristate.YES or not _holds(predicates.is_sync_standby, state, site)
         for site in _other_city_sites(state, state.holder)
@@ -138,7 +138,7 @@ def _lacks_sync_standby(state: ClusterState) -> bool:
 
 
 def _waits_for_dr(state: ClusterState) -> bool:
-    """Return whether the city's databases restarted and are waiting to learn whether the DR site took over."""
+    """Return whether the active sites' databases restarted and are waiting to learn if the DR site took over."""
     unreachable = all(state.nodes[site].role is NodeRole.UNKNOWN for site in state.city)
     return bool(state.dr) and unreachable and _are_reachable(state, *state.city) and not _are_reachable(state, state.dr)
 

@@ -1,4 +1,4 @@
-"""Step rules that several plans share."""
+"""The definitions of steps that several failover and recovery plans share, such as fencing a site."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def expect_unfenced(state: ClusterState, _context: PlanContext, target: str) -> 
 
 
 def build_route_rule(side: ClusterSide) -> StepRule:
-    """Return the rule that routes DNS and the database proxies to the given cluster."""
+    """Return the plan step that routes DNS and the database proxies to the active sites or to the DR site."""
     return StepRule(
         id=f"route-{side}",
         action=StepAction.ROUTE,
@@ -73,7 +73,10 @@ def expect_prepared(state: ClusterState, context: PlanContext, _target: str) -> 
 
 
 def build_preparation(has_moved: Condition) -> StepRule:
-    """Return the rule that prepares a primary's clean shutdown. It is skipped once `has_moved` holds."""
+    """Return the plan step that prepares a switchover: the standby catches up and the primary writes a checkpoint.
+
+    The step is skipped once `has_moved` shows that the switchover is past this point.
+    """
     return StepRule(
         id="prepare-move",
         action=StepAction.PREPARE_MOVE,

@@ -11,7 +11,7 @@ from topology.planning.cluster_state import ClusterState, Tristate
 
 
 class PlanKind(StrEnum):
-    """The kinds of plan. Each has an ordered list of step rules."""
+    """The kinds of failover and recovery plan. Each kind has an ordered list of step rules."""
 
     SWITCHOVER = "switchover"
     FAILOVER = "failover"
@@ -26,7 +26,7 @@ class PlanKind(StrEnum):
 
 
 class StepAction(StrEnum):
-    """The actions that an executor can perform. Each is idempotent."""
+    """The actions that a step of a failover or recovery plan can perform. Each is idempotent."""
 
     FENCE = "fence"
     UNFENCE = "unfence"
@@ -52,7 +52,7 @@ class StepAction(StrEnum):
 
 
 class UndoPolicy(StrEnum):
-    """How a step is undone: `heal` automatically when the run ends, `person` only by an operator, `none` not at all."""
+    """How a plan step is undone: automatically when the drill ends (`heal`), by an operator (`person`), or never."""
 
     HEAL = "heal"
     PERSON = "person"
@@ -60,7 +60,10 @@ class UndoPolicy(StrEnum):
 
 
 class RequiredApproval(StrEnum):
-    """The approval a step needs: only that to start the plan, or also a second person's because data may be lost."""
+    """The approval that a plan step needs.
+
+    `START`: starting the plan is approval enough. `SECOND_PERSON`: a second person must approve, as data may be lost.
+    """
 
     START = "start"
     SECOND_PERSON = "second-person"
@@ -80,7 +83,9 @@ StateTransition = Callable[[ClusterState, PlanContext, str], ClusterState]
 
 @dataclass(frozen=True)
 class StepRule:
-    """The definition of a plan step: for each target, perform `action` unless `done` holds, provided `guard` holds.
+    """The definition of one step of a failover or recovery plan.
+
+    `action` is performed on each target site, unless `done` shows it is complete. `guard` is its precondition.
 
     `expect` returns the cluster state expected after the step.
     `predicted_s` is the duration, based on measured runs (`reason` gives the sample size if it is small).
@@ -120,7 +125,7 @@ class PlanStep:
 
 @dataclass(frozen=True)
 class Plan:
-    """An ordered list of steps; empty if the cluster is already in the desired state."""
+    """A failover or recovery plan: ordered steps, or none if the cluster is already in the desired state."""
 
     kind: PlanKind
     case: PlanContext

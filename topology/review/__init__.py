@@ -1,1 +1,1 @@
-"""Design review of a valid topology: rules that find risky settings, one module per subject."""
+"""Design review of a valid topology: rules that find risky settings, one module per topic."""

@@ -42,7 +42,9 @@ class Acceptance(NamedTuple):
 def apply_acceptances(
     findings: Sequence[Finding], accepted: Sequence[Accepted], places: Places, today: date, unseen: frozenset[str]
 ) -> tuple[tuple[Finding, ...], tuple[Acceptance, ...]]:
-    """Return the remaining findings and the accepted ones. Expired or unused acceptances become findings.
+    """Split findings into those still reported and the warnings waived under `accepted` in the topology.
+
+    An `accepted` entry that has expired or matches no warning becomes a finding itself.
 
     `unseen` holds the IDs of rules skipped in this run; their acceptances are not reported as unused.
     """
@@ -94,7 +96,7 @@ def _find_invalid_acceptances(
             fix = Text(f"set a date within {MAX_ACCEPTANCE_YEARS} years", f"请填写 {MAX_ACCEPTANCE_YEARS} 年之内的日期")
             yield ACCEPTANCE_EXPIRY.make_finding(places.value((*path, "until")), (*path, "until"), message, fix)
         elif finding and one.until < today:
-            message = Text(f"the acceptance expired on {one.until}", f"接受期限 {one.until} 已过")
+            message = Text(f"this warning's acceptance expired on {one.until}", f"接受期限 {one.until} 已过")
             fix = Text(
                 "fix the finding, or review it again and set a new date", "请解决该问题，或重新评估后填写新的日期"
             )

@@ -26,7 +26,10 @@ _QUOTA_KEY_BY_CAPACITY = {"vcpus": "vcpus", "ram_gb": "ram_gb", "disk_tb": "disk
 
 
 def _find_exceeded_quotas(context: ReviewContext) -> Iterator[Problem]:
-    """Yield each quota that is too small, once. If one server exceeds every quota, report its size instead."""
+    """Yield one problem for each department quota that is too small for the declared servers.
+
+    If a single server is larger than every department's quota, that server's size is reported instead.
+    """
     by_place: defaultdict[tuple[str, str], list[ServerSet]] = defaultdict(list)
     for one in context.server_sets:
         by_place[one.department, one.site].append(one)
@@ -68,7 +71,8 @@ def _report_oversized_server(cloud: Cloud, one: ServerSet, key: str) -> Problem:
     path = (*owner, "volume_gb") if key == "disk_gb" else (*owner, "flavor", key)
     size = _get_server_size(one, key)
     message = Text(
-        f"{size:,} for a single server exceeds every department's quota", f"单台服务器 {size:,} 超过任何部门的配额"
+        f"{key} of {size:,} for a single server exceeds every department's quota",
+        f"单台服务器 {size:,} 超过任何部门的配额",
     )
     return Problem(
         path, message, Text("correct the value or its unit, or raise the quota", "请更正数值或单位，或提高配额")
@@ -77,10 +81,12 @@ def _report_oversized_server(cloud: Cloud, one: ServerSet, key: str) -> Problem:
 
 def _report_exceeded_quota(department: str, site: str, key: str, needed: int, allowed: int) -> Problem:
     message = Text(
-        f"its servers at {site} need {needed:,}, but the quota is {allowed:,}",
+        f"the department's servers at {site} need {needed:,} {key}, but the quota is {allowed:,}",
         f"其服务器在 {site} 需要 {needed:,}，而配额为 {allowed:,}",
     )
-    fix = Text(f"raise it to at least {needed}, or declare fewer resources", f"请提高到 {needed} 或以上，或减少需求")
+    fix = Text(
+        f"raise the quota to at least {needed}, or declare fewer resources", f"请提高到 {needed} 或以上，或减少需求"
+    )
     return Problem(("departments", department, "quota", key), message, fix)
 
 
@@ -99,7 +105,7 @@ def _count_security_group_rules(cloud: Cloud, sets: Iterable[ServerSet]) -> int:
 
 
 def _list_shortfalls(cloud: Cloud, sites: Iterable[str], usage: Mapping[str, int]) -> Iterator[tuple[str, int, int]]:
-    """Yield (key, needed, available) for each `capacity` key of which the sites together have too little."""
+    """Yield (resource, needed, available) wherever the sites' combined vCPUs, memory or disk fall short of `usage`."""
     capacities = [cloud.sites[site].capacity for site in sites]
     for key, unit in _CAPACITY_UNITS.items():
         needed, available = -(-usage[_QUOTA_KEY_BY_CAPACITY[key]] // unit), sum(getattr(one, key) for one in capacities)
@@ -111,14 +117,14 @@ def _find_overcommitted_sites(context: ReviewContext) -> Iterator[Problem]:
     for site, usage in context.demand.items():
         for key, needed, available in _list_shortfalls(context.cloud, (site,), usage):
             message = Text(
-                f"the servers declared at this site need {needed:,}, but its capacity is {available:,}",
+                f"the servers declared at this site need {needed:,} {key}, but its capacity is {available:,}",
                 f"此处声明的内容需要 {needed:,}，而可提供 {available:,}",
             )
             yield Problem(("sites", site, "capacity", key), message, _ADD_CAPACITY_FIX)
 
 
 def _list_overcommitted(context: ReviewContext) -> set[tuple[str, str]]:
-    """Return the (site, capacity key) pairs that are insufficient even without a failure."""
+    """Return (site, resource) wherever a site has too few vCPUs, or too little memory or disk, with nothing failed."""
     return {
         (site, key)
         for site, usage in context.demand.items()
@@ -127,7 +133,7 @@ def _list_overcommitted(context: ReviewContext) -> set[tuple[str, str]]:
 
 
 def _find_shortfall_after_site_loss(context: ReviewContext) -> Iterator[Problem]:
-    """Yield the capacity that the remaining active sites lack to take over the servers of a lost one."""
+    """Yield a problem for each resource that the other active sites lack to run a lost site's servers."""
     usage, full = context.demand, _list_overcommitted(context)
     needed_by_all = sum((usage[site] for site in context.active_sites), Counter[str]())
     for lost in context.active_sites if len(context.active_sites) > 1 else ():
@@ -138,14 +144,14 @@ def _find_shortfall_after_site_loss(context: ReviewContext) -> Iterator[Problem]
             full.add((rest[0], key))
             names = ", ".join(rest)
             message = Text(
-                f"if {lost} is lost, the servers need {needed:,} at {names}, but the capacity is {available:,}",
+                f"if {lost} is lost, the servers need {needed:,} {key} at {names}, but the capacity is {available:,}",
                 f"失去 {lost} 后，{names} 共需承担 {needed:,}，而可提供 {available:,}",
             )
             yield Problem(("sites", rest[0], "capacity", key), message, _ADD_CAPACITY_FIX)
 
 
 def _find_shortfall_after_city_loss(context: ReviewContext) -> Iterator[Problem]:
-    """Yield the capacity that the DR sites lack to run the load of the largest active site if all are lost."""
+    """Yield a problem for each resource that the DR sites lack to run the largest active site's servers."""
     full = _list_overcommitted(context)
     usage = {
         site: sum_resources(one for one in context.server_sets if one.site == site and _needs_dr_capacity(context, one))
@@ -159,7 +165,7 @@ def _find_shortfall_after_city_loss(context: ReviewContext) -> Iterator[Problem]
         if (waiting[0], key) in full:
             continue
         message = Text(
-            f"if the active sites are lost, the servers need {needed:,} here, but the capacity is {available:,}",
+            f"if the active sites are lost, the servers need {needed:,} {key} here, but the capacity is {available:,}",
             f"生产中心全部失效后，此处须启动 {needed:,}，而可提供 {available:,}",
         )
         yield Problem(("sites", waiting[0], "capacity", key), message, _ADD_CAPACITY_FIX)
@@ -190,7 +196,10 @@ def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
-    """Yield subnets with too few addresses. Service servers use the fixed range, and other servers the pool."""
+    """Yield a problem for each subnet size that leaves too few addresses for the declared servers.
+
+    Servers of services use a subnet's few fixed addresses; servers of applications use its allocation pool.
+    """
     address_counts: Counter[tuple[str, str, str, bool]] = Counter()
     for one in context.server_sets:
         address_counts[one.department, one.site, one.zone, one.path[0] == "services"] += one.servers
@@ -256,7 +265,10 @@ def _find_servers_in_edge_zones(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_nearly_private_ranges(context: ReviewContext) -> Iterator[Problem]:
-    """Yield public ranges that resemble private ones. Other public ranges may really be assigned to the cloud."""
+    """Yield a problem for each zone CIDR that looks private but is public, such as 172.32.0.0/12.
+
+    Other public ranges are not reported, because they may really be assigned to the cloud.
+    """
     for name, zone in context.cloud.zones.items():
         if (
             zone.cidr
@@ -265,7 +277,7 @@ def _find_nearly_private_ranges(context: ReviewContext) -> Iterator[Problem]:
             and zone.cidr.network_address.packed[0] in _PARTLY_PRIVATE_OCTETS
         ):
             message = Text(
-                f"{zone.cidr} is a public range: servers here could not reach its real owners",
+                f"{zone.cidr} is a public range: servers in this zone could not reach internet hosts in that range",
                 f"{zone.cidr} 属于互联网地址：此处的服务器将无法访问其真正的持有者",
             )
             fix = Text(f"use a private range: {_PRIVATE}", f"私有地址为 {_PRIVATE}")

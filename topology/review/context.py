@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class TieredWorkload(NamedTuple):
-    """An application or service that has a tier: its path, the tier's name and definition, and its servers' sites."""
+    """An application or service that has a tier, with its topology path, the tier, and the sites of its servers.
+
+    `name` is the name of the tier.
+    """
 
     path: Path
     name: str
@@ -128,7 +131,7 @@ def error_rule(number: str, en: str, zh: str, run: Callable[[ReviewContext], Ite
 
 
 def get_data_capacity_gb(service: Service) -> int:
-    """Return the data capacity of each server of a service in GiB: its volume, or else its root disk."""
+    """Return how many GiB each server of a service has for data: its volume's size, or its root disk's without one."""
     return service.volume_gb or service.flavor.disk_gb
 
 

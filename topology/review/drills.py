@@ -19,7 +19,7 @@ DRILLED_LEVEL = 5
 SATURDAY = 5
 OFFICE_HOURS = range(9, 17)
 _CLIENT_VISIBLE = frozenset({"site", "active-sites", "primary-host", "direct-links"})
-"""The components whose failure clients notice."""
+"""The drill targets whose failure interrupts clients."""
 MIN_WINDOW_S = 120
 """Minimum window in seconds. A timer can fire a minute late, and a run outside its window is refused."""
 
@@ -60,14 +60,16 @@ def _find_self_overlaps(context: ReviewContext) -> Iterator[Problem]:
         if shortest <= timedelta(seconds=window):
             every = duration(int(shortest.total_seconds()))
             message = Text(
-                f"it starts again after {every}, but its window is {duration(window)}",
+                f"this drill starts again after {every}, but its window is {duration(window)}",
                 f"每隔 {every} 开始一次，而允许持续 {duration(window)}",
             )
-            yield Problem(("drills", name, "schedule"), message, Text("schedule it less often", "请降低执行频率"))
+            yield Problem(
+                ("drills", name, "schedule"), message, Text("schedule the drill less often", "请降低执行频率")
+            )
 
 
 def _find_overlapping_drills(context: ReviewContext) -> Iterator[Problem]:
-    """Yield each drill that starts during another drill's window, with the first such time."""
+    """Yield a problem for each drill that starts while another may be running, naming the first such start time."""
     runs: list[tuple[datetime, datetime, str]] = []
     for name, _, schedule in _list_scheduled_drills(context):
         drill = context.cloud.drills[name]
@@ -80,9 +82,12 @@ def _find_overlapping_drills(context: ReviewContext) -> Iterator[Problem]:
             reported.add(name)
             when = format_local_time(context.cloud, start)
             message = Text(
-                f"it starts at {when}, while {other} may still be running", f"{when} 开始时，{other} 可能仍在进行"
+                f"this drill starts at {when}, while {other} may still be running",
+                f"{when} 开始时，{other} 可能仍在进行",
             )
-            yield Problem(("drills", name, "schedule"), message, Text("reschedule one of them", "请调整其中之一的时间"))
+            yield Problem(
+                ("drills", name, "schedule"), message, Text("reschedule one of the two drills", "请调整其中之一的时间")
+            )
         until, other = max((until, other), (end, name))
 
 
@@ -105,10 +110,10 @@ def _find_office_hour_drills(context: ReviewContext) -> Iterator[Problem]:
         if disrupted and busy and drill.level != "tabletop":
             when = format_local_time(context.cloud, busy)
             message = Text(
-                f"it would interrupt services during office hours, at {when}",
+                f"this drill would interrupt services during office hours, at {when}",
                 f"{when} 正值工作时间，演练期间业务会中断",
             )
-            fix = Text("move it to a night or a weekend", "请改到夜间或周末")
+            fix = Text("move the drill to a night or a weekend", "请改到夜间或周末")
             yield Problem(("drills", name, "schedule"), message, fix)
 
 
@@ -150,7 +155,8 @@ def _find_missing_drills(context: ReviewContext) -> Iterator[Problem]:
     levels = [tier.gbt20988 for _, _, tier, _ in context.tiered_workloads]
     if max(levels, default=0) >= DRILLED_LEVEL and not context.cloud.drills:
         message = Text(
-            f"level {max(levels)} is claimed, but no drill is declared", f"声明为 {max(levels)} 级，但没有任何演练"
+            f"GB/T 20988 level {max(levels)} is claimed, but no drill is declared",
+            f"声明为 {max(levels)} 级，但没有任何演练",
         )
         yield Problem(
             ("cloud",), message, Text("add a drill, see `govcloud drill list`", "请添加演练，见 `govcloud drill list`")

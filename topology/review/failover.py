@@ -32,7 +32,7 @@ def _find_fast_without_sync(context: ReviewContext) -> Iterator[Problem]:
         tier = context.tier(service.tier)
         if tier and tier.failover == "fast" and not has_fast_failover(context.cloud, name):
             message = Text(
-                "its tier has `failover: fast`, but without synchronous commits it fails over by the lease",
+                "the tier has `failover: fast`, but without synchronous commits a failover waits for lease expiry",
                 "其等级为 `failover: fast`，但没有同步提交时只能在租约到期后切换",
             )
             fix = Text("set sync: city, or choose another tier", "请设置 sync: city，或选用其他等级")
@@ -46,7 +46,7 @@ def _find_drills_without_agents(context: ReviewContext) -> Iterator[Problem]:
         if drill.scenario == UNATTENDED_SCENARIO and not has_agents:
             message = Text("no database has `failover: fast`", "没有数据库使用 `failover: fast`")
             fix = Text(
-                "set it in a database's tier, or rehearse site-network-loss",
+                "set `failover: fast` in a database's tier, or use the scenario site-network-loss",
                 "请在数据库的等级中设置该项，或改为演练 site-network-loss",
             )
             yield Problem(("drills", name, "scenario"), message, fix)

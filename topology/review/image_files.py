@@ -13,7 +13,7 @@ QCOW2_MAGIC = b"QFI\xfb"
 
 @dataclass(frozen=True)
 class ImageFile:
-    """An inspected image file.
+    """What was found out about an image file on this machine: whether it is readable, where it is, and its format.
 
     `is_readable` is whether it can be opened. `outside` is its resolved path if outside the topology's directory.
     """
@@ -24,7 +24,10 @@ class ImageFile:
 
 
 def inspect_image_files(cloud: Cloud, folder: Path) -> Mapping[str, ImageFile]:
-    """Inspect the file of each image. Images whose directory does not exist on this machine are omitted."""
+    """Check each boot image's file for readability, location and format; return the results by image name.
+
+    Images whose directory does not exist on this machine are omitted.
+    """
     named = {name: image.path_in(folder) for name, image in cloud.images.items()}
     return {name: _inspect_file(path, folder) for name, path in named.items() if path and path.parent.is_dir()}
 

@@ -88,13 +88,17 @@ def _find_cross_zone_rules(context: ReviewContext) -> Iterator[Problem]:
                     f"{zone} 中的服务器接受来自 {opening.source} 的连接",
                 )
                 fix = Text(
-                    f"write source: {zone}, or accept it with a reason", f"请写 source: {zone}，或注明理由予以接受"
+                    f"write source: {zone}, or list this warning under `accepted` with a reason",
+                    f"请写 source: {zone}，或注明理由予以接受",
                 )
                 yield Problem((*path, index, "source"), message, fix)
 
 
 def _find_any_without_floating_ip(context: ReviewContext) -> Iterator[Problem]:
-    """Yield `source: any` rules on servers without floating IPs, where they only admit traffic from other zones."""
+    """Yield a problem for each `source: any` ingress rule on servers that have no floating IP.
+
+    Such a rule admits no internet clients; it only opens the port to all other zones.
+    """
     for name, template in context.cloud.templates.items():
         for index, opening in enumerate(template.openings):
             if opening.source == EVERYONE and not template.floating and opening.port not in _SENSITIVE_PORTS:
@@ -119,7 +123,7 @@ def _find_unreachable_web_ports(context: ReviewContext) -> Iterator[Problem]:
                         f"只有本部门的服务器能访问端口 {opening.port}，用户无法访问",
                     )
                     fix = Text(
-                        f"set source to where its users are: {template.zone}, or any",
+                        f"set source to where the application's users are: {template.zone}, or any",
                         f"请写明用户所在：{template.zone} 或 any",
                     )
                     yield Problem(("templates", name, "openings", index), message, fix)
@@ -160,11 +164,12 @@ def _find_unreachable_dependencies(context: ReviewContext) -> Iterator[Problem]:
         if client_zone != server_zone and not is_allowed and name not in reported:
             reported.add(name)
             message = Text(
-                f"it is in zone {client_zone}, but {other} ({need.kind}) accepts connections only from {server_zone}",
+                f"{name} is in zone {client_zone}, "
+                f"but {other} ({need.kind}) accepts connections only from {server_zone}",
                 f"它位于 {client_zone}，而 {other}（{need.kind}）只接受来自 {server_zone} 的连接",
             )
             fix = Text(
-                f"place both in one zone, or open {other} to {client_zone}",
+                f"place both services in one zone, or open {other} to {client_zone}",
                 f"请放在同一网络区，或让 {other} 对 {client_zone} 开放",
             )
             yield Problem(("services", name, "zone"), message, fix)

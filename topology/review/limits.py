@@ -20,7 +20,9 @@ def _find_no_spare_site(context: ReviewContext) -> Iterator[Problem]:
             f"all {active} active sites must stay in service, so none can be taken out for a drill or for repair",
             f"{active} 个生产中心须始终在用，因此无法为演练或维修停用任何一个",
         )
-        yield Problem(("rules", "min_active_sites"), message, Text(f"set it to {active - 1}", f"请写 {active - 1}"))
+        yield Problem(
+            ("rules", "min_active_sites"), message, Text(f"set min_active_sites to {active - 1}", f"请写 {active - 1}")
+        )
 
 
 def _find_unusual_timeouts(context: ReviewContext) -> Iterator[Problem]:
@@ -38,7 +40,7 @@ def _find_unusual_timeouts(context: ReviewContext) -> Iterator[Problem]:
                         f"{duration(timeout)} 之内无法得知其没有应答",
                     )
                 fix = Text(
-                    f"set it between {duration(least)} and {duration(most)}",
+                    f"set the timeout between {duration(least)} and {duration(most)}",
                     f"请写 {duration(least)} 至 {duration(most)}",
                 )
                 yield Problem(("sites", name, "limits", key), message, fix)
@@ -48,7 +50,7 @@ def _find_missing_repository(context: ReviewContext) -> Iterator[Problem]:
     kinds = {service.kind for service in context.cloud.services.values()}
     if kinds and "repository" not in kinds:
         message = Text("there is no service of kind repository", "没有 repository 类型的服务")
-        fix = Text("add one at each site", "请在每个中心添加一个")
+        fix = Text("add a repository service with a server at each site", "请在每个中心添加一个")
         yield Problem(("services",), message, fix)
 
 
@@ -93,7 +95,7 @@ def _find_external_images(context: ReviewContext) -> Iterator[Problem]:
                 f"符号链接指向拓扑目录之外：{file.outside}",
             )
             fix = Text(
-                "make sure that every tenant may read it, or copy it here",
+                "make sure that every tenant may read the linked file, or copy the image into the topology's directory",
                 "请确认所有租户都可读取该文件，或将其复制到此处",
             )
             yield Problem(("images", name, "file"), message, fix)
@@ -104,7 +106,7 @@ def _find_format_mismatches(context: ReviewContext) -> Iterator[Problem]:
         declared = context.cloud.images[name].disk_format
         if file.is_readable and file.qcow2 != (declared == "qcow2"):
             real = "qcow2" if file.qcow2 else "raw"
-            message = Text(f"the file is {real}, not {declared}", f"该文件是 {real} 格式，而非 {declared}")
+            message = Text(f"the image file is {real}, not {declared}", f"该文件是 {real} 格式，而非 {declared}")
             fix = Text(f"write disk_format: {real}", f"请写 disk_format: {real}")
             yield Problem(("images", name, "disk_format"), message, fix)
 

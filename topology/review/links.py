@@ -29,7 +29,7 @@ def _find_shared_ducts(context: ReviewContext) -> Iterator[Problem]:
     for name, indexes in _group_links(context, "duct"):
         for en, zh in _describe_lost_links(context, indexes):
             message = Text(f"a single cut of duct {name} takes down {en}", f"管道 {name} 一旦被挖断，{zh}")
-            fix = Text("route one of them through another duct", "请将其中一条改走其他管道")
+            fix = Text("route one of these links through another cable duct", "请将其中一条改走其他管道")
             yield Problem(("links", indexes[-1], "duct"), message, fix)
 
 
@@ -37,7 +37,7 @@ def _find_shared_carriers(context: ReviewContext) -> Iterator[Problem]:
     for name, indexes in _group_links(context, "carrier"):
         for en, zh in _describe_lost_links(context, indexes):
             message = Text(f"an outage of carrier {name} takes down {en}", f"运营商 {name} 一旦故障，{zh}")
-            fix = Text("rent one of them from another carrier", "请将其中一条改由其他运营商提供")
+            fix = Text("rent one of these links from another carrier", "请将其中一条改由其他运营商提供")
             yield Problem(("links", indexes[-1], "carrier"), message, fix)
 
 
@@ -50,7 +50,10 @@ def _group_links(context: ReviewContext, key: str) -> Iterator[tuple[str, list[i
 
 
 def _describe_lost_links(context: ReviewContext, indexes: list[int]) -> Iterator[tuple[str, str]]:
-    """Yield one (en, zh) description if these links include all redundant links of a site pair or of a site."""
+    """Describe, in English and Chinese, the connectivity that is lost if the links with these indexes fail together.
+
+    Yields nothing unless they include all redundant links between two sites, or all links of one site.
+    """
     gone, sites = set(indexes), context.cloud.sites
     for one, other in combinations(sites, 2):
         lines = context.links_between(one, other)
@@ -65,18 +68,20 @@ def _describe_lost_links(context: ReviewContext, indexes: list[int]) -> Iterator
 
 
 def _find_unknown_ducts(context: ReviewContext) -> Iterator[Problem]:
-    """Yield links without a duct that run parallel to a link with one, since they might share it."""
+    """Yield a problem if a link declares no cable duct but a parallel link does, since they might share that duct."""
     for one, other in combinations(context.cloud.sites, 2):
         lines = context.links_between(one, other)
         unknown = [index for index in lines if context.cloud.links[index].duct is None]
         if 0 < len(unknown) < len(lines):
             known = next(index for index in lines if index not in unknown)
             message = Text(
-                f"its duct is not declared, so it might be cut together with links.{known}",
+                f"this link declares no cable duct, so it might be cut together with links.{known}",
                 f"未写明所在管道：可能与 links.{known} 同时被挖断",
             )
             yield Problem(
-                ("links", unknown[0]), message, Text("ask its carrier, and add duct", "请向运营商核实并填写 duct")
+                ("links", unknown[0]),
+                message,
+                Text("ask the link's carrier, and set `duct`", "请向运营商核实并填写 duct"),
             )
 
 
@@ -85,7 +90,7 @@ def _find_single_sync_links(context: ReviewContext) -> Iterator[Problem]:
         lines = context.links_between(one, other)
         if len(lines) == 1:
             message = Text(
-                f"{one} and {other} replicate synchronously over one link: a cut stalls writes or leaves one replica",
+                f"{one} and {other} replicate synchronously over one link: a cut stalls writes or drops the standby",
                 f"{one} 与 {other} 同步提交却只有一条线路：中断时写入停顿或失去第二副本",
             )
             fix = Text(
@@ -110,7 +115,7 @@ def _find_unconnected_etcd_members(context: ReviewContext) -> Iterator[Problem]:
     for name, site, others in _list_unconnected_sites(context, frozenset({"etcd"})):
         far, zh = ", ".join(others), "、".join(others)
         message = Text(
-            f"its members at {site} have no link to those at {far}", f"{site} 的成员与 {zh} 的成员之间没有线路"
+            f"the etcd members at {site} have no link to those at {far}", f"{site} 的成员与 {zh} 的成员之间没有线路"
         )
         yield Problem(("services", name, "placement", site), message, _suggest_link(site, others[0]))
 
@@ -128,13 +133,14 @@ def _find_unconnected_replicas(context: ReviewContext) -> Iterator[Problem]:
         if new:
             far, zh = ", ".join(new), "、".join(new)
             message = Text(
-                f"its replicas at {site} have no link to those at {far}", f"{site} 的副本与 {zh} 的副本之间没有线路"
+                f"this service's replicas at {site} have no link to those at {far}",
+                f"{site} 的副本与 {zh} 的副本之间没有线路",
             )
             yield Problem(("services", name, "placement", site), message, _suggest_link(site, new[0]))
 
 
 def _list_unconnected_sites(context: ReviewContext, kinds: frozenset[str]) -> Iterator[tuple[str, str, list[str]]]:
-    """Yield (service, site, the service's earlier sites with no route to that site) for services of these kinds."""
+    """Yield (service, site, earlier sites of the service that this site cannot reach) for services of these kinds."""
     meeting = _list_connected_pairs(context.cloud)
     for name, service in context.cloud.services.items():
         service_sites = context.sites_of(service) if service.kind in kinds else ()
@@ -172,7 +178,7 @@ def _find_shared_power_feeds(context: ReviewContext) -> Iterator[Problem]:
                     f"{name} 与 {other} 共用供电来源：{feed}",
                 )
                 fix = Text(
-                    "use separate feeds, or give them different names if they are separate",
+                    "use separate power feeds; if the feeds are already separate, give them different names",
                     "请使用不同的供电来源，或写明实际不同的来源名称",
                 )
                 yield Problem(("sites", name, "power", index), message, fix)
@@ -211,7 +217,7 @@ def _find_similar_names(named: dict[str, Path]) -> Iterator[Problem]:
                 f"{other} and {one} may be two spellings of the same name", f"{other} 与 {one} 可能是同一名称的两种写法"
             )
             fix = Text(
-                "if they are the same, use one spelling: shared points of failure are detected by name",
+                "if both names mean the same thing, use one spelling: shared points of failure are detected by name",
                 "若为同一对象请统一写法：共用关系按名称判断",
             )
             yield Problem(named[other], message, fix)
@@ -244,15 +250,15 @@ def _find_unit_mistakes(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_outlier(figures: dict[Path, float]) -> Iterator[Problem]:
-    """Yield a problem for the largest value if it exceeds the second largest by more than OUTLIER_FACTOR."""
+    """Yield a likely unit mistake if the largest value is more than OUTLIER_FACTOR times the second largest."""
     places = nlargest(2, figures, key=figures.__getitem__)
     largest, other = (figures[places[0]], figures[places[1]]) if len(places) > 1 else (0, 0)
     if other and largest > OUTLIER_FACTOR * other:
         message = Text(
-            f"{largest:,g} is {largest / other:,.0f} times the next largest value",
+            f"{largest:,g} is {largest / other:,.0f} times the next largest value of this key; the unit may be wrong",
             f"{largest:,g} 是其次数值的 {largest / other:,.0f} 倍",
         )
-        yield Problem(places[0], message, Text("check its unit", "请核对单位"))
+        yield Problem(places[0], message, Text("check that the value is in the unit that the key names", "请核对单位"))
 
 
 def _find_slow_sync_links(context: ReviewContext) -> Iterator[Problem]:

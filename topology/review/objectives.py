@@ -38,14 +38,14 @@ def _find_zero_rpo_without_sync(context: ReviewContext) -> Iterator[Problem]:
                 f"{service.tier} 不允许丢失数据，但少于三个中心时，对象可能仅由一个中心确认",
             )
             fix = Text(
-                "place it at three sites, or choose a tier with an rpo above 0",
+                "place the object store at three sites, or choose a tier with an rpo above 0",
                 "请部署到三个中心，或选用 rpo 大于零的等级",
             )
             yield Problem(("services", name, "tier"), message, fix)
 
 
 def _find_inverted_tiers(context: ReviewContext) -> Iterator[Problem]:
-    """Yield tiers that claim a higher level than another tier but have a longer RTO or RPO, nearest level first."""
+    """Yield a problem for each tier that claims a higher GB/T 20988 level than another but has a longer RTO or RPO."""
     tiers = sorted(context.cloud.tiers.items(), key=lambda entry: -entry[1].gbt20988)
     for (higher, high), (lower, low) in combinations(tiers[:_MAX_TIERS], 2):
         for key in ("rto", "rpo"):
@@ -69,7 +69,7 @@ def _find_rpo_above_level(context: ReviewContext) -> Iterator[Problem]:
         most = MAX_RPO_BY_LEVEL.get(tier.gbt20988)
         if most is not None and tier.rpo > most:
             message = Text(
-                f"level {tier.gbt20988} allows an RPO of at most {duration(most)}, not {duration(tier.rpo)}",
+                f"GB/T 20988 level {tier.gbt20988} allows an RPO of at most {duration(most)}, not {duration(tier.rpo)}",
                 f"{tier.gbt20988} 级允许丢失 {duration(most)} 的数据，而非 {duration(tier.rpo)}",
             )
             fix = Text("claim a lower level, or shorten the rpo", "请声明较低等级，或缩短 rpo")
@@ -77,7 +77,7 @@ def _find_rpo_above_level(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_weaker_dependencies(context: ReviewContext) -> Iterator[Problem]:
-    """Yield, once each, the services whose tier is weaker than that of a service that depends on them."""
+    """Yield one problem for each service whose RTO or RPO is looser than that of a service that depends on it."""
     reported = set()
     for name, other in _list_dependencies(context):
         user, dependency = context.cloud.services[name], context.cloud.services[other]
@@ -86,18 +86,18 @@ def _find_weaker_dependencies(context: ReviewContext) -> Iterator[Problem]:
             continue
         if dependency_tier is None and dependency.kind == "postgresql":
             message = Text(
-                f"it has no tier, but {name} depends on it and has tier {user.tier}",
+                f"{other} has no tier, but {name} depends on it and has tier {user.tier}",
                 f"它未设等级，而依赖它的 {name} 等级为 {user.tier}",
             )
             reported.add(other)
             yield Problem(("services", other), message, Text(f"add `tier: {user.tier}`", f"请添加 `tier: {user.tier}`"))
         elif dependency_tier and _is_weaker(user_tier, dependency_tier, data=get_kind_spec(dependency.kind).keeps_data):
             message = Text(
-                f"{name} depends on it and has a stricter tier: {user.tier}, not {dependency.tier}",
+                f"{name} depends on {other} and has a stricter tier: {user.tier}, not {dependency.tier}",
                 f"{name} 依赖它，而等级更高：{user.tier}，而非 {dependency.tier}",
             )
             fix = Text(
-                f"give it tier {user.tier} too, or lower the dependent's tier",
+                f"give {other} tier {user.tier} too, or lower the tier of {name}",
                 f"请同样采用 {user.tier}，或降低依赖方的等级",
             )
             reported.add(other)
@@ -121,7 +121,7 @@ def _find_ineffective_sync(context: ReviewContext) -> Iterator[Problem]:
             message = Text(
                 f"sync has no effect on a service of kind {service.kind}", f"sync 对 {service.kind} 类型的服务不起作用"
             )
-            yield Problem(("services", name, "sync"), message, Text("remove it", "请删除"))
+            yield Problem(("services", name, "sync"), message, Text("remove the sync key", "请删除"))
 
 
 OBJECTIVE_REVIEWS = (

@@ -21,7 +21,7 @@ SYSTEM_ACCOUNTS = _split_names(
     "adm tty disk kmem dialout fax console cdrom floppy tape sudo audio dip operator src shadow utmp video sasl "
     "plugdev staff users crontab docker nogroup ssl-cert input kvm render netdev sgx gov-operate gov-supervise"
 )
-"""Accounts and groups of Debian and the installed packages. A party's account on a host must not reuse one."""
+"""The accounts and groups of Debian and its packages. An organisation's login on a host must not reuse one."""
 OPENSTACK_PROJECTS = frozenset({"admin", "service", "services", "demo"})
 """The projects that OpenStack installers create."""
 OPENSTACK_USERS = _split_names(
@@ -31,7 +31,10 @@ OPENSTACK_USERS = _split_names(
 
 
 def is_reserved_account(cloud: Cloud, name: str) -> bool:
-    """Return whether a party's name is reserved, since a service or image account would gain the party's rights."""
+    """Return whether `name` belongs to a system, OpenStack or image account, so that no organisation may use it.
+
+    Otherwise the existing account would gain the organisation's rights.
+    """
     users = SYSTEM_ACCOUNTS | OPENSTACK_USERS | {image.user for image in cloud.images.values()}
     return name in users or name.startswith(("govcloud-", "systemd-"))
 
@@ -52,7 +55,7 @@ def _find_parties_with_two_duties(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_duplicate_organisations(context: ReviewContext) -> Iterator[Problem]:
-    """Yield parties with different names and duties but the same title, which are probably one organisation."""
+    """Yield a problem if two organisations with different duties have the same title, and so are probably the same."""
     first: dict[str, tuple[str, str]] = {}
     for duty, parties in _list_duties(context):
         for name, party in parties.items():
@@ -75,7 +78,7 @@ def _find_reserved_party_names(context: ReviewContext) -> Iterator[Problem]:
         for name in parties:
             if duty != "use" and is_reserved_account(context.cloud, name):
                 message = Text(
-                    f"{name} is a system or service account, so no account is created for this party",
+                    f"{name} is a system or service account, so no account is created for this organisation",
                     f"主机和服务自身已有账户 {name}，因此不会为该单位创建账户",
                 )
                 yield Problem(("duties", duty, name), message, Text("use the organisation's name", "请使用单位的名称"))
@@ -95,14 +98,17 @@ def _find_unassigned_duties(context: ReviewContext) -> Iterator[Problem]:
     missing = [duty for duty, parties in duties.items() if not parties]
     if len(missing) < len(duties):
         for duty in missing:
-            message = Text(f"nobody holds the duty {duty}", f"没有单位承担 {duty} 职责")
+            message = Text(f"no organisation is assigned the duty {duty}", f"没有单位承担 {duty} 职责")
             yield Problem(
                 ("duties",), message, Text(f"add an organisation under duties.{duty}", f"请在 duties.{duty} 中写明单位")
             )
 
 
 def _find_duplicate_titles(context: ReviewContext) -> Iterator[Problem]:
-    """Yield sites or departments of which exactly two share a title. A title shared by more is taken as intended."""
+    """Yield a problem if exactly two sites or two departments have the same title, a likely copy-and-paste mistake.
+
+    A title shared by three or more is assumed to be intended.
+    """
     names_by_title: dict[tuple[str, str], list[str]] = {}
     for section, named in (("sites", context.cloud.sites), ("departments", context.cloud.departments)):
         for name, one in named.items():
@@ -110,7 +116,9 @@ def _find_duplicate_titles(context: ReviewContext) -> Iterator[Problem]:
     for (section, title), names in names_by_title.items():
         if len(names) == 2:
             message = Text(f"{names[0]} also has the title {title}", f"{names[0]} 也叫 {title}")
-            fix = Text("rename one of them; it was probably copied", "其中之一可能是复制后未改名，请修改")
+            fix = Text(
+                "change one of the two titles; it was probably copied by mistake", "其中之一可能是复制后未改名，请修改"
+            )
             yield Problem((section, names[1], "title"), message, fix)
 
 

@@ -30,13 +30,13 @@ def _find_single_site_workloads(context: ReviewContext) -> Iterator[Problem]:
                 f"tier {name} has an RTO of {duration(tier.rto)}, but {active[0]} is the only active site serving it",
                 f"{name} 只允许中断 {duration(tier.rto)}，而只有 {active[0]} 这一个生产中心提供服务",
             )
-            yield Problem(path, message, Text("place it at two active sites", "请部署到两个生产中心"))
+            yield Problem(path, message, Text("place its servers at two active sites", "请部署到两个生产中心"))
         elif len(sites) == 1 < len(context.cloud.sites) and path[0] == "services" and tier.gbt20988 > BACKUPS_ONLY:
             message = Text(
-                f"all its servers are at {sites[0]}, so tier {name} cannot be met if that site is lost",
+                f"all servers of this service are at {sites[0]}, so tier {name} cannot be met if that site is lost",
                 f"它全部位于 {sites[0]}：该中心失效后无法达到 {name} 的目标",
             )
-            yield Problem(path, message, Text("place it at a second site", "请再部署到第二个中心"))
+            yield Problem(path, message, Text("place the service at a second site", "请再部署到第二个中心"))
 
 
 def _find_missing_remote_replicas(context: ReviewContext) -> Iterator[Problem]:
@@ -47,7 +47,10 @@ def _find_missing_remote_replicas(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_missing_remote_servers(context: ReviewContext) -> Iterator[Problem]:
-    """Yield applications without servers in a second city. If that is all of a tier's, report the tier once."""
+    """Yield a problem for each GB/T 20988 level 6 application that has no servers in a second city.
+
+    If that applies to all of a tier's several applications, the tier is reported once instead.
+    """
     alone: dict[str, list[Path]] = {}
     counts: Counter[str] = Counter()
     for path, name, tier, sites in context.tiered_workloads:
@@ -62,10 +65,13 @@ def _find_missing_remote_servers(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _report_single_city(context: ReviewContext, path: Path, tier: Tier, city: str, fix: Text) -> Iterator[Problem]:
-    """Yield a problem for a workload confined to one city, unless the whole cloud is (T537 reports that once)."""
+    """Yield a problem for a workload whose servers are all in one city.
+
+    Nothing is yielded if all the cloud's sites are in one city, because rule T537 reports that.
+    """
     if len(context.cities(tuple(context.cloud.sites))) > 1:
         message = Text(
-            f"level {tier.gbt20988} is claimed, but it has no server in a second city"
+            f"GB/T 20988 level {tier.gbt20988} is claimed, but there is no server in a second city"
             + f" besides {city}" * bool(city),
             f"声明为 {tier.gbt20988} 级，但" + f"除 {city} 外" * bool(city) + "没有任何部分位于第二座城市",
         )
@@ -79,13 +85,13 @@ _ADD_DR_SERVER_FIX = Text("add `dr_count: 1`, or claim a lower level", "请添�
 
 
 def _find_tier_needing_second_city(context: ReviewContext) -> Iterator[Problem]:
-    """Yield the highest tier in use that requires a second city, if all sites are in one city."""
+    """Yield a problem if all sites are in one city but a tier in use claims a level that requires a second city."""
     cities = context.cities(tuple(context.cloud.sites))
     remote = [(tier.gbt20988, name) for _, name, tier, _ in context.tiered_workloads if tier.gbt20988 >= REMOTE_COPY]
     if len(cities) == 1 and remote:
         level, name = max(remote)
         message = Text(
-            f"level {level} is claimed, but all sites are in {cities[0]}",
+            f"GB/T 20988 level {level} is claimed, but all sites are in {cities[0]}",
             f"声明为 {level} 级，但所有中心都在 {cities[0]}",
         )
         fix = Text(
@@ -97,7 +103,7 @@ def _find_tier_needing_second_city(context: ReviewContext) -> Iterator[Problem]:
 def _find_workloads_without_servers(context: ReviewContext) -> Iterator[Problem]:
     for path, _, _, sites in context.tiered_workloads:
         if not sites:
-            message = Text("it has no server at any site", "它在任何中心都没有服务器")
+            message = Text("this workload has no server at any site", "它在任何中心都没有服务器")
             fix = Text(
                 "raise count, or add an active site to its department's sites",
                 "请增大 count，或让所属部门入驻生产中心",
@@ -115,7 +121,7 @@ def _find_services_outside_department(context: ReviewContext) -> Iterator[Proble
                     f"所属部门 {service.department} 不在 {site}",
                 )
                 fix = Text(
-                    f"add {site} to the sites of {service.department}, or place it elsewhere",
+                    f"add {site} to the sites of {service.department}, or place the service elsewhere",
                     f"请把 {site} 加入 {service.department} 的 sites，或改变部署位置",
                 )
                 yield Problem(("services", name, "placement", site), message, fix)
@@ -144,7 +150,7 @@ def _find_oversized_dr(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_backups_too_close(context: ReviewContext) -> Iterator[Problem]:
-    """Yield databases whose backup object store is too close. Configuring them would be refused."""
+    """Yield a problem for each database whose backup store is geographically too close, which `configure` refuses."""
     for name, need, found in list_dependencies(context.cloud):
         if need.optional and len(found) == 1 and (site := _find_site_without_backups(context, name, found[0])):
             yield Problem(("services", name), *explain_no_backup_site(context.cloud, name, site, found[0]))
@@ -173,7 +179,7 @@ def _map_backup_stores(context: ReviewContext) -> dict[str, str | None]:
 
 
 def _find_site_without_backups(context: ReviewContext, database: str, store: str) -> str | None:
-    """Return the first site of a database that has no server of the object store far enough away."""
+    """Return the first site of a database from which no server of the backup store is far enough away, or None."""
     cloud = context.cloud
     store_sites, database_sites = (
         set(context.sites_of(cloud.services[store])),
@@ -193,14 +199,17 @@ def _find_undersized_stores(context: ReviewContext) -> Iterator[Problem]:
         capacity_gb = get_data_capacity_gb(context.cloud.services[store])
         if capacity_gb < needed_gb:
             message = Text(
-                f"it has {capacity_gb:,} GiB for the backups of databases that total {needed_gb:,} GiB",
+                f"{store} has {capacity_gb:,} GiB for the backups of databases that total {needed_gb:,} GiB",
                 f"{capacity_gb:,} GiB 空间须保存共 {needed_gb:,} GiB 数据库的备份",
             )
             yield Problem(("services", store), message, Text("raise volume_gb", "请增大 volume_gb"))
 
 
 def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
-    """Yield stores that cannot keep the backups for their retention; T536 reports those too small for even one."""
+    """Yield a problem for each object store too small to keep database backups for their whole retention period.
+
+    Stores that cannot hold even one copy of their databases are left to rule T536.
+    """
     services, stores = context.cloud.services, _map_backup_stores(context)
     for store in dict.fromkeys(filter(None, stores.values())):
         databases, size = (

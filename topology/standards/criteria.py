@@ -1,4 +1,4 @@
-"""Predicates that evaluate a subject's outcome after a loss against the requirements of the standards."""
+"""Tests of whether a service or application meets a GB/T standard's requirement after sites are lost."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from topology.planning.cluster_state import Tristate, to_tristate
 
 
 def has_standby_servers(_subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
-    """Return whether servers for the subject are ready at another site."""
+    """Return whether a service or application has servers ready at a site that survives the loss."""
     survival = graded.prediction.survival
     return to_tristate(None if survival is Survival.UNKNOWN else survival is not Survival.NOT)
 
 
 def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
-    """Return whether the subject's data is replicated to another site in real time. A stateless subject passes."""
+    """Return whether a workload's data is replicated to another site in real time; yes if it stores no data."""
     if subject.kind == "postgresql":
         return has_standby_servers(subject, graded)
     if isinstance(subject.failure_model, ObjectStoreModel):
@@ -26,7 +26,7 @@ def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
 
 
 def has_no_data_loss(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
-    """Return whether every acknowledged write of the subject is on a replica that survives the loss."""
+    """Return whether every acknowledged write of a service or application is on a replica that survives the loss."""
     holds_data = subject.kind in {"postgresql", "object-store"}
     if holds_data and graded.prediction.survival < Survival.UNKNOWN and graded.prediction.loss is not DataLoss.NONE:
         return Tristate.NO
@@ -40,7 +40,10 @@ def recovers_automatically(_subject: AssessedSubject, graded: GradedOutcome) -> 
 
 
 def fails_over_in_real_time(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
-    """Return whether another site takes over automatically; unknown if manually, which the assessor must judge."""
+    """Return whether another site takes over automatically.
+
+    A manual takeover gives unknown, because a compliance auditor must judge whether it counts as real time.
+    """
     by_itself = recovers_automatically(subject, graded)
     return (
         to_tristate(None)

@@ -11,7 +11,7 @@ EDITION = "2019"
 _SOURCE = StandardSource(
     Text("item 8.1.4.9, quoted identically in several public programs", "8.1.4.9 条，多个公开程序引文一致"), ""
 )
-"""The official text was not accessible."""
+"""The source of the requirement texts. The standard's official text was not accessible."""
 
 SITE_LOSS_REQUIREMENTS = (
     StandardRequirement(

@@ -21,7 +21,7 @@ class LossScope(StrEnum):
 
 
 class RequirementResult(NamedTuple):
-    """Whether a requirement is met. `by` names the subjects that fail it, or for which that is unknown."""
+    """Whether a standard's requirement is met. `by` names the services and applications that fail it or may fail it."""
 
     requirement: StandardRequirement
     met: Tristate
@@ -29,7 +29,7 @@ class RequirementResult(NamedTuple):
 
 
 class TierLevel(NamedTuple):
-    """The highest level, `at_most`, that a tier's topology supports for one scope of loss.
+    """The highest GB/T 20988 level (`at_most`) that a tier can reach when one or all active sites are lost.
 
     `missing` lists the unmet requirements of the next level. `unknown` lists the requirements up to `at_most` that
     cannot be verified from a topology.
@@ -44,7 +44,7 @@ class TierLevel(NamedTuple):
 
 
 def grade_tiers(assessment: Assessment) -> tuple[TierLevel, ...]:
-    """Return the supported level of each tier in use, for the loss of one active site and of all of them."""
+    """Return the GB/T 20988 level that each tier in use reaches if one active site is lost, and if all are."""
     after = group_outcomes_by_loss(assessment)
     return tuple(
         _grade_tier(name, tier.gbt20988, lost, [one for one in after[lost] if one[0].tier == name])
@@ -55,7 +55,7 @@ def grade_tiers(assessment: Assessment) -> tuple[TierLevel, ...]:
 
 
 def evaluate_gbt22239(assessment: Assessment) -> tuple[tuple[LossScope, RequirementResult], ...]:
-    """Evaluate the GB/T 22239 requirements for all subjects that have a tier."""
+    """Evaluate the GB/T 22239 backup and recovery requirements for all services and applications that have a tier."""
     after = group_outcomes_by_loss(assessment)
     scopes = ((LossScope.SITE, gbt22239.SITE_LOSS_REQUIREMENTS), (LossScope.CITY, gbt22239.CITY_LOSS_REQUIREMENTS))
     return tuple(
@@ -66,7 +66,7 @@ def evaluate_gbt22239(assessment: Assessment) -> tuple[tuple[LossScope, Requirem
 
 
 def group_outcomes_by_loss(assessment: Assessment) -> dict[LossScope, tuple[SubjectOutcome, ...]]:
-    """Return the outcomes of all graded subjects with a tier, for the loss of each active site and of all of them."""
+    """Return the outcomes for services and applications with a tier, grouped by loss: one active site, or all."""
     return {
         LossScope.SITE: tuple(_filter_tiered(one for outcomes in assessment.site_lost.values() for one in outcomes)),
         LossScope.CITY: tuple(_filter_tiered(assessment.city_lost)),

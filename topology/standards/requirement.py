@@ -13,7 +13,7 @@ from topology.planning.cluster_state import Tristate
 
 
 class StandardSource(NamedTuple):
-    """The source of a text. `at` is its URL, or empty if the text is widely quoted but no original was accessible."""
+    """Where the wording of a standard was taken from. `at` is the URL, or empty if no original was accessible."""
 
     name: Text
     at: str
@@ -21,15 +21,15 @@ class StandardSource(NamedTuple):
 
 
 RequirementTest = Callable[[AssessedSubject, GradedOutcome], Tristate]
-"""Returns whether a subject meets a requirement, given its outcome after a loss."""
+"""A function that returns whether a service or application meets a requirement, given its outcome after a loss."""
 
 
 @dataclass(frozen=True)
 class StandardRequirement:
-    """One requirement of a level of a standard.
+    """One requirement that a GB/T standard sets for a given level.
 
-    `evaluate` is None if a topology cannot show compliance, such as staff on duty. With `any_will_do` one
-    compliant subject is enough; otherwise all must comply.
+    `show` tests the requirement. It is None if a topology cannot show compliance, as for staff on duty. With
+    `any_will_do`, one compliant service or application is enough; otherwise all must comply.
     """
 
     id: str
