@@ -24,7 +24,10 @@ MAX_BACKUP_AGE_S = 48 * HOUR
 """Maximum age of the latest backup of any type. Backups run daily, and a full backup can take a day."""
 MAX_BACKUP_FAILURES = 2
 HIGH_WATER = 0.9
-"""Fraction of its budget at which a repository expires backups early; usage stays above only if none can expire."""
+"""Fraction of its disk budget above which a backup repository deletes old backups early.
+
+Usage stays above this fraction only if no backup can be deleted.
+"""
 MAX_BUDGET_CHECK_AGE_S, EARLY_EXPIRY_WARNING_S = HOUR, 24 * HOUR
 MAX_FULL_BACKUP_AGE_S = {"weekly": 8 * 24 * HOUR, "daily": 2 * 24 * HOUR}
 """Maximum age in seconds of the latest full backup, by schedule; includes one day for the backup to run."""
@@ -104,7 +107,7 @@ class BackupView:
 
 
 def list_backup_views(fleet: Fleet, readings: Readings) -> Iterator[BackupView]:
-    """Yield one view for each database cluster in each backup repository."""
+    """Yield the backup status of each database cluster in each backup repository."""
     for host in fleet.running(Component.BACKUP_REPOSITORY):
         reading = readings.of(read_host)[host.name]
         for stanza in host.backup.stanzas:
@@ -195,7 +198,7 @@ def _check_budget(view: BackupView) -> Iterator[HealthFinding]:
     elif view.budget.used >= view.budget.budget:
         yield failed(
             view.host,
-            f"the repository has used its budget of {limit} GiB and refuses WAL and backups: raise volume_gb",
+            f"the backup repository has used its budget of {limit} GiB and refuses WAL and backups: raise volume_gb",
             f"备份库已用尽 {limit} GiB 配额，拒绝接收 WAL 与备份：请增大 volume_gb",
         )
     elif view.budget.used > view.budget.budget * HIGH_WATER:

@@ -18,20 +18,26 @@ if TYPE_CHECKING:
 ASYNC_COMMIT_VALUES = frozenset({"local", "off", "false", "no", "0"})
 """Values of synchronous_commit with which a commit is acknowledged before any standby has it."""
 MAX_UNARCHIVED_BYTES = 80 << 20
-"""Five WAL segments."""
+"""Limit on the WAL that may wait for archiving on a primary: five 16 MiB segments."""
 MAX_UNARCHIVED_SECONDS = 300.0
-"""Under write load a segment is archived every minute, and a failed attempt is retried after a minute."""
+"""Limit on how long WAL may wait for archiving.
+
+Under write load a segment is archived every minute, and a failed attempt is retried after a minute.
+"""
 MAX_ARCHIVE_FAILURES = 12
-"""Limit for a server that has never archived a segment; PostgreSQL makes three attempts a minute."""
+"""Failed archive attempts tolerated on a server that has never archived WAL; PostgreSQL makes three a minute."""
 MIN_FREE_BYTES = 512 << 20
 """Minimum free disk space, equal to the amount of WAL that is always retained."""
 MAX_XID_AGE = 1_000_000_000
-"""About half of the age at which PostgreSQL stops accepting writes."""
+"""Limit on the age of the oldest transaction id: about half of the age at which PostgreSQL stops accepting writes."""
 SESSIONS_QUERY = "SELECT usename, client_addr, state, count(*) FROM pg_stat_activity GROUP BY 1, 2, 3"
 
 
 def _format_psql_command(*statements: str) -> str:
-    """Return a command to paste on the host; ALTER SYSTEM refuses to share a `-c` with another statement."""
+    """Return a psql command line that an operator can paste on a database host to run the SQL statements.
+
+    Each statement gets its own `-c`, because ALTER SYSTEM cannot run together with another statement.
+    """
     return shlex.join(
         ["sudo", "-u", "postgres", "psql", *(argument for statement in statements for argument in ("-c", statement))]
     )
@@ -157,7 +163,7 @@ def _check_xid_age(view: DatabaseView) -> Iterator[HealthFinding]:
             vacuum = "sudo -u postgres vacuumdb --all --freeze"
             yield failed(
                 host,
-                f"its oldest transaction id is {reading.xid_age:,} transactions old, and writes stop at 2.1 billion."
+                f"the oldest transaction id is {reading.xid_age:,} transactions old, and writes stop at 2.1 billion."
                 f" End old and prepared transactions, then run: {vacuum}",
                 f"其最旧事务 ID 的年龄为 {reading.xid_age:,}，达到 21 亿时将停止写入。"
                 f"请结束长事务与预备事务，然后执行：{vacuum}",

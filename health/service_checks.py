@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class ProbeCall(NamedTuple):
-    """One call of a probe function: `reader(*args)`. `key` is the host name, or a tuple that starts with it."""
+    """One planned call of a probe function: `reader(*args)`.
+
+    The result is stored under `key`, which is the host name or a tuple that starts with the host name.
+    """
 
     reader: Callable[..., Any]
     key: Any
@@ -41,7 +44,7 @@ class HealthRule(NamedTuple):
 
 
 class RuleGroup(NamedTuple):
-    """A function that builds status views of one type, and the health rules to evaluate on each view."""
+    """A set of health rules, and the function that builds the status views (one per service or cluster) they check."""
 
     views: Callable[[Fleet, Readings], Iterator[StatusView]]
     rules: tuple[HealthRule, ...]

@@ -34,7 +34,9 @@ exit "$failed"
 
 
 def export_access_directory(inventory: LoadedInventory, folder: Path) -> tuple[str, ...]:
-    """Write the access directory and return the hosts it covers. Its paths are relative, so it can be moved.
+    """Write SSH keys, an ssh config and an inventory to `folder`, so that hosts can be reached without govcloud.
+
+    Return the names of the exported hosts. All paths in the files are relative, so the folder can be moved.
 
     Raises InputInvalid if the path already exists, and GateRefused if no host has been deployed yet.
     """
@@ -55,7 +57,7 @@ def export_access_directory(inventory: LoadedInventory, folder: Path) -> tuple[s
             Text("the path already exists", "该路径已存在"),
             code="access-directory-exists",
             where=str(folder),
-            fix=Text("choose a new directory, or remove this one first", "请指定新的目录，或先删除原目录"),
+            fix=Text("choose a new directory, or remove the existing one first", "请指定新的目录，或先删除原目录"),
         ) from error
     targets = {name: _with_relative_paths(target) for name, target in inventory.ssh_targets.items()}
     for host in hosts:

@@ -13,7 +13,7 @@ from inventories.derive import Inventory
 
 USER = "debian"
 UNSAFE = "__ansible_unsafe"
-"""The only marker that ansible-core's inventory decoder honors; it treats unmarked strings as templates."""
+"""The JSON key that tells ansible-core not to evaluate an inventory string as a Jinja template."""
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,10 @@ class SshTarget:
     user: str = USER
     route: HostRoute | None = None
     renewed_key: Path | None = None
-    """The key for configured hosts after `secrets renew ssh-key`; new servers still accept only `key`."""
+    """The SSH private key that `secrets renew ssh-key` generated, if any.
+
+    Configured hosts accept this key. A newly created server accepts only `key` until it is configured.
+    """
 
 
 def render_script_inventory(inventory: Inventory, targets: Mapping[str, SshTarget]) -> dict[str, Any]:

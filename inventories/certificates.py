@@ -19,7 +19,7 @@ HOST_DAYS = 180
 RENEW_DAYS = 60
 """A host certificate with fewer days left is reissued."""
 NO_ETCD = "no-etcd.invalid"
-"""A marker name in the certificates of hosts that must not access etcd."""
+"""A dummy DNS name added to the certificates of hosts that must not access etcd; etcd's CA rejects this name."""
 _BACKDATE = timedelta(days=1)
 
 

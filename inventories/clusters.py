@@ -32,7 +32,10 @@ def is_etcd_client(registry: HostRegistry, host: PlannedHost) -> bool:
 
 
 def trim_to_odd_count(hosts: Sequence[PlannedHost]) -> Sequence[PlannedHost]:
-    """Drop the last host if their number is even: an even etcd cluster tolerates no more failures than one fewer."""
+    """Return an odd number of hosts for an etcd cluster, dropping the last host if necessary.
+
+    An even size adds no fault tolerance: four members tolerate one failure, just as three do.
+    """
     return hosts if len(hosts) % 2 else hosts[:-1]
 
 

@@ -16,7 +16,10 @@ Variables = Mapping[str, Any]
 
 
 class Component(Enum):
-    """Software that a host can run. A host runs it if the inventory variable named by the value is not empty."""
+    """A piece of software that a host can run, such as Patroni or etcd.
+
+    Each value is the name of an inventory variable. A host runs the component if that variable is not empty.
+    """
 
     APP = "app_database"
     BACKUP = "backup_address"
@@ -99,13 +102,16 @@ class ObservedCluster:
 
 @dataclass(frozen=True)
 class ComponentView:
-    """Base class of the views. A variable is read on access, which raises KeyError if a required one is missing."""
+    """Base class for typed, read-only access to the Ansible variables of one component of a host.
+
+    Reading an attribute raises KeyError if its variable is required but missing.
+    """
 
     _variables: Variables
 
 
 class _Variable(Generic[T]):
-    """An attribute of a view that returns one converted inventory variable; an `optional` one may be missing."""
+    """A descriptor that exposes one inventory variable as a typed attribute; with `optional`, it may be undefined."""
 
     def __init__(self, name: str, convert: Callable[[Any], T], *, optional: bool = False) -> None:
         self._name, self._convert, self._optional = name, convert, optional
@@ -135,7 +141,7 @@ class PatroniView(ComponentView):
     standby_slot = _Variable("patroni_standby_slot", str)
     """The replication slot that a DR standby cluster streams from; empty for other clusters."""
     archive_command = _Variable("patroni_archive_command", _parse_optional_text, optional=True)
-    """Empty if the cluster has no backups."""
+    """PostgreSQL's archive_command; empty if the cluster has no backups."""
 
     @property
     def databases(self) -> tuple[AppDatabase, ...]:

@@ -46,7 +46,10 @@ class PortForwarder:
     """The local port forwards to hosts behind one chain of jump hosts, sharing one SSH master connection."""
 
     def __init__(self, jump: JumpChain, record: Path) -> None:
-        """`record` is a file in this process's directory that lists the forwards, to cancel them when it exits."""
+        """Prepare port forwarding through the jump hosts.
+
+        `record` is a file in which the open forwards are listed, so that they can be canceled when this process exits.
+        """
         self.jump = jump
         self._lock, self._checked_at = Lock(), 0.0
         self._error: OutsideFailed | None = None
@@ -68,7 +71,7 @@ class PortForwarder:
             return self._ports[address, port]
 
     def _ensure_connected(self) -> None:
-        """Ensure that the master connection is open; if it was lost, its forwards are gone too."""
+        """Reconnect to the jump host if the SSH master connection was lost, and forget the forwards lost with it."""
         if time.monotonic() > self._checked_at + CHECK_INTERVAL_S:
             self._error = None
             if not self._checked_at or run_ssh(self.jump.ssh_command("-O", "check")) is not None:
@@ -102,7 +105,10 @@ _routes: dict[str, tuple[str, PortForwarder | None]] = {}
 
 
 def set_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
-    """Use these routes (by fixed IP) for all connections of this process; `folder` is the process's own directory."""
+    """Set how this process reaches each host: directly, by floating IP or through jump hosts.
+
+    `routes` is keyed by the host's fixed IP. `folder` is this process's temporary directory.
+    """
     jumps = dict.fromkeys(route.jump for route in routes.values() if route.jump)
     chains = {jump: PortForwarder(jump, folder / f"forwards-{n}") for n, jump in enumerate(jumps)}
     _routes.clear()

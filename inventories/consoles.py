@@ -20,7 +20,10 @@ POLL_INTERVAL_S = 3.0
 MAX_FAILED_REQUESTS = 3
 """Give up on a site after this many consecutive failed requests."""
 CONSOLE_IDLE_TIMEOUT_S = 300.0
-"""Give up on a server whose console is idle this long; extended to the longest boot time seen at its site."""
+"""Seconds without new console output after which waiting for a server's host keys is abandoned.
+
+If another server at the same site took longer than this to boot, that longer time applies.
+"""
 MAX_BOOT_S = 3600.0
 CONSOLE_NOT_READY_STATUSES = frozenset({404, 409})
 """Nova statuses meaning that one server's console is missing or not ready, rather than that the site failed."""
@@ -28,7 +31,10 @@ CONSOLE_NOT_READY_STATUSES = frozenset({404, 409})
 
 @dataclass(frozen=True)
 class ConsoleTarget:
-    """A server whose console log is to be read. If its keys are already `known`, the log is read only once."""
+    """A server whose SSH host keys are to be read from its Nova console log.
+
+    If the keys are already `known`, the log is read once instead of being polled.
+    """
 
     host: str
     address: str
@@ -134,7 +140,10 @@ class _SitePoller:
         return CollectedHostKeys(tuple(self._found), self._failures, self._boot_problems)
 
     def _poll_once(self, read: ReadConsole) -> None:
-        """Read every console once. An error ends the round, and the next round starts with the following console."""
+        """Read the console log of each server that is still awaited, and collect any SSH host keys in it.
+
+        A site-wide error ends the round. The next round starts with the server after the one that failed.
+        """
         for console in tuple(self._waiting):
             self._waiting.remove(console)
             self._waiting.append(console)
@@ -176,7 +185,7 @@ def _console_unreadable_error(server: ConsoleTarget, error: Exception) -> Govclo
         Text(f"the server's console log cannot be read: {reason}", f"无法读取服务器控制台：{reason}"),
         code="console-unreadable",
         fix=Text(
-            f"check with openstack server show {server.server} that it is running, then run the command again",
+            f"check with openstack server show {server.server} that the server is running, then run the command again",
             f"请用 openstack server show {server.server} 确认其已开机，然后重新执行",
         ),
     )

@@ -100,7 +100,10 @@ class CloudSecrets:
 
 
 def refresh_secrets(registry: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
-    """Return the current secrets: keep the existing ones, and replace those that are missing, expiring or outdated."""
+    """Return the cloud's secrets with missing passwords generated and missing or outdated host certificates issued.
+
+    Everything in `before` that is still valid is kept.
+    """
     old = before or CloudSecrets(create_ca(registry.cloud.name, now), {}, {})
     hosts = {
         host.name: _keep_if_valid(old.hosts.get(host.name), old.authority, certificate_names(registry, host), now)
@@ -154,7 +157,7 @@ def _database_passwords(registry: HostRegistry, credentials: CloudSecrets, datab
 
 
 def _fallback_passwords(registry: HostRegistry, credentials: CloudSecrets, app: str) -> dict[str, str]:
-    """Return the fallback passwords that an application also tries during a rotation."""
+    """Return an application's second database password and S3 secret key, which it also tries during a rotation."""
     store, others = find_app_store(registry.cloud, app) or "", credentials.other_passwords
     return {
         "database": others.get(sql_identifier(app), ""),

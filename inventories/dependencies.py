@@ -1,4 +1,7 @@
-"""Resolves service dependencies: the service named under `uses`, otherwise the only one of the required kind."""
+"""Finds the service that another service depends on, such as an application's database.
+
+The dependency is the service named under `uses` or, if none is named, the only service of the required kind.
+"""
 
 from __future__ import annotations
 

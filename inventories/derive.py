@@ -32,7 +32,9 @@ class Inventory:
 def derive_inventory(
     registry: HostRegistry, bundle: Path | None = None, volumes: Mapping[str, str] | None = None
 ) -> Inventory:
-    """Derive the inventory without any I/O; `volumes` has the ids of the existing data volumes, by host.
+    """Compute each host's Ansible variables and groups from the topology, without any I/O.
+
+    `bundle` is the offline package directory. `volumes` has the ids of the existing data volumes, by host.
 
     Raises InputInvalid if a service dependency is ambiguous, or a cluster cannot meet what the topology requires.
     """

@@ -11,7 +11,10 @@ SiteNetworks = Mapping[str, Sequence[IPv4Network]]
 """The networks of each site."""
 FENCE_TABLE_PREFIX = "govcloud_fence_"
 FENCE_PRIORITY = -310
-"""Runs before every other filter, so that a fence does not depend on the host's other firewall rules."""
+"""The nftables priority of the chains that block a failed site's traffic.
+
+They run before every other filter, so that fencing does not depend on the host's other firewall rules.
+"""
 FENCE_TEMPLATE = """\
 add table inet {table}
 delete table inet {table}
@@ -27,7 +30,7 @@ table inet {table} {{
   }}
 }}
 """
-"""SSH stays open, so that an operator at any site can lift the fence again."""
+"""The nftables script that blocks a site's networks. SSH stays open, so that any operator can remove the block."""
 
 
 def site_networks(hosts: HostRegistry) -> dict[str, tuple[IPv4Network, ...]]:

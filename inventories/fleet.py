@@ -30,7 +30,7 @@ class Host:
     _variables: Mapping[str, Any] = field(compare=False, repr=False)
 
     def runs(self, *any_of: Component) -> bool:
-        """Return whether the host runs at least one of the components."""
+        """Return whether the host runs at least one of the given software components, such as Patroni or etcd."""
         return any(self._variables.get(component.value) for component in any_of)
 
     @property
@@ -106,7 +106,7 @@ class Fleet:
         return {host.name: host for host in self.hosts}[name]
 
     def running(self, *any_of: Component) -> tuple[Host, ...]:
-        """Return the hosts that run at least one of the components."""
+        """Return the hosts that run at least one of the given software components, such as Patroni or etcd."""
         return tuple(host for host in self.hosts if host.runs(*any_of))
 
     def of_kind(self, kind: str) -> tuple[Host, ...]:

@@ -54,7 +54,7 @@ class KnownHosts:
         self.path = path
 
     def read(self) -> dict[str, HostKeys]:
-        """Return the keys by host name, ignoring lines in another format."""
+        """Return the SSH host keys in the known_hosts file by host name, ignoring lines in any other format."""
         if not self.path.exists():
             return {}
         by_host: dict[str, HostKeys] = {}
@@ -86,11 +86,11 @@ class KnownHosts:
             self.store(moved)
 
     def forget(self, host: str) -> None:
-        """Drop the keys of a host whose disk was replaced."""
+        """Remove a host's SSH host keys from known_hosts, for use after its root disk was replaced."""
         self.store([HostKeys(host, "", "", ())])
 
     def store(self, fresh: Iterable[HostKeys]) -> None:
-        """Store these keys, replacing existing entries for the same hosts or addresses."""
+        """Write SSH host keys to known_hosts, replacing existing entries for the same hosts or addresses."""
         new = {keys.host: keys for keys in fresh}
         taken = {keys.address for keys in new.values()}
         kept = {host: keys for host, keys in self.read().items() if keys.address not in taken}

@@ -79,7 +79,7 @@ class HostRegistry:
 
 
 def build_host_registry(cloud: Cloud, addresses: AddressPlan) -> HostRegistry:
-    """Build the registry of a cloud's hosts.
+    """Return every host that the topology calls for, each with its name and planned fixed IP address.
 
     Raises InputInvalid if two hosts would get the same name (Patroni could then silently lose its synchronous
     standby), or if a service is placed at a site that its department does not use.
@@ -111,7 +111,7 @@ def _plan_service_hosts(cloud: Cloud, addresses: AddressPlan, name: str) -> Iter
 def _duplicate_name_error(first: PlannedHost, other: PlannedHost) -> InputInvalid:
     return InputInvalid(
         Text(
-            f"services {other.service} and {first.service} would both have a member named {first.name}",
+            f"services {other.service} and {first.service} would both have a host named {first.name}",
             f"服务 {other.service} 与 {first.service} 会有同名成员 {first.name}",
         ),
         code="host-name-duplicate",

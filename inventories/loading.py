@@ -88,7 +88,7 @@ def open_inventory_for_hosts(
     *,
     owner: int | None = None,
 ) -> LoadedInventory:
-    """Like `open_inventory`, for a topology that is already loaded."""
+    """Load the inventory and SSH keys as `open_inventory` does, but from an already loaded topology (`hosts`)."""
     topology_dir = source if source.is_dir() else source.parent
     state_dir = get_state_directory(hosts.cloud.name, environ)
     deployed = read_deployed_resources(hosts, stack_output_reader(state_dir, topology_dir, environ, note))
@@ -115,7 +115,7 @@ def _write_renewed_key(
 
 
 def use_inventory_routes(inventory: LoadedInventory) -> None:
-    """Route this process's connections to host services the same way as SSH connections to those hosts."""
+    """Make this process reach the hosts' service ports as SSH does: through the same jump hosts or floating IPs."""
     routes = {
         host.address: target.route
         for host in inventory.registry.hosts
@@ -127,7 +127,10 @@ def use_inventory_routes(inventory: LoadedInventory) -> None:
 def use_topology_routes(
     hosts: HostRegistry, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> None:
-    """Route this process's connections as `sites.*.access` specifies; reads no state unless floating IPs are used."""
+    """Make this process reach hosts through the jump hosts or floating IPs that `sites.*.access` specifies.
+
+    The stack state is read only if floating IPs must be looked up.
+    """
     access = [site.access for site in hosts.cloud.sites.values()]
     state_dir, floating_ips = get_state_directory(hosts.cloud.name, environ), {}
     if any(site_access.floating for site_access in access):
@@ -156,14 +159,17 @@ def _host_routes(hosts: HostRegistry, floating_ips: Mapping[str, str], config_di
 
 
 def runtime_name(state_dir: StateDirectory) -> str:
-    """Return the name of a cloud's runtime directory; like the lock, it is unique per state directory."""
+    """Return the name of a cloud's tmpfs directory for decrypted keys: the cloud name and a hash of its state path."""
     return f"{state_dir.cloud}-{sha256(str(state_dir.folder).encode()).hexdigest()[:8]}"
 
 
 def stack_output_reader(
     state_dir: StateDirectory, source: Path, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> ReadStackOutputs:
-    """Return a function that reads a stack's outputs; it opens and writes nothing for a stack that is not deployed."""
+    """Return a function that reads a stack's outputs by stack name.
+
+    For a stack that is not deployed, the function returns {} without opening or creating any state.
+    """
     try_pull_state(state_dir, note)
     records = known_stacks(state_dir)
 

@@ -27,7 +27,7 @@ class OperatorCredentials:
     operator: CertificatePair
     passwords: Mapping[str, str] = field(repr=False)
     other_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """During a rotation, the alternative passwords that a host may have."""
+    """During a password rotation, each account's second password (old or new), which some hosts may be using."""
 
 
 def open_vault(inventory: LoadedInventory, environ: Mapping[str, str], note: Callable[[Text], None]) -> Vault:
@@ -38,7 +38,9 @@ def open_vault(inventory: LoadedInventory, environ: Mapping[str, str], note: Cal
 def issue_operator_credentials(
     state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> OperatorCredentials | None:
-    """Issue credentials for one command; return None if the cloud has no secrets yet, without creating any.
+    """Return a short-lived operator client certificate, with the cloud's CA bundle and passwords.
+
+    Return None if the cloud has no secrets yet; this function never creates them.
 
     Raises InputInvalid if the passphrase does not decrypt the secrets.
     """

@@ -12,7 +12,10 @@ PREFIX = "of-"
 EXIT_SCRIPT = "end"
 """The name of a shell script in the directory that is run when the process exits."""
 CLEANUP_COMMAND = f'read -r _; [ ! -f "$1/{EXIT_SCRIPT}" ] || sh "$1/{EXIT_SCRIPT}"; rm -rf -- "$1"'
-"""The cleanup command. It waits on a pipe that only the owner holds, which closes even after `kill -9`."""
+"""The shell command that runs a process's exit script and deletes its directory once the process has exited.
+
+The command waits on a pipe that only that process holds open, so it also works after `kill -9`.
+"""
 
 
 def own_process_dir(parent: Path) -> Path:
@@ -23,7 +26,10 @@ def own_process_dir(parent: Path) -> Path:
 
 
 def process_dir_of(parent: Path, owner: int) -> Path:
-    """Return another process's directory under `parent`; the first run after that process exits removes it."""
+    """Create and return the temporary directory of the process with id `owner`, under `parent`.
+
+    After that process has exited, the next govcloud command removes the directory.
+    """
     clear_orphans(parent)
     folder = parent / f"{PREFIX}{owner}-{_process_start_time(owner)}"
     folder.mkdir(mode=0o700, exist_ok=True)
@@ -41,7 +47,10 @@ def clear_orphans(parent: Path) -> None:
 
 
 def find_calling_process() -> int:
-    """Return the process that a short-lived command works for: its process group leader, otherwise its parent."""
+    """Return the id of the process that started this command, such as Ansible running it as an inventory script.
+
+    This is the process group leader if that is another, live process, and otherwise the parent process.
+    """
     leader = os.getpgrp()
     return leader if leader != os.getpid() and _process_start_time(leader) else os.getppid()
 
@@ -58,7 +67,7 @@ def _process_start_time(process: int) -> str:
 
 @cache
 def _spawn_cleanup_process(folder: Path) -> None:
-    """Spawn a detached process that removes the directory when this one exits; it inherits only the pipe."""
+    """Spawn a detached shell that removes `folder` when the current process exits, which it detects through a pipe."""
     read_end, _held = os.pipe()
     null = os.open(os.devnull, os.O_RDWR)
     try:

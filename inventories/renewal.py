@@ -1,6 +1,7 @@
 """Rotates the secrets of a running cloud in three stages.
 
-Hosts that are one stage apart accept each other, so a stage may begin only when every host has finished the last one.
+The stages are announce, switch and retire. Two hosts can authenticate to each other only if they are at most one
+stage apart, so a stage may begin only when every host has finished the previous stage.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from stacks.passwords import generate_password
 
 SECRET_KINDS = ("certificates", "authority", "passwords", "ssh-key")
 ANNOUNCE_DAYS, SWITCH_DAYS = 365, 90
-"""The CA's remaining days at which a new CA is automatically announced, and then put into use."""
+"""Days before the CA expires at which hosts automatically start to trust a new CA, and then to use the new CA."""
 
 
 def renew_expiring(registry: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
@@ -60,7 +61,9 @@ def begin_renewal(registry: HostRegistry, old: CloudSecrets, secrets: Collection
             ),
             code="rotation-in-progress",
             where=registry.cloud.name,
-            fix=Text("finish it first: `govcloud secrets renew PATH`", "请先完成：`govcloud secrets renew PATH`"),
+            fix=Text(
+                "finish that rotation first: `govcloud secrets renew PATH`", "请先完成：`govcloud secrets renew PATH`"
+            ),
         )
     renewal = Renewal(
         RenewalStage.ANNOUNCE,

@@ -15,7 +15,9 @@ MEMORY_FILE_SYSTEMS = frozenset({"tmpfs", "ramfs"})
 
 
 def create_runtime_dir(name: str, environ: Mapping[str, str], candidates: tuple[Path, ...] | None = None) -> Path:
-    """Create the named runtime directory (mode 0700) under the first of XDG_RUNTIME_DIR, /run, /dev/shm on tmpfs.
+    """Create and return a private directory (mode 0700) in memory, for decrypted keys.
+
+    Its parent is the first of XDG_RUNTIME_DIR, /run and /dev/shm that is writable and on tmpfs.
 
     Raises GateRefused if none of them is usable, or if another user owns or can access the directory.
     """
@@ -75,7 +77,7 @@ def _ensure_private_dir(folder: Path) -> Path:
             Text("another user owns or can access the runtime directory", "运行时目录属于他人或可被他人读取"),
             code="runtime-directory-insecure",
             where=str(folder),
-            fix=Text("remove it, then run again", "请删除该目录后重试"),
+            fix=Text("remove the runtime directory, then run the command again", "请删除该目录后重试"),
         )
     return folder
 

@@ -62,7 +62,11 @@ def check_source_address(
 def evaluate_source_addresses(
     cloud: Cloud, site: str, sources: Iterable[IPv4Address | None], through: str = ""
 ) -> SourceAddressCheck:
-    """Compare source addresses with a site's management networks and report the first that is not allowed."""
+    """Return whether the operator's source addresses lie in the networks from which a site's servers accept SSH.
+
+    The result describes the first address that is not allowed, if there is one. `through` names a jump host, whose
+    source address cannot be checked from this machine.
+    """
     networks = cloud.management_at(site)
     allowed = _format_networks(networks)
     if through:
@@ -97,7 +101,7 @@ def _format_networks(networks: Iterable[IPv4Network]) -> str:
 
 
 def _sample_addresses(cloud: Cloud, addresses: AddressPlan, site: str) -> list[IPv4Address]:
-    """Return one address from each range in which the site's servers are reached."""
+    """Return one destination address in each subnet through which the site's servers are reached, for route lookups."""
     if cloud.sites[site].access.floating and addresses.edge_zones:
         return [addresses.edge_subnet(site).network_address + 1]
     return [

@@ -25,7 +25,7 @@ from inventories.components import Component
 from inventories.fleet import Fleet, Host
 
 TEST_SCAN = b"%PDF-1.4\n% govcloud verify\n"
-"""The test upload. Its content is constant, so all smoke test runs together leave only one small object behind."""
+"""The document that the smoke test uploads. It never changes, so repeated runs leave only one stored object."""
 
 
 @dataclass(frozen=True)
@@ -70,7 +70,7 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
 
 
 def list_application_views(fleet: Fleet, readings: Readings) -> Iterator[ApplicationView]:
-    """Yield one view per application."""
+    """Yield the status of each application service, built from the health responses of its instances."""
     servers = fleet.running(Component.APP)
     for service in dict.fromkeys(server.service for server in servers):
         instances = {server.name: server for server in servers if server.service == service}

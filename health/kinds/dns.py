@@ -25,7 +25,10 @@ from inventories.fleet import Fleet, Host
 
 @dataclass(frozen=True)
 class DnsView:
-    """The status of one DNS name: each server's answer, and each application's state by address (None if unknown)."""
+    """The status of one DNS name: the answer of each DNS server, and the state of each application instance.
+
+    `states` is keyed by the instance's address; a state is None if the instance did not respond.
+    """
 
     name: str
     answers: Mapping[str, DnsReading | Unknown]
@@ -79,7 +82,7 @@ class ProxyView:
 
     @property
     def targets(self) -> tuple[str, ...]:
-        """Return every server that some proxy sends writes to, each once."""
+        """Return the database servers to which at least one proxy sends writes, without duplicates."""
         return tuple(dict.fromkeys(server for servers in self.responses.values() for server in servers))
 
     @property
@@ -117,7 +120,7 @@ def _list_fqdns(server: Host) -> list[str]:
 
 
 def list_dns_views(fleet: Fleet, readings: Readings) -> Iterator[DnsView]:
-    """Yield one view per name that the DNS servers serve."""
+    """Yield the status of each DNS name that the cloud's DNS servers serve."""
     servers = fleet.running(Component.DNS)
     states = {app.address: _app_state(readings.of(read_health)[app.name]) for app in fleet.running(Component.APP)}
     for name in dict.fromkeys(name for host in servers for name in _list_fqdns(host)):
@@ -132,7 +135,7 @@ def _app_state(reading: HealthReading | Unknown) -> str | None:
 
 
 def list_proxy_views(fleet: Fleet, readings: Readings) -> Iterator[ProxyView]:
-    """Yield one view per database that is behind the proxies."""
+    """Yield, for each database service, where its proxies route writes and which of its servers are primary."""
     proxies = fleet.running(Component.PROXY)
     patroni = {
         host: reading for host, reading in readings.of(read_patroni).items() if isinstance(reading, PatroniReading)

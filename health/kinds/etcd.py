@@ -50,7 +50,10 @@ class EtcdView:
 
     @property
     def unreachable(self) -> tuple[str, ...]:
-        """Return the members that did not respond and may still be running: they did not refuse the connection."""
+        """Return the members that did not respond and may still be running.
+
+        A member that refused the connection is known to be down, so it is not included.
+        """
         return tuple(host for host, reading in self.not_responding.items() if not reading.is_refused)
 
     @property
@@ -118,7 +121,7 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
 
 
 def list_etcd_views(fleet: Fleet, readings: Readings) -> Iterator[EtcdView]:
-    """Yield one view per etcd cluster."""
+    """Yield the status of each etcd cluster, built from the responses of its members."""
     for name, servers in fleet.etcd_clusters().items():
         quotas = {
             host: reading
@@ -140,7 +143,10 @@ def _check_quorum(view: EtcdView) -> Iterator[HealthFinding]:
 
 
 def _check_quorum_margin(view: EtcdView) -> Iterator[HealthFinding]:
-    """Report a cluster that one more failure would stop. Single-member clusters serve only a standby and are exempt."""
+    """Report an etcd cluster that would lose quorum if one more member failed.
+
+    Clusters with fewer than three members are exempt, because they serve only a standby database.
+    """
     if len(view.members) < 3 or view.quorum_margin is None or view.quorum_margin > 0:
         return
     en, zh = "tolerates 0 failures: losing one more member loses quorum", "可容忍 0 个故障：再失去一个成员即失去多数派"

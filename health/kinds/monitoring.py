@@ -23,7 +23,7 @@ from inventories.fleet import Fleet, Host
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 
 HEARTBEAT = "Heartbeat"
-"""The alert that always fires."""
+"""The name of an alert that always fires, so that its absence shows that alerting is broken."""
 MAX_LOG_AGE_S = 900
 """Maximum age of a host's latest log entry. Even an idle host logs every five minutes."""
 Labels = Mapping[str, str]
@@ -70,7 +70,7 @@ class MonitoringView:
 
     @property
     def alert_names(self) -> list[str]:
-        """The alerts that fire on any server."""
+        """The names of the alerts that fire on any monitoring server, except the always-firing heartbeat alert."""
         return sorted({name for host in self.alerts for name in self.firing(host)} - {HEARTBEAT})
 
     @property
@@ -103,7 +103,7 @@ def _hosts_by_service(fleet: Fleet) -> dict[str, list[Host]]:
 
 
 def list_monitoring_views(fleet: Fleet, readings: Readings) -> Iterator[MonitoringView]:
-    """Yield a view per monitoring service."""
+    """Yield the status of each monitoring service, built from its Prometheus and Alertmanager responses."""
     for name, servers in _hosts_by_service(fleet).items():
         alerts = {server.name: readings.of(read_alerts)[server.name] for server in servers}
         yield MonitoringView(name, alerts, {host: readings.of(read_heartbeat)[host] for host in alerts})
@@ -186,7 +186,10 @@ def _list_webhook_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 
 @dataclass
 class _WebhookTest:
-    """The webhook smoke test: the first call fires a test alert; a call passes once a later notification succeeded."""
+    """A smoke test that alerts reach the webhook. The test runner calls it repeatedly.
+
+    The first call fires a test alert. A later call passes once Alertmanager has delivered another notification.
+    """
 
     web: ProbeClient
     servers: Sequence[Host]

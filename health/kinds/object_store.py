@@ -33,7 +33,11 @@ MIN_FREE_BYTES = 16 << 20
 
 @dataclass(frozen=True)
 class ObjectStoreView:
-    """The status of one object store. `replicas` maps each server to its replica number; a write needs `quorum`."""
+    """The status of one object store.
+
+    `replicas` maps each server to the number of the replica that it holds. `quorum` is how many replicas must store an
+    object before the write succeeds.
+    """
 
     name: str
     servers: Mapping[str, ObjectServerReading | Unknown]
@@ -55,12 +59,14 @@ class ObjectStoreView:
 
     @property
     def writable_replicas(self) -> int:
-        """Return how many replicas a write reaches through the best-connected server."""
+        """Return how many replicas can be written, counted from the server that reaches the most replicas."""
         return max(self._count_writable_replicas(), default=0)
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many replica failures writes tolerate, as seen by the worst-connected server that can write.
+        """Return how many more replicas can fail before writes stop.
+
+        The number is the lowest among the servers that can still reach a write quorum.
 
         In a partial network partition, all writes may depend on the one site that reaches both others.
         """
@@ -114,7 +120,7 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
 
 
 def list_object_store_views(fleet: Fleet, readings: Readings) -> Iterator[ObjectStoreView]:
-    """Yield one view per object store that was probed."""
+    """Yield the status of each object store whose servers were probed."""
     responses = readings.of(read_object_server)
     for name, hosts in list_object_stores(fleet).items():
         if hosts[0].name in responses:

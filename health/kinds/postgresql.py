@@ -28,7 +28,7 @@ RUNNING_STATES = frozenset({"running", "streaming"})
 SYNC_STATES = frozenset({"sync", "quorum"})
 MIN_PATRONI_VERSION = (4, 1)
 MAX_LAG_BYTES = 16 << 20
-"""One WAL segment; a smaller lag is normal for WAL in transit."""
+"""Limit on a standby's replication lag: one WAL segment. A smaller lag is normal for WAL in transit."""
 DATA = "/var/lib/postgresql"
 
 
@@ -91,7 +91,10 @@ class DatabaseView:
 
     @property
     def unreachable(self) -> tuple[MemberStatus, ...]:
-        """Return the servers that did not respond and may still be running: they did not refuse the connection."""
+        """Return the database servers that did not respond and may still be running.
+
+        A server that refused the connection is known to be down, so it is not included.
+        """
         return tuple(member for member in self.members if member.unknown and not member.unknown.is_refused)
 
     @property
@@ -151,7 +154,7 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
 
 
 def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseView]:
-    """Yield one view per Patroni cluster."""
+    """Yield the status of each Patroni cluster, built from the Patroni, PostgreSQL and host probes of its servers."""
     patroni, servers, hosts = readings.of(read_patroni), readings.of(read_postgres), readings.of(read_host)
     poolers = readings.of(probe_pooler)
     for scope, members in fleet.patroni_clusters().items():
@@ -321,7 +324,10 @@ def _check_not_paused(view: DatabaseView) -> Iterator[HealthFinding]:
 
 
 def _check_poolers(view: DatabaseView) -> Iterator[HealthFinding]:
-    """Report a failing pooler only if its PostgreSQL server responds; otherwise the server's finding covers both."""
+    """Report each connection pooler that fails a query although the PostgreSQL server behind it responds.
+
+    If PostgreSQL does not respond either, another rule already reports that host.
+    """
     for host, result in view.poolers.items():
         if isinstance(result, Unknown) and isinstance(view.servers.get(host), PostgresReading):
             why = result.reason

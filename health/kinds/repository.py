@@ -52,7 +52,7 @@ class RepositoryView:
 
 
 def list_repository_views(fleet: Fleet, readings: Readings) -> Iterator[RepositoryView]:
-    """Yield one view per repository service."""
+    """Yield the status of each package repository service, with the number of packages on each of its servers."""
     servers = fleet.running(Component.PACKAGE_REPOSITORY)
     for service in dict.fromkeys(server.service for server in servers):
         host_names = [server.name for server in servers if server.service == service]

@@ -12,7 +12,7 @@ from health.preflight.facts import ApiVersion
 from stacks.rollout.sites import Connection, http_error, response_json
 
 VERSION_SUFFIXES = {"identity": "/v3", "network": "/v2.0", "image": "/v2"}
-"""The version suffix that a service's catalog endpoint may lack."""
+"""The API version path to append, by service type, if the endpoint URL in Keystone's catalog does not end in it."""
 MAX_PAGES = 200
 _VERSION = re.compile(r"^v?(\d+)(?:\.(\d+))?$")
 _IN_PATH = re.compile(r"/v(\d+)(?:\.(\d+))?(?:/|$)")

@@ -29,7 +29,10 @@ class PreflightFinding:
     fix: Text = NOTHING
 
     def for_any_site(self, site: str) -> PreflightFinding:
-        """Return a copy with `sites.<site>.` replaced by `sites.*.`, so that equal findings of sites can be merged."""
+        """Return a copy of the finding with the topology path `sites.<site>.` replaced by `sites.*.` in its texts.
+
+        The same problem at several sites then compares equal, and the report lists it once.
+        """
         texts = (self.observed, self.needed, self.site_request, self.fix)
         return PreflightFinding(
             self.verdict, *(Text(*(part.replace(f"sites.{site}.", "sites.*.") for part in t)) for t in texts)
@@ -53,7 +56,10 @@ def unknown(observed: Text, needed: Text, site_request: Text = NOTHING, fix: Tex
 
 
 Evaluator = Callable[[SiteRequirements, SiteFacts], Iterable[PreflightFinding]]
-"""A pure function that evaluates one check. Reading an unavailable fact raises, which makes the check unknown."""
+"""The function of a preflight check: compares a site's requirements with its facts and yields findings.
+
+If the function reads a fact that could not be queried, an error is raised and the check's verdict is UNKNOWN.
+"""
 
 
 @dataclass(frozen=True)
@@ -91,7 +97,7 @@ class PreflightResult:
 
 
 def evaluate_check(check: PreflightCheck, needs: SiteRequirements, facts: SiteFacts) -> PreflightResult:
-    """Evaluate one check against the facts of a site."""
+    """Run one preflight check on the data read from a site, and return its findings with their worst verdict."""
     if not check.applies(needs):
         return PreflightResult(check, Verdict.NOT_NEEDED)
     if check.reads and isinstance(facts.login, GovcloudError) and "login" not in check.reads:

@@ -1,4 +1,7 @@
-"""The facts that preflight reads from a site. Each is an immutable value, or the error that prevented reading it."""
+"""The data ("facts") that preflight reads from a site's OpenStack, such as networks, quotas and images.
+
+Each fact is an immutable value, or the error that prevented reading it.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +15,13 @@ from govcloud.text import Text
 from inventories.source_address import SourceAddressCheck
 
 T = TypeVar("T")
-NOT_QUERIED = OutsideFailed(Text("not queried", "未查询"), code="preflight-fact-unread")
+NOT_QUERIED = OutsideFailed(
+    Text("this information was not queried from the site", "未向该中心查询此项信息"), code="preflight-fact-unread"
+)
 
 
 def require_fact(fact: T | GovcloudError) -> T:
-    """Return the value of a fact, or raise the error that prevented reading it."""
+    """Return a value that preflight read from a site. If the query failed, raise the stored error instead."""
     if isinstance(fact, GovcloudError):
         raise fact
     return fact
@@ -79,7 +84,10 @@ class PhysicalNetworks:
 
 @dataclass(frozen=True)
 class TakenName:
-    """An existing OpenStack object whose name must be unique; `mark` is its description, which shows its owner."""
+    """An existing OpenStack project, group, user or flavor whose name could clash with one that the cloud needs.
+
+    `mark` is the object's description, which holds an ownership tag if govcloud created the object.
+    """
 
     kind: str
     name: str

@@ -31,7 +31,10 @@ from stacks.store.sharing import try_pull_state
 
 
 def run_preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, trial: bool = False) -> PreflightReport:
-    """Run the preflight checks of a topology and return the report; nothing is changed except by a trial."""
+    """Check whether the topology can be deployed at its sites, and return the report.
+
+    Nothing is changed unless `trial` is set, which creates and then deletes one test server per site.
+    """
     workspace = open_workspace(source, os.environ, sites)
     site_names = ", ".join(workspace.sites)
     terminal.note(Text(f"checking {site_names}", f"正在检查 {site_names}"))
@@ -56,7 +59,10 @@ def run_preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, t
 
 
 def _blocks_trial(result: PreflightResult) -> bool:
-    """Return whether a result rules out creating a server. Local checks, such as SSH access, do not block a trial."""
+    """Return whether a failed check makes it pointless to create the test server of `preflight --try`.
+
+    Only checks of the site's OpenStack count; local checks, such as SSH access, do not.
+    """
     return result.verdict is Verdict.FAIL and bool(result.check.reads)
 
 
@@ -74,7 +80,7 @@ def requirements_by_site(workspace: Workspace) -> dict[str, SiteRequirements]:
 def read_all_sites(
     workspace: Workspace, needs: Mapping[str, SiteRequirements], checks: tuple[PreflightCheck, ...]
 ) -> dict[str, SiteFacts]:
-    """Read the facts that the checks need from all sites in parallel."""
+    """Query all sites in parallel for the OpenStack data that the given preflight checks need."""
     import_module("openstack.connection")  # import now, so that the slow import does not use up each thread's timeout
     paths = {name: image.path_in(workspace.folder) for name, image in workspace.cloud.images.items()}
     files = {name: inspect_image_file(path) for name, path in paths.items() if path}
@@ -94,7 +100,7 @@ def evaluate_checks(
     facts: Mapping[str, SiteFacts],
     checks: tuple[PreflightCheck, ...],
 ) -> PreflightReport:
-    """Evaluate the checks against the facts of every site; performs no I/O."""
+    """Run the preflight checks on the data already read from each site and return the report; performs no I/O."""
     results = {
         site: tuple(evaluate_check(check, needs[site], site_facts) for check in checks)
         for site, site_facts in facts.items()
@@ -103,7 +109,7 @@ def evaluate_checks(
 
 
 def require_deployable(workspace: Workspace) -> None:
-    """Raise GateRefused if the quick checks show that a deployment would fail partway through.
+    """Run the quick preflight checks, and raise GateRefused if the deployment would fail partway through.
 
     A site where the login fails is skipped here: the deployment reports it and continues with the other sites.
     """

@@ -1,4 +1,4 @@
-"""The OpenStack queries of preflight; each one fills the SiteFacts field of the same name."""
+"""The read-only OpenStack queries of preflight. FACT_QUERIES maps each field of SiteFacts to its query."""
 
 from __future__ import annotations
 
@@ -60,7 +60,11 @@ def _read_roles(context: QueryContext) -> frozenset[str]:
 
 
 def _read_networks(context: QueryContext) -> tuple[SiteNetwork, ...]:
-    """Return the external and shared networks, and those that the topology names or whose physical network it uses."""
+    """Return the Neutron networks that matter to preflight.
+
+    These are all external and shared networks, the networks that the topology names, and the networks on a physical
+    network that the topology uses.
+    """
     queries: list[dict[str, str]] = [{"router:external": "true"}, {"shared": "true"}]
     for edge in context.needs.edges:
         given = edge.given
@@ -175,7 +179,10 @@ def _read_segment_ranges(apis: OpenStackReader) -> list[Mapping[str, Any]]:
 
 
 def _read_existing_objects(context: QueryContext) -> tuple[TakenName, ...]:
-    """Return the projects, groups, users and flavors that could clash by name; of users, only `*-builder` ones."""
+    """Return the existing projects, groups, users and flavors, whose names could clash with the cloud's.
+
+    Only users named `*-builder` are listed, because the deployment creates no others.
+    """
     domain = context.domain
     listings = (
         ("project", "/projects", "projects", {"domain_id": domain}),
@@ -230,7 +237,7 @@ def _read_cinder_pools(context: QueryContext) -> tuple[CinderPool, ...]:
 
 
 def _read_hypervisor_types(context: QueryContext) -> frozenset[str]:
-    """Return the hypervisor types, which matter only when an image file is a lab recipe."""
+    """Return the site's hypervisor types. They show whether the site is the test lab, which needs no bootable image."""
     listed = context.apis.get("compute", "/os-hypervisors/detail")["hypervisors"]
     return frozenset(str(hypervisor["hypervisor_type"]) for hypervisor in listed)
 

@@ -25,7 +25,7 @@ class PreflightProblem:
     finding: PreflightFinding
 
     def text(self) -> Text:
-        """Return the message: the cause, what is required, what to ask the site's team for, and the user's own fix."""
+        """Format the problem: what was found, what is required, and what the site's team or the user can do."""
         finding, titles = self.finding, [check.title for check in self.checks]
         head = Text(
             f"{', '.join(self.sites)}, {'; '.join(title.en for title in titles)}: {finding.observed.en}",

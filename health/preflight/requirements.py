@@ -30,7 +30,10 @@ class RequiredName:
 
 @dataclass(frozen=True)
 class EdgeNetwork:
-    """The external network that an edge zone requires; `addresses` is how many IPs routers and servers will use."""
+    """The Neutron external network that an edge zone (a network zone facing the provider) requires at a site.
+
+    `addresses` is how many IP addresses routers and servers will use in that network.
+    """
 
     zone: str
     name: str
@@ -56,8 +59,9 @@ class RequiredServers:
 class SiteRequirements:
     """The part of a cloud that is still to be deployed at one site, and what it requires.
 
-    `pending` are the shards (one stack each) that are not fully deployed. `fresh` are those of them that were never
-    started; only their names and addresses must be unused. `edges` is empty once the foundation is deployed.
+    `pending` are the stacks that are not fully deployed. `fresh` are the pending stacks that were never started;
+    only their names and addresses must be unused. `edges` are the required external networks; there are none once
+    the site's shared foundation stack is deployed.
     """
 
     cloud: Cloud
@@ -80,7 +84,7 @@ class SiteRequirements:
 
     @property
     def roles(self) -> Mapping[RoleName, str]:
-        """The site's Keystone role name for each role that the duties need."""
+        """The names that this site's Keystone uses for the manager, member and reader roles."""
         return {role: duties.site_role_name(self.declared, role) for role in ROLES}
 
     @property
@@ -105,7 +109,7 @@ class SiteRequirements:
 
     @property
     def shared_objects(self) -> Mapping[str, int]:
-        """The number of resources that the foundation creates in the admin project, by Neutron quota name."""
+        """How many Neutron resources the site's shared foundation stack creates in the admin project, by quota name."""
         base = next((shard.typed for shard in self.fresh if isinstance(shard.typed, FoundationInputs)), None)
         if base is None:
             return {}
@@ -115,7 +119,7 @@ class SiteRequirements:
 
     @property
     def names(self) -> tuple[RequiredName, ...]:
-        """The object names that must be unused."""
+        """The project, group, user and flavor names that the deployment will create; none may exist yet."""
         return tuple(name for shard in self.fresh for name in _list_required_names(shard))
 
     @property
@@ -126,7 +130,7 @@ class SiteRequirements:
 
     @property
     def ranges(self) -> tuple[IPv4Network, ...]:
-        """The department and zone subnets that must be unused."""
+        """The address ranges of the subnets that the deployment will create; no existing subnet may overlap them."""
         return tuple(IPv4Network(net.cidr) for shard in self.fresh for net in _list_networks(shard))
 
 

@@ -1,4 +1,4 @@
-"""Reads the facts of one site with parallel, read-only API calls, each within the site's API timeout."""
+"""Reads the data for one site's preflight checks with parallel, read-only OpenStack calls, each with a timeout."""
 
 from __future__ import annotations
 
@@ -26,7 +26,11 @@ MAX_CONCURRENT_CALLS = 4
 def read_site(
     needs: SiteRequirements, fact_names: Collection[str], files: Mapping[str, ImageFile], *, bundle: bool
 ) -> SiteFacts:
-    """Query a site for the named facts, and add what is known locally (image files, bundle, source address)."""
+    """Log in to a site's OpenStack and run the preflight queries named in `fact_names`.
+
+    The result also holds what is known locally: the image files, whether the offline package bundle exists, and this
+    machine's source address.
+    """
     site = needs.site
     local_facts = SiteFacts(twins=find_sites_sharing_keystone(needs), files=files, bundle=bundle)
     session = call_catching_errors(site, partial(_log_in, needs))

@@ -45,7 +45,8 @@ FILE = "trial.yaml"
 def build_trial_topology(cloud: Cloud, sites: Collection[str], deployed: Collection[str]) -> dict[str, Any]:
     """Return a topology with one server at each of `sites`, using the cloud's own settings; performs no I/O.
 
-    Sites whose foundation is already `deployed` reuse its external networks: a physical network may allow only one.
+    At the sites in `deployed`, the cloud's external networks already exist. The test server reuses them, because a
+    physical network may allow only one external network.
     """
     name, (image, flavor) = trial_name(cloud.name), _choose_image_and_flavor(cloud)
     size = flavor.model_dump()
@@ -102,7 +103,7 @@ class _AutoConfirmTerminal:
         self.terminal.note(text)
 
     def show(self, plan: PlanReport) -> None:
-        """Show nothing: the user asked for a trial, not for the list of its resources."""
+        """Do not print the deployment plan: the user asked for a test, not for the list of its temporary resources."""
 
     def confirm(self, _question: Text, _expect: str) -> bool:
         return True
@@ -114,7 +115,7 @@ class _AutoConfirmTerminal:
 def run_trial(
     workspace: Workspace, sites: tuple[str, ...], deployed: Collection[str], terminal: Terminal
 ) -> Mapping[str, TrialResult | GovcloudError]:
-    """Run the trial and return, for each site, the time until the SSH login succeeded or the error.
+    """Deploy a test server at each site, log in over SSH, and destroy it. Return each site's duration or error.
 
     Leftovers of an earlier trial are destroyed first. After Ctrl-C, cleans up and then raises Interrupted.
     """
@@ -139,7 +140,7 @@ def run_trial(
 
 
 def _write_trial_files(workspace: Workspace, source: Path, topology: dict[str, Any]) -> None:
-    """Write the trial's topology, an address ledger with a free slot for its department, and links to its images."""
+    """Write the input files of the test deployment: its topology, its address allocations, and links to its images."""
     source.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     cloud, name = workspace.cloud, topology["cloud"]
     department = Department.model_validate(topology["departments"][name])
@@ -183,7 +184,7 @@ def _deploy_and_log_in(
 
 
 def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> GovcloudError | None:
-    """Destroy the trial's resources; return an error if some remain, which the next trial then removes."""
+    """Destroy the resources of the test deployment. Return an error if any remain; the next `--try` removes those."""
     state_dir = get_state_directory(trial_name(cloud), os.environ)
     if known_stacks(state_dir):
         quiet.note(Text("removing the trial resources", "正在清除试建的资源"))
@@ -194,7 +195,10 @@ def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> Gov
                 Text(f"the trial resources could not be removed: {why.en}", f"试建的资源未能清除：{why.zh}"),
                 code="trial-cleanup-failed",
                 where=cloud,
-                fix=Text("run preflight with `--try` again to remove them", "请再次执行 preflight `--try` 以清除"),
+                fix=Text(
+                    "run preflight with `--try` again to remove the leftover trial resources",
+                    "请再次执行 preflight `--try` 以清除",
+                ),
             )
     shutil.rmtree(state_dir.folder, ignore_errors=True)
     shutil.rmtree(source.parent, ignore_errors=True)

@@ -1,4 +1,4 @@
-"""A client for the example certificate service: checks health, submits a form and looks up its receipt."""
+"""A client for the example application, where citizens apply for certificates: checks health and submits forms."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ INDETERMINATE = "indeterminate"
 
 
 class NotReceived(NoAnswer):
-    """The service reported that it did not store the submission."""
+    """The example application reported that it did not store a submitted form."""
 
     code = "submission-rejected"
 
@@ -36,7 +36,10 @@ class HealthReading:
 
 @dataclass(frozen=True)
 class ReceiptReading:
-    """The receipt for a submission. `site` accepted the submission; `answered_by` is the site that responded."""
+    """The receipt that the example application issues for a submitted form.
+
+    `site` is the site that accepted the form; `answered_by` is the site that sent this response.
+    """
 
     number: str
     site: str

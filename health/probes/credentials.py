@@ -24,7 +24,7 @@ class ProbeCredentials:
 
     @classmethod
     def from_operator_keys(cls, operator: OperatorCredentials) -> Self:
-        """Build the probe credentials from the operator's secrets."""
+        """Build the probe credentials from the operator's CA bundle, client certificate and passwords."""
         return cls(
             operator.authority,
             operator.operator.certificate,

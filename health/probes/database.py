@@ -70,7 +70,10 @@ def open_connection(
 
 
 def log_in(login: DatabaseLogin, keys: ProbeCredentials, connect: Callable[[str], Connection]) -> Connection:
-    """Connect with the account's password; if that is refused during a password rotation, try the other one."""
+    """Connect to PostgreSQL with the account's current password.
+
+    During a password rotation the account has a second password, which is tried if the first is refused.
+    """
     password, *other = keys.passwords_of(login.user)
     try:
         return connect(password)
@@ -86,7 +89,7 @@ def build_connection_params(login: DatabaseLogin, ca_path: str, seconds: float, 
     endpoint = resolve_probe_endpoint(login.address, login.port)
     host_override = (
         {} if endpoint.host == login.address else {"hostaddr": endpoint.host}
-    )  # the certificate is for `host`
+    )  # connect to `hostaddr`, but verify the TLS certificate against `host`
     options = f"-c statement_timeout={int(seconds * 1000)} -c default_transaction_read_only={read_only}"
     return {
         "host": login.address,
@@ -100,5 +103,5 @@ def build_connection_params(login: DatabaseLogin, ca_path: str, seconds: float, 
         "connect_timeout": max(2, round(seconds)),
         "tcp_user_timeout": int(seconds * 1000),
         "application_name": "govcloud-probe",
-        "options": "" if login.pooled else options,  # PgBouncer refuses them
+        "options": "" if login.pooled else options,  # PgBouncer refuses these startup options
     }

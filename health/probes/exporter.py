@@ -43,7 +43,8 @@ class BackupAges:
 class BackupBudget:
     """A backup repository's usage and size budget in bytes.
 
-    `checked` is the seconds since the budget was last enforced, `expired_early` since that last expired a full backup.
+    `checked` is the seconds since the budget was last enforced. `expired_early` is the seconds since a full backup
+    was last deleted early to stay within the budget.
     """
 
     used: float

@@ -27,14 +27,18 @@ class FailoverCount:
 
 @dataclass(frozen=True)
 class AgentReading:
-    """A failover agent's report. `silent_seconds` is its age, infinite if there is none; `counts` are by cluster."""
+    """The metrics that a failover agent last published.
+
+    `silent_seconds` is the time since the agent last reported, infinite if it never has. `counts` has the number of
+    automatic failovers, by database cluster.
+    """
 
     silent_seconds: float = math.inf
     counts: Mapping[str, FailoverCount] = field(default_factory=dict)
 
 
 def parse_agent_metrics(samples: Sequence[tuple[str, dict[str, str], float]], host_time: float) -> AgentReading:
-    """Extract the agent's report from all samples of a host; ages are measured with the host's own clock."""
+    """Extract the failover agent's metrics from a host's Prometheus samples; ages use the host's own clock."""
 
     def select(metric: str) -> dict[str, tuple[dict[str, str], float]]:
         return {labels.get("scope", ""): (labels, value) for name, labels, value in samples if name == metric}

@@ -55,7 +55,10 @@ class RequestTimeouts:
 
 
 class ProbeClient:
-    """An HTTP client for probes. `connect_timeout` limits connecting; `seconds` the TLS handshake and each read."""
+    """An HTTP client for health probes.
+
+    `connect_timeout` limits the TCP connect. `seconds` limits the TLS handshake and each read.
+    """
 
     def __init__(self, keys: ProbeCredentials | None, seconds: float, connect_timeout: float | None = None) -> None:
         self.keys, self.seconds, self.connect_timeout = (
@@ -125,7 +128,10 @@ class ProbeClient:
             ) from error
 
     def _send(self, method: str, target: Url, endpoint: Endpoint, **options: Any) -> urllib3.BaseHTTPResponse:
-        """Send a request to the host's endpoint, which may be a forward; the certificate must match the host itself."""
+        """Send an HTTP request to `endpoint`, which may be a floating IP or a local SSH forward to the target host.
+
+        The TLS certificate is always verified against the host in the URL.
+        """
         options |= {"preload_content": False, "redirect": False}
         if endpoint == Endpoint(str(target.host), target.port or DEFAULT_PORTS[str(target.scheme)]):
             return self._pool.request(method, target.url, **options)

@@ -41,7 +41,11 @@ class ObjectServerReading:
 
 
 def list_object_stores(fleet: Fleet, keys: ProbeCredentials | None = None) -> dict[str, tuple[Host, ...]]:
-    """Return the servers of each object store; with `keys`, skip older backup-only stores with no operator account."""
+    """Return the servers of each object store, by service name.
+
+    If `keys` is given, stores without an operator account in `keys` are skipped. These are older stores that hold only
+    backups.
+    """
     hosts = fleet.running(Component.OBJECT_STORE)
     names = (
         host.service for host in hosts if keys is None or secret_name(host.service, OPERATOR_ACCOUNT) in keys.passwords
@@ -90,7 +94,10 @@ def _send_s3_request(
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> HttpResponse:
-    """Send a signed S3 request. obstore only signs it; `web` sends it, as it knows the cloud's CA and jump hosts."""
+    """Sign an S3 request with the operator's account, send it to one object store server, and return the response.
+
+    The obstore library only signs. `web` sends the request, because it knows the cloud's CA and jump hosts.
+    """
     if web.keys is None:
         raise NoAnswer(CA_MISSING, code="probe-ca-missing")
     for secret in web.keys.passwords_of(secret_name(server.service, OPERATOR_ACCOUNT)):

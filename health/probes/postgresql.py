@@ -106,7 +106,7 @@ def _query(web: ProbeClient, login: DatabaseLogin, statement: LiteralString) -> 
     if web.keys is None:
         raise NoAnswer(CA_MISSING, code="probe-ca-missing")
     endpoint = resolve_probe_endpoint(login.address, login.port)
-    try:  # libpq would wait longer for a host that accepts no connection
+    try:  # test the TCP connection first, because libpq would wait longer for an unreachable host
         socket.create_connection((endpoint.host, endpoint.port), web.connect_timeout).close()
     except OSError as error:
         reason = error.strerror or str(error)

@@ -18,7 +18,7 @@ GRACE_S = 5.0
 
 
 class Disproved(Exception):
-    """A smoke test got a wrong response. The test is retried, because the service may still converge."""
+    """Raised when a smoke test gets a wrong response. The test is retried, as the service may still be settling."""
 
     def __init__(self, en: str, zh: str) -> None:
         super().__init__(en)

@@ -37,7 +37,10 @@ class FailoverView:
 
     @property
     def count(self) -> FailoverCount | None:
-        """The most recent failover count; an agent that is cut off from etcd still reports an older one."""
+        """The cluster's number of automatic failovers: the highest that any running agent reports.
+
+        An agent that is cut off from etcd keeps reporting an outdated number.
+        """
         counts = (agent.counts[self.name] for agent in self.running.values() if self.name in agent.counts)
         return max(counts, key=lambda count: (count.total, count.remaining), default=None)
 
@@ -49,7 +52,7 @@ class FailoverView:
             en += f"; automatic failovers: {count.total}, the last from {last.source} to {last.target} at {at}"
             zh += f"；自动切换 {count.total} 次，最近一次于 {at} 由 {last.source} 切至 {last.target}"
         if count and not count.remaining:
-            en += "; rate limit reached, the next failover waits for the lease"
+            en += "; rate limit reached, the next failover waits for the lease to expire"
             zh += "；已达到频率上限，下一次切换须等待租约到期"
         return Text(en, zh)
 
@@ -69,7 +72,7 @@ def _format_time(timestamp: float) -> str:
 
 
 def list_failover_views(fleet: Fleet, readings: Readings) -> Iterator[FailoverView]:
-    """Yield a view for each cluster whose tier has `failover: fast`."""
+    """Yield the status of the failover agents of each database cluster whose tier has `failover: fast`."""
     agents: dict[str, dict[str, AgentReading | Unknown]] = {}
     for server in fleet.running(Component.FAILOVER_AGENT):
         for cluster in server.failover_agent.clusters:

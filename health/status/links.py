@@ -19,7 +19,7 @@ from topology.model import Link
 MAX_MEASUREMENT_AGE_S = 100.0
 """Maximum age of a usable measurement. Hosts measure every 30 seconds, so this allows three missed measurements."""
 WINDOW_SECONDS = 10.0
-"""The lowest round-trip time within this many seconds of the latest measurement is reported."""
+"""Of the pings taken up to this many seconds before the latest one, the lowest round-trip time is reported."""
 SLOW_FACTOR, SLOW_MS = 1.5, 1.0
 MAX_CLOCK_SKEW_S = 5.0
 
@@ -47,7 +47,10 @@ class LinkView:
 
     @property
     def inferred_link(self) -> str:
-        """Return the link that probably carries the traffic: the one whose declared latency is nearest the measured."""
+        """Return the name of the WAN link that probably carries the traffic; empty if that cannot be inferred.
+
+        This is the link whose declared round-trip time is closest to the measured one.
+        """
         if self.measured_ms is None or not self.links or self.is_slow:
             return ""
         return min(self.links, key=lambda name: abs(self.links[name] - (self.measured_ms or 0)))
@@ -128,7 +131,7 @@ class HostsView:
 
 
 def list_link_views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Iterator[LinkView]:
-    """Yield one view per pair of sites; `links` are the topology's links by name."""
+    """Yield the measured WAN status of each pair of sites; `links` are the topology's links by name."""
     for one, other in combinations(fleet.sites, 2):
         trips = [
             trip
@@ -149,7 +152,7 @@ def _best_round_trip_ms(trips: list[RoundTrip], last: RoundTrip | None) -> float
 
 
 def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
-    """Yield the single view that covers all hosts."""
+    """Yield one status view for all hosts together: clock skew, slow responses, and data left on a root disk."""
     hosts = readings.of(read_host)
     clocks = {host: reading if isinstance(reading, Unknown) else reading.skew for host, reading in hosts.items()}
     on_root = tuple(host for host, reading in hosts.items() if isinstance(reading, HostReading) and reading.on_root)
@@ -174,7 +177,9 @@ def _check_link_up(view: LinkView) -> Iterator[HealthFinding]:
             "两中心之间没有回应：线路或其中一个中心中断",
         )
     elif view.age is None:
-        yield unknown("", Text("no host reported a recent measurement", "没有主机报告近期测量"))
+        yield unknown(
+            "", Text("no host reported a recent ping between these sites", "没有主机报告这两个中心之间的近期 ping 结果")
+        )
 
 
 def _check_latency(view: LinkView) -> Iterator[HealthFinding]:

@@ -22,7 +22,7 @@ ParallelCaller = Callable[[Mapping[Any, Callable[[], Any]], float], dict[Any, An
 
 @dataclass(frozen=True)
 class Readings:
-    """The results of one round of probes.
+    """The responses from probing every host once, or for each failed probe the reason.
 
     `responses` is keyed by probe function, then by host. `slow` has the response times of slow hosts in seconds.
     """

@@ -20,7 +20,9 @@ MIN_CERTIFICATE_DAYS = 30
 
 @dataclass(frozen=True)
 class UpkeepView:
-    """The maintenance status of all hosts. `bundle_versions` has the newest local versions, by release and package.
+    """The maintenance status of all hosts: pending package updates, certificate expiry and time sources.
+
+    `bundle_versions` has the newest versions in the offline package bundle, by Debian release and package.
 
     A pending update is not a failure: the cloud still serves users, and drills can run.
     """
@@ -53,7 +55,7 @@ class UpkeepView:
 
     def _summary_parts(self) -> Iterator[Text]:
         if not all(self.bundle_versions.values()):
-            yield Text("no local bundle to compare package versions with", "本机没有可供比对的软件包目录")
+            yield Text("no local package bundle to compare package versions with", "本机没有可供比对的软件包目录")
         else:
             hosts, names = (
                 len(self.hosts_to_patch),
@@ -83,7 +85,10 @@ class UpkeepView:
 
 
 def build_upkeep_view(fleet: Fleet, readings: Readings) -> UpkeepView:
-    """Return the maintenance status of the responding hosts; reads the bundle's index if the inventory names one."""
+    """Return the maintenance status of the responding hosts.
+
+    Available package versions come from the offline package bundle, if the inventory names one.
+    """
     responses = readings.of(read_host).items()
     systems = {
         host: reading.system

@@ -1,4 +1,4 @@
-"""The interface of a status view, and the findings that health rules report about one."""
+"""Defines StatusView, one row of `govcloud status`, and HealthFinding, a problem that a health rule reports."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ class StatusView(Protocol):
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many more failures it tolerates; None if that is unknown or does not apply."""
+        """Return how many more server failures the service tolerates; None if that is unknown or does not apply."""
 
     @property
     def versions(self) -> tuple[str, ...]: ...
 
     def summary(self) -> Text:
-        """Return a one-line, human-readable summary."""
+        """Return the status as one line of text for the `govcloud status` table."""
 
     def document(self) -> dict[str, Any]:
-        """Return the facts as JSON values."""
+        """Return the details of the status as JSON values, for machine-readable output."""
 
 
 class HealthFinding(NamedTuple):

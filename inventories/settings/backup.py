@@ -17,7 +17,10 @@ from topology.review.context import get_data_capacity_gb
 ARCHIVE_COMMAND = "/usr/local/lib/govcloud/pgbackrest-archive %p"
 KEEP_FULL = 2
 FULL_SCHEDULE, SECOND_FULL_SCHEDULE = "Sun *-*-* 01:30", "Wed *-*-* 01:30"
-"""Only one repository can back up a cluster at a time, so the two take their full backups on different days."""
+"""The weekly full backup times (systemd calendar format) of a cluster's first and second backup repository.
+
+The days differ because only one repository can back up a cluster at a time.
+"""
 DAILY_FULL_SCHEDULE, DAILY_KEEP_DAYS = "*-*-* 01:30", 7
 INCREMENTAL_SCHEDULE = "*-*-* 02:30"
 MAX_PROCESSES = 8
@@ -25,7 +28,9 @@ MIN_QUEUE_GB = 16
 
 
 def find_remote_repository(registry: HostRegistry, host: PlannedHost) -> PlannedHost | None:
-    """Return a database host's remote repository: the first object store server far enough away for its tier.
+    """Return the host that keeps a database's off-site backups.
+
+    This is the first object store server at a site that is as far away as the database's tier requires.
 
     Returns None if the cloud has no object store. Raises InputInvalid if none of its servers is far enough away.
     """
@@ -41,7 +46,10 @@ def find_remote_repository(registry: HostRegistry, host: PlannedHost) -> Planned
 
 
 def list_repositories(registry: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
-    """Return the backup repository hosts of a host's cluster: the one in another city, and the nearest other one."""
+    """Return the hosts that store the backups of a database host's cluster.
+
+    These are the off-site repository and, if the cluster has only one of those, the nearest other object store server.
+    """
     store = find_dependency(registry.cloud, host.service, "object-store")
     if store is None:
         return []

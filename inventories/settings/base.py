@@ -63,7 +63,11 @@ def _fence_rules(registry: HostRegistry, host: PlannedHost) -> dict[str, str]:
 
 
 def _time_server_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
-    """Return the site's NTP servers for its repository hosts, which relay the time; for every host if it has none."""
+    """Return the NTP server variable of a host, or {} if the host does not use the site's NTP servers directly.
+
+    Package repository hosts use them and relay the time to the other hosts. At a site without a repository, every host
+    uses them.
+    """
     servers = registry.cloud.sites[host.site].time_servers
     relays = {other.name for other in registry.of_kind("repository") if other.site == host.site}
     return {"base_time_servers": list(servers)} if servers and (host.name in relays or not relays) else {}

@@ -34,7 +34,10 @@ def service_domain(cloud: Cloud) -> str:
 
 
 def _name_settings(registry: HostRegistry, app: str) -> dict[str, Any]:
-    """Return the settings of one DNS name; `groups` lists the active sites' addresses, then the DR fallback."""
+    """Return the GSLB settings of an application's DNS name: its health check and its addresses.
+
+    `groups` holds two address lists: the instances at the active sites, then the DR instances as a fallback.
+    """
     roles = (SiteRole.ACTIVE, SiteRole.DR)
     groups = [[host.address for host in registry.of_site_role(app, role)] for role in roles]
     return {"name": app, "port": HEALTH_PORT, "path": HEALTH_PATH, "groups": groups}

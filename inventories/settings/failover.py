@@ -14,7 +14,10 @@ OBSERVING_KINDS = frozenset({"etcd", "postgresql"})
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    """Return the variables; a host that observes nothing gets an empty list, so that an earlier agent is stopped."""
+    """Return the failover agent's Ansible variables for a host: the database clusters to watch, and the timings.
+
+    An etcd or database host with no cluster to watch gets an empty list, which stops an agent installed earlier.
+    """
     if registry.service(host).kind not in OBSERVING_KINDS:
         return {}
     clusters, round_trip_ms = [], 0.0

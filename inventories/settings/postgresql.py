@@ -72,7 +72,7 @@ def _size_pooler(service: Service, pools: int) -> dict[str, Any]:
         return {}
     size = max(1, service.connections * 3 // 4 // max(1, pools))
     if service.pooler == "transaction":
-        # More transactions at once than this only contend for processors and locks.
+        # Cap the pool: more than about 8 concurrent transactions per vCPU only contend for CPUs and locks.
         size = min(size, max(20, 8 * service.flavor.vcpus))
     return {"mode": service.pooler, "clients": count_pooler_clients(service), "pool_size": size}
 
@@ -89,7 +89,8 @@ def _primary_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dic
     service = registry.service(host)
     tier = registry.cloud.tiers[service.tier] if service.tier else None
     remote = dict.fromkeys(other.site for other in _dr_hosts(registry, host.service))
-    # Patroni is unaware of sites. Requiring more standbys than share the primary's site forces one to be remote.
+    # Patroni is unaware of sites. With N servers per site, only N - 1 standbys share the primary's site,
+    # so requiring N synchronous standbys forces at least one to be at another site.
     max_per_site = max(service.placement[other.site] for other in _active_hosts(registry, host.service))
     return {
         "patroni_synchronous": service.sync == "city",

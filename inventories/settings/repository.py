@@ -1,4 +1,4 @@
-"""Ansible variables for package repositories, which are filled from the bundle on the Ansible controller."""
+"""Ansible variables for package repositories, filled from the offline package bundle on the Ansible controller."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ POLL_SECONDS = 1
 
 
 def main() -> None:
-    """Run the job and report its result.
+    """Read a job as JSON from stdin, run its playbook, and write the Ansible events and the result to stdout.
 
     The job has a private in-memory `folder`, the paths `playbook`, `inventory` and `secrets`, and the hosts in `limit`.
     """
@@ -32,7 +32,7 @@ def main() -> None:
     Thread(target=_await_parent, args=(stopped,), daemon=True).start()
     result = run_ansible(job, event_stream, stopped)
     if stopped.is_set():
-        # Ansible's workers outlive it, and a killed parent cannot clean them up.
+        # Worker processes survive a canceled Ansible run, and a parent that was killed cannot clean them up.
         clean_up_run(Path(job["folder"]))
     event_stream.write(encode_event(result))
     event_stream.flush()
@@ -68,7 +68,7 @@ def run_ansible(job: Mapping[str, Any], event_stream: TextIO, stopped: Event) ->
 
 
 def _await_parent(stopped: Event) -> None:
-    """Stop the run when the parent requests it or exits."""
+    """Set `stopped`, which cancels Ansible, when the parent process writes a line to stdin or exits."""
     sys.stdin.readline()
     stopped.set()
 

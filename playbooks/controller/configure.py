@@ -60,7 +60,7 @@ class ConfigureTerminal(Protocol):
 
 @dataclass(frozen=True)
 class ConfigureBackends:
-    """The external dependencies of a configuration run. The defaults are the production implementations."""
+    """The functions through which host configuration reaches hosts and runs Ansible; tests replace them with fakes."""
 
     host_access: HostAccessBackends = field(default_factory=HostAccessBackends)
     execute: PlayExecutor = run_plays
@@ -69,7 +69,7 @@ class ConfigureBackends:
 def configure(
     source: Path, options: ConfigureOptions, terminal: ConfigureTerminal, backends: ConfigureBackends | None = None
 ) -> ConfigureReport:
-    """Configure every host whose inputs changed, and return the report.
+    """Run Ansible on every host whose settings, secrets or package bundle changed, and return the report.
 
     Raises:
         TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
@@ -88,7 +88,10 @@ def configure_with_lock(
     push_state: PushState,
     backends: ConfigureBackends | None = None,
 ) -> ConfigureReport:
-    """Configure the hosts while the caller holds the cloud's lock. Each secret rotation stage is one pass."""
+    """Run Ansible on the changed hosts; the caller must already hold the cloud's lock.
+
+    During a secret rotation, the hosts are configured once for each stage of the rotation.
+    """
     started_at = time.monotonic()
     while True:
         loaded = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
@@ -102,7 +105,10 @@ def configure_with_lock(
 
 
 class _ConfigurePass:
-    """One configuration pass over the hosts. `board` shows its plays once they are known."""
+    """One round of host configuration: selects the hosts, checks SSH, runs Ansible and records the results.
+
+    `board` tracks the progress of the plays; it is empty until Ansible starts.
+    """
 
     def __init__(
         self,
@@ -140,7 +146,10 @@ class _ConfigurePass:
         return host_results(self._loaded, selection, ran)
 
     def advance_rotation(self, *, asked: bool) -> bool:
-        """Advance a secret rotation once every host has its current stage. Return whether another pass is needed."""
+        """Move a secret rotation to its next stage, if every host has been configured for the current stage.
+
+        Return whether the hosts must be configured again.
+        """
         kept, now = self._stored_credentials, datetime.now(UTC)
         if kept is None or kept.renewal is None:
             return False
@@ -234,7 +243,10 @@ class _ConfigurePass:
 
 
 def _refuse_other_changes(selection: HostSelection, entries: Mapping[str, HostConfigRecord]) -> None:
-    """Refuse to rotate secrets while settings are undeployed, because an unattended rotation would apply them."""
+    """Raise GateRefused if any host has setting changes that are not deployed yet.
+
+    Rotating secrets reconfigures the hosts, so an unattended rotation would apply those changes too.
+    """
     waiting = [
         h for h, new in selection.digests.items() if h not in entries or "settings" in changed_parts(entries[h], new)
     ]

@@ -17,7 +17,7 @@ from inventories.loading import LoadedInventory
 CONFIGURED_HOSTS_FILE = "configured.json"
 """The name of the record file in the cloud's state directory."""
 DIGEST_PARTS = ("settings", "secrets", "bundle")
-"""The inputs of a host's configuration, each hashed separately."""
+"""The three inputs of a host's configuration: Ansible settings, secrets and package bundle; each has its own hash."""
 
 
 class HostConfigStatus(StrEnum):
@@ -59,7 +59,7 @@ class ConfiguredHosts:
         return {entry.host: entry for entry in entries}
 
     def put(self, entries: Iterable[HostConfigRecord]) -> None:
-        """Durably add or replace these records."""
+        """Add or replace the configuration records of these hosts, and write the file atomically."""
         rows = {**self.read(), **{entry.host: entry for entry in entries}}
         write_atomically(self.path, json.dumps([asdict(row) for row in rows.values()], indent=1).encode())
 
@@ -71,7 +71,7 @@ def host_digest(variables: Mapping[str, Any], plays: Iterable[str], certificate:
 
 
 def changed_parts(entry: HostConfigRecord, digest: str) -> tuple[str, ...]:
-    """Return which of settings, secrets and bundle changed since the host was last configured."""
+    """Return which inputs ("settings", "secrets", package "bundle") changed since the host was last configured."""
     pairs = zip_longest(DIGEST_PARTS, entry.digest.split("."), digest.split("."))
     return tuple(part for part, old, new in pairs if old != new)
 

@@ -89,7 +89,10 @@ def from_runner_event(raw_event: Mapping[str, Any]) -> AnsibleEvent | None:
 
 
 class EventTranslator:
-    """Translates the events of one run. It tracks loop items, as only they show whether a `no_log` loop changed."""
+    """Translates the ansible-runner events of one run into typed events.
+
+    It remembers loop item results, because only those show whether a `no_log` loop changed anything.
+    """
 
     def __init__(self) -> None:
         self._changed: set[tuple[str, str]] = set()

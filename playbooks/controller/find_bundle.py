@@ -30,7 +30,10 @@ def find_bundle(cloud: Cloud, folder: Path) -> Path | None:
 
 
 def record_installed_packages(state_dir: StateDirectory, installed: Iterable[tuple[str, str, str]]) -> None:
-    """Record the hosts' packages for the next bundle. Earlier entries are kept, because a host may be unreachable."""
+    """Save the list of packages installed on the hosts, so that the next offline package bundle includes them.
+
+    Packages recorded earlier stay in the list, because a host that has them may have been unreachable this time.
+    """
     rows = set(installed)
     seen = {entry[:2] for entry in rows}
     rows |= {entry for entry in read_installed_packages(state_dir) if entry[:2] not in seen}

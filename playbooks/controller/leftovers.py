@@ -15,7 +15,10 @@ RUN_FOLDER_VARIABLE = "RUN_FOLDER_OF_ANSIBLE"
 RUN_FOLDER_PREFIX = "run-"
 KILL_TIMEOUT_S = 5.0
 EMPTY_SCANS_REQUIRED = 2
-"""The number of consecutive empty scans required, because /proc shows nothing for a process during execve."""
+"""How many consecutive scans of /proc must find no process of an Ansible run before its cleanup ends.
+
+One scan is not enough, because /proc shows no environment or arguments for a process during execve.
+"""
 
 
 def clear_leftovers(folder: Path) -> None:
@@ -28,7 +31,7 @@ def clear_leftovers(folder: Path) -> None:
 
 
 def clean_up_run(run: Path) -> None:
-    """Kill the processes of one run and remove its folder."""
+    """Kill the remaining processes of one Ansible run and remove its temporary folder, `run`."""
     empty = 0
     for _ in poll(KILL_TIMEOUT_S, 0.05):
         found = tuple(find_run_processes(run))
@@ -41,14 +44,17 @@ def clean_up_run(run: Path) -> None:
 
 
 def find_run_processes(run: Path) -> Iterator[int]:
-    """Yield the process ids of a run, excluding the current process."""
+    """Yield the ids of the processes of the Ansible run whose folder is `run`, except the current process."""
     for entry in Path("/proc").iterdir():
         if entry.name.isdigit() and int(entry.name) != os.getpid() and _belongs_to_run(entry, run):
             yield int(entry.name)
 
 
 def _belongs_to_run(process: Path, run: Path) -> bool:
-    """Return whether a process belongs to a run. An ssh master overwrites its environment, so check argv too."""
+    """Return whether a process belongs to the Ansible run whose folder is `run`.
+
+    The command line is checked as well as the environment, because an ssh master process overwrites its environment.
+    """
     if f"{RUN_FOLDER_VARIABLE}={run}".encode() in _read(process / "environ").split(b"\0"):
         return True
     return f"{run}/".encode() in _read(process / "cmdline")

@@ -19,7 +19,7 @@ from playbooks.controller.runner import AnsibleRun, run_plays
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
 FINAL_PLAYBOOK = PLAYBOOKS_DIR / "configured.yml"
 FINAL_TASK_NAME = "Record that all plays for this host have finished"
-"""The name of the final task. A host reaches it only if no earlier task failed, which proves it is configured."""
+"""The name of the last Ansible task. Only hosts on which no task failed reach it, so it marks a host as configured."""
 PlayExecutor = Callable[[AnsibleRun, Path, Callable[[AnsibleEvent], None], Event], RunFinished]
 
 

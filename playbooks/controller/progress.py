@@ -14,7 +14,10 @@ _COUNTER_BY_OUTCOME = {TaskOutcome.OK: "ok", TaskOutcome.CHANGED: "changed", Tas
 
 @dataclass(frozen=True)
 class PlayProgress:
-    """The progress of one play. `hosts` counts its targets, `now` is the running task, and counts are per host task.
+    """The progress of one Ansible play.
+
+    `hosts` is the number of target hosts, and `now` the name of the running task. `ok` and `changed` count task
+    results, one for each task on each host.
 
     `progress` holds the latest report of each host on which a long task is running.
     """
@@ -69,7 +72,7 @@ class PlayBoard:
                 self._count(event)
 
     def end(self) -> None:
-        """Mark the run as finished."""
+        """Mark the current play as done, because the Ansible run has ended."""
         with self._lock:
             self._change_play(state="done", now="", progress=())
 

@@ -26,7 +26,7 @@ PROBE_COMMAND = "date +%s; df -Pk / /var | awk 'NR > 1 {print $4}'"
 _BOOTING = re.compile(r"timed out|No route|refused|closed|reset|unreachable")
 _REFUSED = "Permission denied"
 KEY_INSTALL_TIMEOUT_S = 20.0
-"""How long a host may reject the key, because sshd starts a few seconds before cloud-init installs it."""
+"""Seconds to retry a host that rejects the SSH key: sshd starts shortly before cloud-init installs the key."""
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ def _check_host(
 
 
 def _retry_timeout(answer: SshProbeResult, timeout: float) -> float:
-    """Return for how many seconds in total to retry a host that gave this result."""
+    """Return for how many seconds in total to retry the SSH login, given the last attempt's result; 0 for no retry."""
     if answer.code == 0:
         return 0.0
     if _REFUSED in answer.err:
@@ -99,7 +99,7 @@ def _check_probe_output(host: str, answer: SshProbeResult) -> GovcloudError | No
     if free and min(free) // 1024 < MIN_FREE_MIB:
         free_mib = min(free) // 1024
         what = Text(
-            f"its disk is full: {free_mib} MiB free, {MIN_FREE_MIB} are needed",
+            f"the host's disk is full: {free_mib} MiB free, {MIN_FREE_MIB} are needed",
             f"磁盘已满：剩余 {free_mib} MiB，至少需要 {MIN_FREE_MIB} MiB",
         )
         return OutsideFailed(what, code="host-disk-full", where=host, fix=suggest_fix("disk full"))
@@ -107,7 +107,7 @@ def _check_probe_output(host: str, answer: SshProbeResult) -> GovcloudError | No
     skew = max(answer.started_at - 1 - clock, clock - answer.ended_at, 0)
     if skew > MAX_CLOCK_SKEW_S:
         direction = Text("ahead", "快") if clock > answer.ended_at else Text("behind", "慢")
-        what = Text(f"its clock is {skew:.0f} s {direction.en}", f"其时钟{direction.zh}了 {skew:.0f} 秒")
+        what = Text(f"the host's clock is {skew:.0f} s {direction.en}", f"主机时钟{direction.zh}了 {skew:.0f} 秒")
         return OutsideFailed(what, code="host-clock-skewed", where=host, fix=suggest_fix("clock"))
     return None
 

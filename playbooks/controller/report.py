@@ -21,14 +21,17 @@ class HostVerdict(StrEnum):
 
     CONFIGURED = "configured"
     UNCHANGED = "unchanged"
-    """Skipped, because none of its inputs changed."""
+    """The host was skipped, because its settings, secrets and package bundle have not changed."""
     FAILED = "failed"
     NOT_TRIED = "not tried"
 
 
 @dataclass(frozen=True)
 class HostResult:
-    """The result of one host. `changed` counts tasks that changed it; `error` says why it is not configured."""
+    """The result of configuring one host.
+
+    `changed` is the number of Ansible tasks that changed the host. `error` says why the host is not configured.
+    """
 
     host: str
     site: str
@@ -54,7 +57,7 @@ class ConfigureReport:
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """Each distinct failure once, with all its hosts, and one error for an interruption."""
+        """The errors to print: one for each distinct failure, listing the affected hosts, plus one if interrupted."""
         errors = list(_group_errors([result.error for result in self.hosts if result.error]))
         if self.interrupted:
             what = Text(

@@ -25,7 +25,10 @@ from playbooks.controller.leftovers import RUN_FOLDER_PREFIX, RUN_FOLDER_VARIABL
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
 FORKS = 20
 STALL_TIMEOUT_S = 900.0
-"""A run with no event for this long is stopped. Longer tasks run as `govcloud_run` jobs, which report progress."""
+"""Seconds without any Ansible event after which the run is stopped.
+
+Tasks that take longer use the `govcloud_run` action, which reports progress while it waits.
+"""
 STOP_TIMEOUT_S = 20.0
 _INHERITED_VARIABLES = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK")
 """The only variables that the child inherits, because ansible-runner writes its whole environment to a file."""
@@ -195,7 +198,7 @@ def _stalled_error(task: str) -> OutsideFailed:
         code="ansible-stalled",
         where=task,
         fix=Text(
-            "the task may still be running on its hosts: check them and end it there, then run the command again",
+            "the task may still be running on its hosts: stop the task on each host, then run the command again",
             "该任务可能仍在主机上运行：请检查并在主机上结束它，然后重试",
         ),
     )

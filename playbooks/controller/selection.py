@@ -1,4 +1,4 @@
-"""Selects the hosts to configure: those within the limit whose inputs have changed."""
+"""Selects the hosts to configure: those that match `--limit` and whose settings, secrets or packages changed."""
 
 from __future__ import annotations
 
@@ -119,7 +119,7 @@ def _host_digests(loaded: LoadedInventory, credentials: CloudSecrets, plays: Seq
 
 
 def _bundle_digest(loaded: LoadedInventory) -> str:
-    """Return a hash of the bundle that the repositories serve, or "" if there is none."""
+    """Return a hash of the offline package bundle that the repositories serve, or "" if there is no bundle."""
     variables = loaded.inventory.variables.values()
     found = (Path(str(each["repository_bundle"])) for each in variables if "repository_bundle" in each)
     # A refreshed bundle keeps its folder name, so hash its checksum file.
@@ -139,5 +139,7 @@ def _not_built_error(host: str) -> GovcloudError:
         Text("this host's server has not been created yet", "该主机的服务器尚未创建"),
         code="server-not-built",
         where=host,
-        fix=Text("deploy its site first: `govcloud deploy PATH`", "请先部署其所在数据中心：`govcloud deploy PATH`"),
+        fix=Text(
+            "deploy the host's site first: `govcloud deploy PATH`", "请先部署其所在数据中心：`govcloud deploy PATH`"
+        ),
     )

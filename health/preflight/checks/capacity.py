@@ -47,13 +47,13 @@ def _check_department_quota(typed: DepartmentInputs, server_sets: list[RequiredS
             key = f"departments.{typed.department}.quota"
             yield failed(
                 Text(f"{key}.{name} is {given}", f"{key}.{name} 为 {given}"),
-                Text(f"{needed} for the department's servers", f"其服务器需要 {needed}"),
+                Text(f"a quota of {needed} for the department's servers", f"其服务器需要 {needed}"),
                 fix=Text(f"{key}: {{{name}: {needed}}}", f"{key}: {{{name}: {needed}}}"),
             )
 
 
 def _check_admin_quota(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    """Check that the admin project's Neutron quota covers the resources that the foundation creates."""
+    """Check that the admin project has enough Neutron quota for the networks and rules that all departments share."""
     required = needs.shared_objects
     if not required:
         return
@@ -66,8 +66,10 @@ def _check_admin_quota(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Pr
                     f"{ADMIN_PROJECT.en} has {left} left of its {kind} quota",
                     f"{ADMIN_PROJECT.zh}还可创建 {left} 个 {kind}",
                 ),
-                Text(f"{count} for the resources that all departments share", f"各部门共用资源需要 {count} 个"),
-                Text(f"raise that project's {kind} quota", f"请提高该项目的 {kind} 配额"),
+                Text(
+                    f"a quota of {count} for the resources that all departments share", f"各部门共用资源需要 {count} 个"
+                ),
+                Text(f"raise the admin project's {kind} quota", f"请提高该项目的 {kind} 配额"),
             )
 
 
@@ -76,7 +78,7 @@ def _check_tenant_networks(needs: SiteRequirements, left: int | None) -> Iterato
     if left is not None and left < required:
         yield failed(
             Text(f"Neutron can allocate only {left} more tenant networks", f"Neutron 还可分配 {left} 个租户网络"),
-            Text(f"{required} for departments and zones", f"各部门与网络区需要 {required} 个"),
+            Text(f"{required} tenant networks for the departments and zones", f"各部门与网络区需要 {required} 个"),
             Text(
                 "widen the ML2 range (`network_vlan_ranges` or `vni_ranges`), or delete unused networks",
                 "请扩大其范围（ML2 的 `network_vlan_ranges` 或 `vni_ranges`），或删除不再需要的网络",
@@ -144,10 +146,10 @@ def _check_anti_affinity(largest: RequiredServers, hosts: int) -> PreflightFindi
     return failed(
         Text(f"{hosts} compute host(s) accept new servers", f"有 {hosts} 个计算节点可创建服务器"),
         Text(
-            f"{largest.count} compute hosts: the servers of {largest.name} must not share one",
+            f"{largest.count} compute hosts: the servers of {largest.name} must each run on a different host",
             f"{largest.count} 个：{largest.name} 的服务器不得位于同一节点",
         ),
-        Text("add compute hosts, or start those that are down", "请增加计算节点，或恢复停用的节点"),
+        Text("add compute hosts, or start the compute hosts that are down", "请增加计算节点，或恢复停用的节点"),
         Text(f"place fewer servers of {largest.name} at this site", f"减少 {largest.name} 在该中心的服务器"),
     )
 

@@ -1,4 +1,4 @@
-"""The preflight check of images: a bootable file in the declared format, or a Glance image that all may use."""
+"""The preflight check of server images: each must be a bootable local file or a Glance image open to all projects."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from stacks.names import is_uuid
 from topology.model import Image
 
 FAKE_HYPERVISOR = "fake"
-"""The type of Nova's fake hypervisor, which the lab uses. It boots no disks, so a recipe is enough as an image."""
+"""The type of Nova's fake hypervisor, which the local test lab uses.
+
+This hypervisor boots no disks, so a recipe (a YAML list of packages) can stand in for an image.
+"""
 SHARED_VISIBILITIES = frozenset({"public", "community"})
 BOOTABLE_DISK = Text(
     "a bootable disk, such as Debian's genericcloud image", "可启动的磁盘，例如 Debian 的 genericcloud 镜像"
@@ -30,7 +33,7 @@ def _check_images(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Preflig
 def _check_glance_image(
     needs: SiteRequirements, name: str, name_or_id: str, images: tuple[GlanceImage, ...]
 ) -> Iterator[PreflightFinding]:
-    """Check a Glance image, looked up as the deployment does: by id, or as the newest public image with the name."""
+    """Check that a Glance image exists, is active, is visible to all projects and fits the flavors that use it."""
     key = f"{needs.key}.images.{name}"
     matches = [image for image in images if name_or_id in {image.id, image.name}]
     if not matches:
@@ -59,13 +62,13 @@ def _check_glance_image(
         yield failed(
             observed,
             Text("an active image", "状态为 active 的镜像"),
-            Text("activate it, or upload it again", "请激活或重新上传"),
+            Text("activate the image in Glance, or upload it again", "请激活或重新上传"),
         )
     yield from _check_flavor_sizes(needs, name, image.min_disk_gb, image.min_ram_mb)
 
 
 def _check_image_file(needs: SiteRequirements, name: str, image: Image, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    """Check a local image file that the deployment would upload."""
+    """Check that a local image file is a bootable disk in the declared format and fits the flavors that use it."""
     file, key = facts.files[name], f"images.{name}"
     if file.kind == "recipe" and require_fact(facts.hypervisors) == frozenset({FAKE_HYPERVISOR}):
         return

@@ -20,7 +20,7 @@ MIN_API_VERSIONS: dict[str, tuple[int, ...]] = {
     "compute": (2, 64),
     VOLUME_SERVICE: (3,),
 }
-"""The minimum version of each API. Nova's is the microversion with which server groups are created."""
+"""The minimum version of each OpenStack API. Nova 2.64 is the microversion used to create server groups."""
 ROLE_PURPOSES = {
     "manager": Text("a role for operators, who manage the departments' servers", "运：管理各部门的服务器"),
     "member": Text("a role for users, who create resources in a department's project", "用：在部门项目内创建资源"),
@@ -75,7 +75,7 @@ def _check_region(entry: str, login: KeystoneLogin) -> Iterator[PreflightFinding
         observed = ", ".join(login.regions)
         yield failed(
             Text(f"the site's Keystone serves several regions: {observed}", f"其 Keystone 服务于多个区域：{observed}"),
-            Text("the region of this site", "本中心所在的区域"),
+            Text("a region_name that selects this site's region", "本中心所在的区域"),
             fix=Text(
                 f"clouds.yaml, {entry}: region_name: {login.regions[0]}",
                 f"clouds.yaml 的 {entry}：region_name: {login.regions[0]}",

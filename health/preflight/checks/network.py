@@ -17,7 +17,10 @@ PROVIDER_NETWORK = Text("the provider's external network", "服务商的外部�
 
 
 def belongs_to_cloud(cloud: str, mark: str) -> bool:
-    """Return whether an object's description says that it belongs to this cloud, or to a trial of it."""
+    """Return whether the ownership tag in an OpenStack object's description names this cloud.
+
+    The temporary cloud that `preflight --try` deploys for this cloud also counts.
+    """
     return parse_owner(mark).partition(".")[0] in {cloud, trial_name(cloud)}
 
 
@@ -234,16 +237,16 @@ def _check_names_and_ranges(needs: SiteRequirements, facts: SiteFacts) -> Iterat
 
 
 def _missing_state_finding(cloud: str, ours: list[TakenName]) -> PreflightFinding:
-    """Return the finding for objects that belong to this cloud but are not in this machine's state."""
+    """Return the finding for OpenStack objects that are tagged as this cloud's but missing from the local state."""
     listed = _abbreviate_names([existing.name for existing in ours])
     return failed(
         Text(
-            f"already deployed, but missing from this machine's state: {listed}",
+            f"these objects are already deployed, but missing from this machine's state: {listed}",
             f"已经部署，但本机没有其状态：{listed}",
         ),
         Text(f"the state of {cloud}, or unused names", f"{cloud} 的状态，或未被占用的名称"),
         fix=Text(
-            "point GOVCLOUD_HOME to the state from the machine that deployed it, or run `govcloud state recover`",
+            "point GOVCLOUD_HOME to the state of the machine that deployed the cloud, or run `govcloud state recover`",
             "请将 GOVCLOUD_HOME 指向建设它的机器上的状态，或执行 `govcloud state recover`",
         ),
     )
@@ -254,7 +257,7 @@ def _name_conflict_finding(kind: str, names: list[str]) -> PreflightFinding:
     return failed(
         Text(f"these {kind} names are already in use: {listed}", f"已被他人占用的名称：{kind} {listed}"),
         Text("unused names: the existing objects do not belong to this cloud", "未被占用的名称：现有对象不属于本云"),
-        Text("rename or delete them if nobody needs them", "若无人使用，请改名或删除"),
+        Text("rename or delete the existing objects if nobody needs them", "若无人使用，请改名或删除"),
         Text(f"choose other names for {listed}", f"请更换名称：{listed}"),
     )
 
@@ -264,7 +267,10 @@ def _abbreviate_names(names: list[str]) -> str:
 
 
 def _check_overlaps(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    """Yield one finding for each foreign subnet that is reachable without NAT and overlaps the planned ranges."""
+    """Yield a finding for each existing subnet that overlaps this cloud's planned address ranges.
+
+    Subnets that belong to this cloud, and subnets hidden behind NAT, cause no conflict and are skipped.
+    """
     edges = tuple(edge.cidr for edge in needs.edges if edge.cidr and not edge.given.network)
     for subnet in require_fact(facts.subnets):
         if not subnet.without_nat or belongs_to_cloud(needs.cloud.name, subnet.mark):
@@ -294,7 +300,10 @@ NAMES_CHECK = PreflightCheck(
 RANGES_CHECK = replace(
     NAMES_CHECK, evaluate=_check_overlaps, reads=("subnets",), applies=lambda needs: bool(needs.edges)
 )
-"""The quick part of NAMES_CHECK. Name clashes need no early check: a deployment skips only the affected stacks."""
+"""The address overlap part of NAMES_CHECK, which also runs before every deployment.
+
+Name clashes need no such early check, because a deployment skips only the stacks that they affect.
+"""
 NETWORK_CHECKS = (
     PreflightCheck(
         "P04",

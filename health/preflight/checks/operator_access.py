@@ -1,4 +1,4 @@
-"""Preflight checks on the operator's side: SSH access to the servers, the package bundle, and the trial."""
+"""Preflight checks of SSH access to the servers, the offline package bundle, and the `--try` test deployment."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from health.preflight.requirements import SiteRequirements
 from health.verdicts import Verdict
 
 TRIAL_SKIPPED = OutsideFailed(
-    Text("the trial was skipped because checks above failed", "未试建：上述问题会使其失败"),
+    Text("the trial deployment was skipped because checks above failed", "未试建：上述问题会使其失败"),
     code="trial-skipped",
-    fix=Text("fix those problems first", "请先解决上述问题"),
+    fix=Text("fix the failed preflight checks first", "请先解决上述问题"),
 )
 
 
@@ -34,7 +34,11 @@ def _check_ssh_access(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Pre
         yield passed(Text(f"from {source.address}", f"来自 {source.address}"))
     elif source.address:
         setting = f"{key}: {{management: {source.address}/32}}"
-        yield failed(source.reason, needed, fix=Text(f"{setting}, or its whole network", f"{setting}，或其所在网段"))
+        yield failed(
+            source.reason,
+            needed,
+            fix=Text(f"{setting}, or the whole network of that address", f"{setting}，或其所在网段"),
+        )
     elif needs.declared.access.jump or needs.declared.access.floating:
         yield unknown(
             source.reason,

@@ -79,7 +79,11 @@ class Apt:
         return warnings
 
     def _sources(self) -> str:
-        """Return settings that use the machine's sources with the suite replaced, or "" if they already include it."""
+        """Return the apt settings that select package sources for the wanted Debian suite.
+
+        If this machine's sources already list the suite, return "". Otherwise copy them with the suite name replaced,
+        and return settings that point to the copies.
+        """
         files = (*self.etc.glob("sources.list"), *self.etc.glob("sources.list.d/*.*"))
         texts = {file.name: file.read_text(encoding="utf-8", errors="replace") for file in files}
         if any(self.suite in _SUITE.findall(text) for text in texts.values()):
@@ -181,7 +185,7 @@ def _resolution_error(role: str, detail: str) -> OutsideFailed:
         f"role {role}: apt cannot install its packages: {detail}", f"角色 {role}：apt 无法安装其软件包：{detail}"
     )
     fix = Text(
-        "check the package names in this file, and that the apt sources include main, updates and security",
+        "check the package names in packages.yml, and that the apt sources include main, updates and security",
         "请检查其中的名称，以及本机软件源是否完整（main、updates、security）",
     )
     return OutsideFailed(what, code="apt-resolution-failed", where=f"playbooks/roles/{role}/packages.yml", fix=fix)
@@ -194,5 +198,8 @@ def _download_error(warnings: list[str]) -> OutsideFailed:
         "请检查 /etc/apt 中的镜像后重试；已下载的会保留",
     )
     return OutsideFailed(
-        Text(f"download failed: {detail}", f"无法下载：{detail}"), code="apt-download-failed", where="apt", fix=fix
+        Text(f"package download failed: {detail}", f"无法下载：{detail}"),
+        code="apt-download-failed",
+        where="apt",
+        fix=fix,
     )

@@ -1,4 +1,7 @@
-"""Builds the package bundle that the cloud's repositories serve. An existing bundle is only verified."""
+"""Builds the bundle: the directory of Debian packages and Python wheels that the cloud's repositories serve.
+
+A bundle that already exists is only verified, unless a refresh is requested.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ class Bundle:
     updates: tuple[PackageUpdate, ...] = ()
 
     def document(self) -> dict[str, Any]:
-        """Return the bundle as JSON values."""
+        """Return the bundle's folder, size, package counts and updates as JSON values."""
         numbers = {"packages": self.packages, "wheels": self.wheels, "bytes": self.size, "fetched": self.fetched}
         return {
             "ok": True,
@@ -62,7 +65,7 @@ def build_bundle(
     etc: Path = APT_CONFIG_DIR,
     installed: Collection[InstalledPackage] = (),
 ) -> Bundle:
-    """Return the bundle for `recipe` under `cache`, building it if it is missing or `refresh` is set.
+    """Return the offline package bundle for `recipe` under `cache`, building it if it is missing or `refresh` is set.
 
     It also covers the packages `installed` on hosts. Superseded versions are kept so that a patch can be rolled back.
 
@@ -160,7 +163,11 @@ class _BundleBuilder:
         return {role: [f"{n}={v}" for n, v in plan] for role, plan in plans.items()}, list(stanzas.values())
 
     def _resolve_other_packages(self, names: list[str]) -> list[tuple[str, str]]:
-        """Resolve the other packages installed on hosts. Split the list on a conflict, since hosts differ."""
+        """Return (name, version) of what apt would install for `names`: packages that hosts have but no role lists.
+
+        The names come from different hosts and may conflict. On a conflict, each half of the list is resolved
+        separately.
+        """
         try:
             return self._apt.simulate_install("base", names) if names else []
         except OutsideFailed as error:
@@ -170,7 +177,10 @@ class _BundleBuilder:
             return self._resolve_other_packages(names[::2]) + self._resolve_other_packages(names[1::2])
 
     def _superseded(self, stanzas: list[Stanza]) -> list[Stanza]:
-        """Return the older versions to keep: those installed on hosts, and the predecessor of each new version."""
+        """Return the older package versions that the bundle keeps for rollback.
+
+        These are the versions still installed on hosts, and the version before each package's newest one.
+        """
         now = newest_by_name(stanzas)
         older = [old for old in self.before if old.name in now and is_newer(now[old.name].version, old.version)]
         last = newest_by_name(older)
@@ -221,7 +231,10 @@ class _BundleBuilder:
         return len({path.name for path in folder.iterdir()} - before)
 
     def _ensure_staged(self, name: str, hashes: set[str]) -> bool:
-        """Return whether the file is staged with a valid hash, hard-linking it from another local bundle if needed."""
+        """Return whether the staging folder has the package file `name` with one of the expected SHA-256 `hashes`.
+
+        If the file is not there but another local bundle has it, it is hard-linked from that bundle.
+        """
         path = self.stage / name
         for found in (path, *self.cache.glob(f"bundle-*/{name}"), *self.cache.glob(f"bundle-*/*/{name}")):
             if found.is_file() and sums.file_sha256(found) in hashes:
@@ -267,7 +280,7 @@ def _bundle_lock(path: Path, how: int) -> Iterator[None]:
             fcntl.flock(file, how | fcntl.LOCK_NB)
         except BlockingIOError:
             what = Text("another process is using or building this bundle", "另一个进程正在使用或构建该软件包目录")
-            fix = Text("wait for it to finish, then try again", "请等它结束后重试")
+            fix = Text("wait for the other process to finish, then try again", "请等它结束后重试")
             raise GateRefused(what, code="bundle-locked", where=str(path), fix=fix) from None
         yield
 

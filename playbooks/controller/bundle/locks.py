@@ -19,7 +19,7 @@ class Pin:
     hashes: frozenset[str]
 
     def line(self) -> str:
-        """Return the pin as pip reads it."""
+        """Return the requirements line for this package: `name==version --hash=sha256:...`."""
         return " ".join([f"{self.name}=={self.version}", *(f"--hash=sha256:{h}" for h in sorted(self.hashes))])
 
 

@@ -1,4 +1,4 @@
-"""Determines a bundle's contents from the roles' package lists, the lock files, and the cloud's base images."""
+"""Determines which packages the offline bundle must contain, from the Ansible roles, lock files and base images."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class BundleRecipe:
 
     @property
     def fingerprint(self) -> str:
-        """A hash of the recipe, twelve hexadecimal digits long, which names its bundle."""
+        """A hash of this package specification, twelve hexadecimal digits long, used in the bundle's folder name."""
         parts = [
             BUNDLE_FORMAT,
             self.suite,
@@ -57,12 +57,12 @@ class BundleRecipe:
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
     def folder(self, cache: Path) -> Path:
-        """Return where the bundle of this recipe is kept."""
+        """Return the directory under `cache` that holds the package bundle built from this specification."""
         return cache / f"bundle-{self.fingerprint}"
 
 
 def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOOKS_DIR) -> BundleRecipe:
-    """Return the recipe for the hosts of `cloud`, whose topology lies in `folder`.
+    """Return the specification of the packages that the hosts of `cloud` need; `folder` holds the topology.
 
     Raises:
         InputInvalid: the list of packages, a lock or an image's recipe cannot be used.
@@ -94,7 +94,9 @@ def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOO
 
 
 def _role_packages(cloud: Cloud, playbooks_dir: Path) -> dict[str, dict[str, Any]]:
-    """Return the package list of each role; a list with `only_with: KIND` only for a cloud that has such a service.
+    """Return the contents of each Ansible role's packages.yml, by role name.
+
+    A file with `only_with: KIND` is left out unless the cloud has a service of that kind.
 
     Packages under `with_pooler` count only for a cloud that has a connection pooler.
     """
@@ -153,7 +155,7 @@ def _read_yaml_mapping(path: Path) -> dict[str, Any]:
     except yaml.YAMLError as error:
         raise _invalid_input_error(path, str(error), str(error)) from error
     if not isinstance(found, dict):
-        raise _invalid_input_error(path, "not a mapping", "不是映射")
+        raise _invalid_input_error(path, "the file is not a YAML mapping", "文件内容不是 YAML 映射")
     return found
 
 

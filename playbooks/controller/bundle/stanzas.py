@@ -13,7 +13,7 @@ _STATUS = "Status: install ok installed"
 
 @dataclass(frozen=True)
 class Stanza:
-    """One package as Debian's index describes it."""
+    """One package's entry (stanza) in a Debian `Packages` index."""
 
     text: str
 
@@ -36,7 +36,7 @@ class Stanza:
 
     @property
     def file(self) -> str:
-        """Return the file's name in Debian's archive."""
+        """Return the name of the package's .deb file, without its directory."""
         return self.field("Filename").rpartition("/")[2]
 
     @property
@@ -46,7 +46,7 @@ class Stanza:
 
     @property
     def source(self) -> tuple[str, str]:
-        """Return the name and the version of its source package."""
+        """Return the name and version of the Debian source package from which this package was built."""
         name, _, version = self.field("Source").partition(" ")
         return name or self.name, version.strip("()") or self.version
 
@@ -56,7 +56,7 @@ class Stanza:
         return f"{first}\n{_STATUS}\n{rest}".rstrip() + "\n"
 
     def index_entry(self) -> str:
-        """Return the stanza for an index whose files lie in debs/."""
+        """Return the package's entry for the bundle's `Packages` index, with its Filename field pointing into debs/."""
         lines = re.sub(r"^Filename:.*$", f"Filename: debs/{self.file}", self.text, flags=re.MULTILINE)
         return lines.rstrip() + "\n"
 

@@ -52,6 +52,6 @@ def newest_by_name(stanzas: Iterable[Stanza]) -> dict[str, Stanza]:
 
 
 def outdated_packages(installed: Mapping[str, str], offered: Mapping[str, str]) -> dict[str, tuple[str, str]]:
-    """Return the installed and the offered version of each package that has a newer one."""
+    """Return {name: (installed version, offered version)} for each installed package that can be upgraded."""
     differing = ((name, has, offered[name]) for name, has in installed.items() if offered.get(name, has) != has)
     return {name: (has, new) for name, has, new in differing if is_newer(new, has)}
