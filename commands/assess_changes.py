@@ -39,7 +39,7 @@ def summarize_change(document: JSON) -> Text:
 
 
 def change_tables(since: TopologyComparison) -> Iterator[Table]:
-    """Yield the tables of changed verdicts, affected servers and changes in resource usage."""
+    """Yield the tables of what a topology change alters: failure outcomes, servers, and resource usage per site."""
     document, gains = since.document(), tuple(_RESOURCE_COLUMNS.values())
     columns = make_columns(("failure", "tier", "before", "after", "services"), ("故障", "等级", "原为", "现为", "对象"))
     yield Table(columns, tuple(_verdict_rows(document["verdicts"])))
@@ -50,7 +50,7 @@ def change_tables(since: TopologyComparison) -> Iterator[Table]:
 
 
 def _verdict_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
-    """Yield one row per verdict change, merging failures that change in the same way."""
+    """Yield one row per failure whose assessed outcome changed. Failures that changed alike share a row."""
     alike: dict[tuple[Any, ...], list[Text]] = {}
     for row in rows:
         key = row["tier"], row["before"], row["after"], tuple(row["names"])
@@ -69,7 +69,7 @@ def _verdict_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
 
 
 def _server_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
-    """Yield one row per action, site and write outage, with the names of the servers."""
+    """Yield the rows of affected servers. Servers with the same action, site and write outage share a row."""
     alike: dict[tuple[str, str, bool, float | None], list[JSON]] = {}
     for row in rows:
         alike.setdefault((row["act"], row["site"], row["writes_stop"], row["writes_stop_s"]), []).append(row)
@@ -84,14 +84,17 @@ def _server_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
 
 
 def list_change_notes(document: JSON) -> Iterator[Text]:
-    """Yield the notes that follow the tables."""
+    """Yield notes on what is broken even without a failure, on renumbered subnets, and on drills to repeat."""
     if unhealthy := document["unwell"]:
         names = abbreviate_names(unhealthy)
-        yield Text(f"not working even without any failure: {names.en}", f"没有任何故障时也无法工作：{names.zh}")
+        yield Text(
+            f"services not working even without any failure: {names.en}", f"没有任何故障时也无法工作：{names.zh}"
+        )
     if moved := document["moved"]:
         names = abbreviate_names([f"{row['department']} ({row['site']})" for row in moved])
         yield Text(
-            f"addresses change in {len(moved)} subnets: {names.en}", f"{len(moved)} 个子网的地址将改变：{names.zh}"
+            f"the IP addresses change in {len(moved)} subnets: {names.en}",
+            f"{len(moved)} 个子网的地址将改变：{names.zh}",
         )
     if owed := document["drills_owed"]:
-        yield Text(f"drills to repeat: {', '.join(owed)}", f"需重新演练：{'、'.join(owed)}")
+        yield Text(f"drills to repeat after this change: {', '.join(owed)}", f"需重新演练：{'、'.join(owed)}")

@@ -34,7 +34,7 @@ _GRADE_TO_MAP_STATE = {"broken": "lost", "down": "lost", "unknown": "hit", "pers
 def write_page(
     console: Console, report: AssessmentReport, changes: Sequence[Text | Table], output: OutputOptions
 ) -> None:
-    """Write the page to the --html file, or else under the govcloud state directory; open it if requested."""
+    """Write the HTML assessment to the --html file, or else to the state directory; with --open, open a browser."""
     from govcloud.home import get_state_root
 
     file = output.page or get_state_root(os.environ) / "pages" / f"{report.assessment.cloud.name}.html"
@@ -52,7 +52,7 @@ def write_page(
 
 
 def render_page(report: AssessmentReport, lang: str, changes: Sequence[Text | Table] = ()) -> str:
-    """Return the page's HTML. `lang` is the initial language; `changes` are shown at the top."""
+    """Return the assessment as HTML. `lang` is the initial language; `changes` (from --base) are shown at the top."""
     from jinja2 import ChoiceLoader, PackageLoader
 
     from dr_drills.evidence.report.page import TEMPLATES, compute_style_hash
@@ -88,7 +88,7 @@ def render_page(report: AssessmentReport, lang: str, changes: Sequence[Text | Ta
 
 
 def _build_map(cloud: Cloud, document: Mapping[str, Any]) -> SiteMap:
-    """Return the map of sites and links, marking each whose failure alone causes an outage or needs an operator."""
+    """Return the map of sites and links, highlighting those whose failure causes an outage or needs an operator."""
     from dr_drills.evidence.report.site_map import build_site_map, describe_sites_and_links
 
     grades = {

@@ -50,7 +50,10 @@ def assess_tables(report: AssessmentReport) -> Iterator[Table]:
 
 
 def _single_failures_table(document: JSON) -> Table:
-    """Return the table of single failures. Equal results share a row; host failures without impact are omitted."""
+    """Return the table of what happens when one component fails.
+
+    Failures with the same result share a row. Host failures without impact are omitted.
+    """
     kinds = {one["name"]: one["kind"] for one in document["subjects"]}
     alike: dict[tuple[Cell, ...], list[list[JSON]]] = {}
     for row in document["failures"]:
@@ -63,7 +66,10 @@ def _single_failures_table(document: JSON) -> Table:
 
 
 def label_failures(failures: Sequence[Sequence[JSON]]) -> Text:
-    """Return the row label: the full name of a single failure, or the first part of each of several failures."""
+    """Return the label of a table row that covers one or more failures.
+
+    A single failure is named in full. Several failures are each named by their first failed component.
+    """
     if len(failures) == 1:
         return failure_name(failures[0])
     first = [failure_name(parts[:1]) for parts in failures]

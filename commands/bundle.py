@@ -19,7 +19,7 @@ UPDATE_COLUMNS = (
 
 
 def build_bundle(console: Console, path: Path | None, *, refresh: bool) -> None:
-    """Build the package bundle for a topology, or verify it if it already exists."""
+    """Download the bundle (all packages that a topology's offline hosts need), or verify an existing bundle."""
     import topology
     from govcloud.home import get_state_directory
     from playbooks.controller.bundle.builder import build_bundle

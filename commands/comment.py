@@ -29,7 +29,10 @@ _AUTOLINK_POSITIONS = re.compile(
 
 
 def render_comment(answer: AnalysisResult, lang: str) -> str:
-    """Return the comment. Its first line is a constant hidden marker by which a pipeline finds its earlier comment."""
+    """Return the Markdown of a pull request comment.
+
+    The first line is a hidden marker that stays the same between runs, so a CI pipeline can find its earlier comment.
+    """
     sign = _SIGNS.get(answer.exit_code, "❌")
     first, *others = [message.what for message in answer.messages[:1]] + list(answer.summary)
     head = [build_marker(answer), f"{sign} **{escape_markdown(first.say(lang))}**", *_render_blocks(others, lang)]
@@ -41,13 +44,13 @@ def render_comment(answer: AnalysisResult, lang: str) -> str:
 
 
 def build_marker(answer: AnalysisResult) -> str:
-    """Return the HTML comment that identifies this comment, escaped so that a name cannot close it early."""
+    """Return the hidden HTML comment by which CI recognises its pull request comment. Names in it are escaped."""
     name = " ".join(f"govcloud {answer.command} {answer.subject}".split())
     return f"<!-- {escape(name).replace('--', '-&#45;')} -->"
 
 
 def escape_markdown(text: str) -> str:
-    """Return `text` on one line, escaped so that Markdown renders it literally and it mentions nobody."""
+    """Return `text` on one line, escaped so that Markdown renders it literally and triggers no @-mentions."""
     quiet = _AUTOLINK_POSITIONS.sub("\N{ZERO WIDTH SPACE}", " ".join(text.split()))
     return _BLOCK_START.sub(r"\1\\\2", _MARKDOWN_SPECIALS.sub(r"\\\1", escape(quiet, quote=False)))
 
@@ -80,6 +83,6 @@ def _render_item(line: str) -> str:
 
 
 def _truncate(text: str, lang: str) -> str:
-    """Truncate at a line boundary and append a note that the details were omitted."""
+    """Cut an overlong pull request comment at a line boundary, and append a note that the details were omitted."""
     fits = text[:MAX_CHARACTERS].rpartition("\n")[0] if len(text) > MAX_CHARACTERS else text
     return f"{fits}\n\n{_TOO_LONG.say(lang)}"

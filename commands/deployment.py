@@ -33,7 +33,7 @@ def deployment_plan_tables(plan: DeploymentPlan) -> Iterator[Table]:
 
 
 def deploy_tables(report: DeployReport) -> Iterator[Table]:
-    """Yield the tables of each phase that ran."""
+    """Yield the result tables of each deployment phase that ran: build, configure, reimage, patch and verify."""
     yield from run_tables(report.build)
     if report.configure:
         yield from configure_tables(report.configure)

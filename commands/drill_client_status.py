@@ -45,7 +45,10 @@ class ClientGroupStatus:
 def summarize_clients(
     clients: Iterable[WorkloadClient], attempts: Callable[[str], Sequence[Attempt]], now_s: float
 ) -> tuple[ClientGroupStatus, ...]:
-    """Return one status per service and kind, in CLIENT_KINDS order. Kinds without an attempt yet are omitted."""
+    """Return the status of the test clients, grouped by service and client kind (writer, reader, ...).
+
+    Groups are in CLIENT_KINDS order. Clients that have not made a request yet are omitted.
+    """
     groups: dict[tuple[str, str], list[Sequence[Attempt]]] = {}
     for client in clients:
         tried = attempts(client.name)
@@ -82,13 +85,13 @@ def find_failing_groups(rows: Iterable[ClientGroupStatus]) -> frozenset[tuple[st
 
 
 def has_duplicate_kind(kinds: Iterable[str]) -> bool:
-    """Return whether a client kind occurs twice, in which case output must also name the service."""
+    """Return whether several services have test clients of the same kind, so that output must name the service."""
     counts = Counter(kinds)
     return any(number > 1 for number in counts.values())
 
 
 def format_status_lines(rows: Sequence[ClientGroupStatus], width: int = WIDTH) -> list[Text]:
-    """Return one status line, or one line per service if several services have clients of the same kind."""
+    """Return the test clients' status as one line, or as one line per service if services share a client kind."""
     if not has_duplicate_kind(row.kind for row in rows):
         return [_format_line("", rows, width)] if rows else []
     services = dict.fromkeys(row.service for row in rows)

@@ -16,7 +16,7 @@ NOT_MEASURED = Text("not measured", "未测得")
 
 
 def format_event(event: Event) -> Text:
-    """Return an event as one line. Event kinds without a formatter here use their label from the report."""
+    """Return a drill's journal event as one line. Event kinds without a formatter use the HTML report's label."""
     formatter = _FORMATTERS.get(event.kind)
     return formatter(event.data) if formatter else _format_generic(event)
 
@@ -134,7 +134,9 @@ def _format_step_unknown(data: Mapping[str, Any]) -> Text:
 def _format_approval(data: Mapping[str, Any]) -> Text:
     who, party = data.get("who", "?"), (data.get("approvers") or {}).get("party")
     if party:
-        return Text(f"approved by {who}, listed by {party}", f"批准人：{who}，由 {party} 列入名单")
+        return Text(
+            f"approved by {who}, who is on the approvers list signed by {party}", f"批准人：{who}，由 {party} 列入名单"
+        )
     return Text(f"approved by {who}; the approvers list is unsigned", f"批准人：{who}；批准人名单未经签署")
 
 

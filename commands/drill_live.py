@@ -34,7 +34,7 @@ class ClientActivity(Protocol):
 
 
 class StatusThrottle:
-    """Decides when to print client status: when a client kind starts or stops failing, otherwise periodically."""
+    """Decides when to print the test clients' status: when some start or stop failing, otherwise periodically."""
 
     def __init__(self, every_s: float, now_s: float) -> None:
         self._every_s, self._printed_s = every_s, now_s
@@ -48,7 +48,7 @@ class StatusThrottle:
 
 
 class DrillProgressPrinter:
-    """Prints a run's progress on stderr. `watch` returns the test clients, or None while none are running."""
+    """Prints a drill's progress on stderr. `watch` returns the test clients, or None while none are running."""
 
     def __init__(
         self,
@@ -73,11 +73,11 @@ class DrillProgressPrinter:
         self._ticker.join()
 
     def print_event(self, event: Event) -> None:
-        """Print an event."""
+        """Print a journal event as one line, prefixed with the seconds since the drill started."""
         self._note(format_event(event))
 
     def print_client_status(self) -> None:
-        """Print the client status if it is due."""
+        """Print the test clients' status if some have started or stopped failing, or the print interval has passed."""
         watch, now_s = self._watch(), self._seconds()
         if watch is None:
             return

@@ -16,7 +16,7 @@ _ROW_COUNT_KEYS = ("acknowledged", "lost", "recovered", "unexpected", "indetermi
 
 
 def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any]:
-    """Return the summary of a run, extracted from its report document. Values that were not measured are None.
+    """Return a drill's objectives and measured results, taken from its JSON report. Unmeasured values are None.
 
     The keys are {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report},
     plus `objects` if the run wrote to object storage.
@@ -36,7 +36,7 @@ def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[st
 
 
 def summary_table(summary: Mapping[str, Any]) -> Table:
-    """Return the result of `summarize_run` as a table."""
+    """Return a table of a drill's objectives (RTO, RPO) next to the measured outage and data loss."""
     columns = (Text("metric", "项目"), Text("objective", "目标"), Text("measured", "实测"))
     several = has_duplicate_kind(row["kind"] for row in summary["clients"])
     rows: list[tuple[Cell, ...]] = []

@@ -64,7 +64,7 @@ def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Ta
 
 
 def timeline_table(steps: Sequence[PredictedStep], script: ResolvedScenario) -> Table:
-    """Return the predicted start and duration of each phase, in seconds from the first fault."""
+    """Return a table of each drill phase's predicted start (in seconds from the first fault) and duration."""
     from dr_drills.drills.forecast import predict_timeline
     from dr_drills.evidence.phases import PHASE_TITLES
 
@@ -101,7 +101,7 @@ def planned_steps_table(steps: Sequence[PredictedStep]) -> Table:
 
 
 def run_rows(runs: Iterable[RecordedRun]) -> list[dict[str, Any]]:
-    """Return the runs as JSON rows."""
+    """Return one JSON row per recorded drill run: its ID, start time, verdict, folder and whether it is unfinished."""
     return [
         {
             "run": run.name,
@@ -115,7 +115,7 @@ def run_rows(runs: Iterable[RecordedRun]) -> list[dict[str, Any]]:
 
 
 def run_table(runs: Iterable[RecordedRun]) -> Table:
-    """Return the runs as a table."""
+    """Return the table of past drill runs that `drill history` prints."""
     columns = (Text("run", "演练"), Text("started", "开始"), Text("verdict", "结论"), Text("unfinished", "未结束"))
     rows = tuple(
         (row["run"], row["began"] or "?", row["verdict"] or "-", Text("yes", "是") if row["open"] else NOTHING)
@@ -125,7 +125,7 @@ def run_table(runs: Iterable[RecordedRun]) -> Table:
 
 
 def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
-    """Return the automatic failovers as a table."""
+    """Return a table of past automatic failovers: time, service, old and new primary, and who confirmed the failure."""
     columns = (
         Text("time", "时间"),
         Text("service", "服务"),

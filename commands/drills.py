@@ -87,7 +87,7 @@ def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptio
 
 
 def run_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
-    """Run a drill and write its report. The exit code reflects the verdict."""
+    """Run a drill and write its report. Return 0 only if the drill passed."""
     from dr_drills.drills.drill import start_run
     from dr_drills.drills.planning import plan_drill
 
@@ -98,7 +98,7 @@ def run_drill(console: Console, path: Path, name: str, options: DrillOptions) ->
 
 
 def write_approval(console: Console, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
-    """Sign a plan as a second person and write the approval."""
+    """Sign a plan that may lose data, as the approver (someone other than the operator); write the approval file."""
     from dr_drills.drills.run_approvals import approve_plan
 
     file, made = approve_plan(path, plan, who, key, to, console.note)
@@ -118,7 +118,7 @@ def write_attestation(console: Console, path: Path, site: str, who: str, key: Pa
 
 
 def resume_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
-    """Resume a run whose controller died."""
+    """Resume a drill that was interrupted because the govcloud process running it died."""
     from dr_drills.drills.drill import resume_run
 
     with resume_run(path, name, options, find_lab, console.note) as open_run:
@@ -126,7 +126,7 @@ def resume_drill(console: Console, path: Path, name: str, options: DrillOptions)
 
 
 def heal_drill(console: Console, path: Path, name: str) -> int:
-    """Undo the faults of one run, or of all unfinished runs, and report those that remain or cannot be checked."""
+    """Undo the faults of one drill run, or of all unfinished runs. Report faults that remain or cannot be checked."""
     from dr_drills.drills.drill import heal_runs
 
     healed = heal_runs(path, name, find_lab, DrillProgressPrinter(console, lambda: None).print_event, console.note)
@@ -158,7 +158,7 @@ def warn_active_faults(console: Console, path: Path) -> None:
 
 
 def show_history(console: Console, path: Path) -> int:
-    """Show the runs of a cloud, and the failovers that its agents have recorded in etcd."""
+    """Show a cloud's past drill runs, and the automatic failovers that its failover agents have recorded in etcd."""
     from dr_drills.drills.remote_journals import fetch_failovers
     from dr_drills.drills.runs import get_drills_directory, list_runs
     from govcloud.home import get_state_directory
@@ -182,7 +182,7 @@ def _execute_run(console: Console, open_run: ActiveRun) -> int:
 
 
 def _finish_run(console: Console, ended: DrillResult) -> int:
-    """Print the result of a run and return the exit code for its verdict."""
+    """Print the result of a drill and return the exit code for its verdict (pass, fail or unknown)."""
     failure = VERDICT_ERRORS[ended.verdict]
     code = failure.exit_code if failure else 0
     console.print_document({"ok": failure is None, "exit_code": code, **report_run(console, ended)})
@@ -192,7 +192,7 @@ def _finish_run(console: Console, ended: DrillResult) -> int:
 
 
 def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
-    """Print a run's objectives and measurements, and return them as JSON values."""
+    """Print a drill's objectives (RTO, RPO) next to the measured outage and data loss; return them as JSON values."""
     summary = summarize_run(ended.report, ended.verdict, str(ended.page))
     console.print_table(summary_table(summary))
     for row in ended.reasons:

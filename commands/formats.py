@@ -44,7 +44,7 @@ class AnalysisResult:
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """All findings without duplicates, in the order of the test cases."""
+        """The findings of all checked topologies, without duplicates, in the order of their JUnit test cases."""
         return tuple(dict.fromkeys(one for suite in self.suites for case in suite.cases for one in case.findings))
 
 
@@ -99,7 +99,7 @@ class OutputOptions:
 
 
 def emit_result(console: Console, result: AnalysisResult, output: OutputOptions) -> int:
-    """Write a result to the requested files, print it and return its exit code."""
+    """Write the result of `validate` or `assess` to the requested files, print it and return its exit code."""
     write_result(result, output.files, console.lang)
     output_format = Format.JSON if console.as_json else output.stdout_format
     if output_format in FORMATS:
@@ -112,7 +112,7 @@ def emit_result(console: Console, result: AnalysisResult, output: OutputOptions)
 
 
 def write_result(result: AnalysisResult, files: Iterable[Path], lang: str) -> None:
-    """Write a result to files, each in the format that its extension selects."""
+    """Write the result of `validate` or `assess` to files, each in the format that its extension selects."""
     for file in files:
         file.write_text(f"{FORMATS[FORMAT_BY_EXTENSION[file.suffix]](result, lang)}\n", encoding="utf-8")
 

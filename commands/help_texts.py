@@ -141,7 +141,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     "restore": CommandHelp(
         Text(
             "Point-in-time restore (PITR) of a cluster, database or table into a temporary instance. "
-            "Compares it with the live data and can put it back.",
+            "Compares the result with the live data, and can replace the live data with it.",
             "将集群、数据库或单个表按时间点恢复到临时实例，与现网比对，并可回写到现网。",
         ),
         (
@@ -160,7 +160,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "drift": CommandHelp(
         Text(
-            "Compare the deployed resources with the topology, and the departments across sites.",
+            "Compare the deployed resources with the topology, and check that each department matches across sites.",
             "比对现网与拓扑，以及各数据中心之间部门的一致性。",
         ),
         (f"govcloud drift {_EXAMPLE}",),
@@ -259,7 +259,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "drill run": CommandHelp(
         Text(
-            "Run a drill: check gates, measure a baseline, inject faults, recover, hold, undo the faults, rejoin, "
+            "Run a drill: check health, measure a baseline, inject faults, recover, check stability, undo the faults, "
             "count lost writes and write the report.",
             "执行演练：门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
         ),
@@ -271,7 +271,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "drill approve": CommandHelp(
         Text(
-            "Sign, as the second approver, a plan that may lose data. The run checks it against the approvers file.",
+            "Sign, as the second approver, a plan that may lose data. Your key must be in the approvers file.",
             "作为第二人对可能丢失数据的计划签名；执行时依据批准人文件核验。",
         ),
         (f"govcloud drill approve {_EXAMPLE} --plan SHA256 {_SIGNER} --to li.na.approval",),
@@ -279,21 +279,21 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     "drill vouch": CommandHelp(
         Text(
             "Sign an attestation that the databases of a lost site are powered off. "
-            "Needed when both its hosts and its OpenStack API are unreachable.",
+            "Needed when both the site's hosts and its OpenStack API are unreachable.",
             "签署断电确认，证明失效中心的数据库已关闭；在其主机与云平台均不可达时使用。",
         ),
         (f"govcloud drill vouch {_EXAMPLE} --site donghai {_SIGNER} --to donghai.off",),
     ),
     "drill resume": CommandHelp(
         Text(
-            "Resume a run whose controller died. Steps with an unknown outcome are checked against the cloud first.",
+            "Resume a drill whose govcloud process died, first checking whether its interrupted steps took effect.",
             "继续执行因控制程序终止而中断的演练；结果未知的步骤会先到现网核实。",
         ),
         (f"govcloud drill resume {_EXAMPLE}",),
     ),
     "drill heal": CommandHelp(
         Text(
-            "Undo the faults of one run, or of all unfinished runs. Safe to repeat.",
+            "Undo the faults injected by one drill, or by all unfinished drills. Safe to repeat.",
             "撤除一次或所有未结束演练的全部故障；可重复执行。",
         ),
         (f"govcloud drill heal {_EXAMPLE}",),

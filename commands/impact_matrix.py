@@ -22,12 +22,12 @@ IMPACT_LABELS = {
 """The legend of impact levels, from best to worst."""
 IMPACT_SYMBOLS = {"calm": "·", "kept": "✓", "person": "!", "unknown": "?", "broken": "✗", "down": "✗"}
 _OWN_ROW_KINDS = frozenset({"site", "city"})
-"""Failures that always have a row of their own."""
+"""The kinds of failure (loss of a site or of a whole city) that never share a matrix row with another failure."""
 _LINK_KINDS = frozenset({"line", "duct", "carrier"})
 
 
 class ImpactColumn(NamedTuple):
-    """A matrix column: one service, or a group of applications with the same placement."""
+    """A column of the impact matrix: one service, or a group of applications that run at the same sites."""
 
     name: str
     tier: str
@@ -57,7 +57,7 @@ class ImpactMatrix(NamedTuple):
 
 
 def build_matrix(document: JSON) -> ImpactMatrix:
-    """Build the impact matrix from an assessment's JSON document."""
+    """Build the table of how each single failure affects each service, from an assessment's JSON document."""
     order = {tier: number for number, tier in enumerate(document["tiers"])}
     judged = [one for one in document["subjects"] if one["judged"]]
     judged.sort(key=lambda one: order.get(one["tier"], len(order)))
@@ -71,7 +71,7 @@ def build_matrix(document: JSON) -> ImpactMatrix:
 
 
 def _build_rows(failures: Sequence[JSON], columns: Sequence[ImpactColumn]) -> Iterator[ImpactRow]:
-    """Yield the rows in the order of the failures, merging failures with the same impact."""
+    """Yield the rows of the impact matrix. Failures that affect every service in the same way share a row."""
     alike: dict[tuple[Any, ...], list[JSON]] = {}
     for failure in failures:
         hit = {one["subject"]: one for one in failure["outcomes"]}

@@ -1,4 +1,4 @@
-"""Finds a cloud's lab on this machine. Faults can be injected only into a lab."""
+"""Finds a cloud's lab (its sites simulated on this machine). Faults can be injected only into a lab."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def find_lab(cloud: Cloud) -> LabAccess | None:
-    """Return fault injection and fencing access to the cloud's lab, or None if it is not running on this machine."""
+    """Return the means to inject faults into the cloud's lab and to fence it; None if no lab runs on this machine."""
     from dr_drills.drills.lab_access import LabAccess
     from lab.injector import LabInjector
     from lab.layout import resolve_layout

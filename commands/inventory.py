@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def output_inventory(console: Console, path: Path, *, listing: bool, host: str | None, out: Path | None) -> None:
-    """Print every group and host, or the variables of one host, as JSON; or write the folder `out`."""
+    """Print the Ansible inventory, or one host's variables, as JSON; or export addresses and SSH keys to `out`."""
     from inventories.ansible import render_host_variables, render_script_inventory
     from inventories.loading import open_inventory
     from inventories.process_dirs import find_calling_process

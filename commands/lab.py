@@ -54,7 +54,7 @@ def check_lab(console: Console, path: Path | None) -> int:
 
 
 def make_stage_printer(console: Console) -> Callable[[str, str, float], None]:
-    """Return a callback `(site, stage, seconds)` that prints each finished stage."""
+    """Return a callback `(site, stage, seconds)` that prints a line whenever a stage of the lab's startup finishes."""
 
     def listen(site: str, stage: str, seconds: float) -> None:
         what = _STAGES.get(stage, Text(stage, stage))

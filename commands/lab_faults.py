@@ -92,17 +92,17 @@ def _format_degradation(fault: NetworkFault) -> str:
 
 
 def fault_rows(faults: Sequence[NetworkFault]) -> list[dict[str, Any]]:
-    """Return the faults as JSON rows."""
+    """Return the lab's network faults (disconnections and degraded links) as rows for --json output."""
     return [{key: value for key, value in asdict(fault).items() if key != "taps"} for fault in faults]
 
 
 def link_rows(lines: Sequence[WanLinkStatus]) -> list[dict[str, Any]]:
-    """Return the links as JSON rows."""
+    """Return the status of the lab's WAN links as rows for --json output."""
     return [asdict(line) for line in lines]
 
 
 def link_table(lines: Sequence[WanLinkStatus]) -> Table:
-    """Return the links as a table. Latency is one-way."""
+    """Return a table of the lab's WAN links: state, one-way latency, packet loss, bandwidth and carrier."""
     heads = (
         Text("link", "线路"),
         Text("state", "状态"),

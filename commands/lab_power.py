@@ -1,4 +1,4 @@
-"""`govcloud lab power` and `govcloud lab shell`."""
+"""`govcloud lab power` switches lab sites and hosts off and on; `govcloud lab shell` opens a shell on them."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def _print_power_state(console: Console, names: Sequence[str], what: Text) -> No
 
 
 def exec_shell(console: Console, path: Path, name: str, command: Sequence[str]) -> int:
-    """Replace this process with `command`, or a shell, on the host or site. Its exit code becomes ours."""
+    """Replace this process with `command`, or a shell, on a lab host or site. govcloud exits with its exit code."""
     import os
 
     from lab.layout import resolve_layout

@@ -24,14 +24,19 @@ def _option(name: str, en: str, zh: str, metavar: str | None = None) -> Any:
 
 
 _WHAT = Text(
-    f"{', '.join(Secret)}; default: whatever is due or unfinished", f"{'、'.join(Secret)}；不填则处理到期或未完成的"
+    f"{', '.join(Secret)}; default: renew expiring secrets and finish any unfinished rotation",
+    f"{'、'.join(Secret)}；不填则处理到期或未完成的",
 )
 Secrets = Annotated[list[Secret] | None, typer.Argument(metavar="[WHAT]...", help=_WHAT.say(LANG))]
-OneStage = Annotated[bool, _option("--step", "run only one of the three rotation stages", "三个轮换阶段中只执行一个")]
+OneStage = Annotated[
+    bool, _option("--step", "run only the next of the three stages of a secret rotation", "三个轮换阶段中只执行一个")
+]
 OnlyDue = Annotated[
     bool,
     _option(
-        "--due", "renew only what expires soon; do not advance a rotation", "仅续期即将到期的；不进入轮换的下一阶段"
+        "--due",
+        "renew only certificates that expire soon; do not continue an unfinished secret rotation",
+        "仅续期即将到期的；不进入轮换的下一阶段",
     ),
 ]
 Reimage = Annotated[

@@ -63,7 +63,12 @@ BackendUrl = Annotated[
 ]
 TopologyFolder = Annotated[Path, _option("--to", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")]
 StackName = Annotated[
-    str, _argument("STACK", "<cloud>.<site>.<shard>, see `state list`", "<云>.<数据中心>.<分片>，见 `state list`")
+    str,
+    _argument(
+        "STACK",
+        "a stack name as shown by `state list`: <cloud>.<site>.<shard>",
+        "<云>.<数据中心>.<分片>，见 `state list`",
+    ),
 ]
 StateFile = Annotated[Path, _argument("FILE", "a Pulumi deployment file, or - for stdin", "部署文件，- 表示标准输入")]
 Sites = Annotated[list[str], _option("--site", "only this site (repeatable)", "仅此数据中心（可重复）", "S")]
@@ -124,7 +129,7 @@ BaseRevision = Annotated[
     _option("--base", "report only what changed since this git revision", "仅显示自该 git 版本以来的变化", "REV"),
 ]
 OpenInBrowser = Annotated[bool, _option("--open", "open the HTML report in a browser", "在浏览器中打开 HTML 报告")]
-LastPhase = Annotated[Until, _option("--until", "the last phase to run", "执行到哪个阶段")]
+LastPhase = Annotated[Until, _option("--until", "stop the deployment after this phase", "执行到哪个阶段")]
 Limit = Annotated[
     list[str],
     _option(
@@ -140,13 +145,16 @@ EngineChoice = Annotated[
     ),
 ]
 Refresh = Annotated[
-    bool, _option("--refresh", "also check unchanged stacks against the sites", "未变更的堆栈也到现网核对")
+    bool,
+    _option(
+        "--refresh", "also compare unchanged stacks with the actual OpenStack resources", "未变更的堆栈也到现网核对"
+    ),
 ]
 RefreshAll = Annotated[
     bool,
     _option(
         "--refresh",
-        "also check unchanged stacks and hosts, and remove undeclared additions",
+        "also check unchanged stacks and hosts, and remove what the topology does not declare",
         "未变更的部分也到现网和主机核对，并删除未声明的内容",
     ),
 ]
@@ -247,7 +255,10 @@ WatchForFailure = Annotated[
     bool, _option("--watch", "keep polling until a repair or recovery is needed", "持续观察，直至需要恢复")
 ]
 Window = Annotated[
-    str, _option("--window", "refuse to start outside this time window", "在此时间窗口之外拒绝开始", "SECONDS/CALENDAR")
+    str,
+    _option(
+        "--window", "refuse to start the drill outside this time window", "在此时间窗口之外拒绝开始", "SECONDS/CALENDAR"
+    ),
 ]
 DrillRun = Annotated[str, _argument("RUN", "run ID, see `drill history`", "演练编号，见 `drill history`")]
 TimerFolder = Annotated[Path, _option("--to", "output directory", "写入的目录", "DIR")]
@@ -261,11 +272,13 @@ RefreshBundle = Annotated[
     bool,
     _option(
         "--refresh",
-        "rebuild the bundle, to update its packages or repair it",
+        "rebuild the offline package bundle, to update its packages or repair it",
         "重新收集，用于更新软件包或修复损坏的目录",
     ),
 ]
-KeepDatabases = Annotated[bool, _option("--keep", "keep the databases for the next `up`", "保留数据库供下次 up 使用")]
+KeepDatabases = Annotated[
+    bool, _option("--keep", "keep the lab's databases for the next `lab up`", "保留数据库供下次 up 使用")
+]
 ImportEngine = Annotated[StateEngine, _option("--engine", "the engine that keeps the state", "由哪个引擎保存状态")]
 Listing = Annotated[bool, _option("--list", "print all groups and hosts", "输出所有主机组与主机")]
 MaybeHost = Annotated[str | None, _option("--host", "print the variables of one host", "输出一台主机的变量", "NAME")]
@@ -304,7 +317,7 @@ HeadFrom = Annotated[
     str | None,
     _option(
         "--head-from",
-        "where to fetch the journal's hash-chain heads from: etcd or an address",
+        "fetch off-site copies of the journal's last hash from here, to detect tampering: etcd or a URL",
         "从何处获取日志哈希链的链头：etcd 或地址",
         "PLACE",
     ),
@@ -320,7 +333,12 @@ SupervisorKey = Annotated[
 ]
 HeadFile = Annotated[
     Path | None,
-    _option("--head", "the journal's hash-chain head as saved at another site", "异地保存的日志哈希链链头", "FILE"),
+    _option(
+        "--head",
+        "a file with the journal's last hash, saved at another site, to detect tampering",
+        "异地保存的日志哈希链链头",
+        "FILE",
+    ),
 ]
 Watch = Annotated[bool, _option("--watch", "refresh every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C")]
 RestoreAt = Annotated[
@@ -348,7 +366,7 @@ Rebuild = Annotated[
     bool,
     _option("--rebuild", "rebuild the cluster from backups when all replicas are lost", "副本全部丢失时从备份重建集群"),
 ]
-Rehearse = Annotated[bool, _option("--rehearse", "test a restore from every repository", "演练从每个备份库恢复")]
+Rehearse = Annotated[bool, _option("--rehearse", "test a restore from every backup repository", "演练从每个备份库恢复")]
 Calendar = Annotated[
     str | None, _option("--schedule", "write a systemd timer for the restore test", "生成恢复测试的定时器", "CALENDAR")
 ]

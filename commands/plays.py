@@ -43,10 +43,10 @@ MAX_TASK_NAME_LENGTH = 48
 
 
 class PlayTerminal(ConsoleTerminal):
-    """Implements operations.deploy.DeployTerminal on top of a Console."""
+    """Shows a deployment's build results and Ansible progress on the console. Implements `DeployTerminal`."""
 
     def show_build_result(self, report: RunReport) -> None:
-        """Print the tables of the build phase on stderr."""
+        """Print on stderr the result of the build phase, which creates the OpenStack resources."""
         self._print_progress_tables(run_tables(report))
 
     def watch_plays(self, board: PlayBoard) -> AbstractContextManager[None]:
@@ -65,7 +65,7 @@ class PlayTerminal(ConsoleTerminal):
 
 
 def create_play_terminal(console: Console) -> PlayTerminal:
-    """Return the terminal for a command that runs Ansible plays."""
+    """Return the object that shows progress and asks for confirmation in commands that run Ansible plays."""
     return PlayTerminal(console)
 
 
@@ -75,7 +75,7 @@ def plays_table(plays: tuple[PlayProgress, ...]) -> Table:
 
 
 def configure_tables(report: ConfigureReport) -> Iterator[Table]:
-    """Yield the tables of plays, of hosts whose result is not "unchanged", and of totals with the duration."""
+    """Yield three tables of an Ansible run: the plays, the configured, failed or skipped hosts, and the totals."""
     yield plays_table(report.plays)
     rows = tuple(
         (result.host, result.site, _VERDICTS[result.verdict], str(result.changed or "-"))

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 WATCH_S, POLL_S = 5.0, 2.0
 MAX_PLANS = 5
-"""Limit on consecutive recovery plans. No recovery needs more, so reaching it points to a different problem."""
+"""The most recovery plans that one command runs in a row. No recovery needs more, so further plans would not help."""
 
 
 @dataclass(frozen=True)
@@ -64,7 +64,7 @@ class RecoverResult:
 
 @dataclass(frozen=True)
 class CloudDiagnosis:
-    """The result of one observation."""
+    """What one inspection of the cloud found: the recovery plan needed, failed components and the client impact."""
 
     assessment: RecoveryAssessment
     findings: tuple[RepairFinding, ...]
@@ -95,7 +95,10 @@ def recover(console: Console, path: Path, options: RecoverOptions) -> int:
 
 
 class RecoverCommand:
-    """One invocation of `govcloud recover`. Repairs run first: they lose no data and may make a plan unnecessary."""
+    """One invocation of `govcloud recover`.
+
+    Repairs, such as starting a stopped server, run first: they lose no data and may make a recovery plan unnecessary.
+    """
 
     def __init__(self, console: Console, path: Path, options: RecoverOptions, inspector: CloudInspector) -> None:
         from dr_drills.repair.progress import RecoveryProgress
@@ -109,7 +112,7 @@ class RecoverCommand:
         self.result = RecoverResult()
 
     def resume_interrupted(self) -> None:
-        """Resume a recovery plan whose controller died, and close the journals of interrupted repairs."""
+        """Resume a recovery plan whose govcloud process died, and close the journals of interrupted repairs."""
         from dr_drills.drills.drill import resume_run
         from dr_drills.drills.recovery import find_interrupted_recovery
         from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs
@@ -130,7 +133,7 @@ class RecoverCommand:
                     close_interrupted_repair(folder)
 
     def run(self) -> int:
-        """Act and observe until the cloud is healthy or nothing more can be done; return the exit code."""
+        """Repair, recover and re-check the cloud until it is healthy or nothing more helps; return the exit code."""
         diagnosis = self._await_work() if self._options.watch else self._diagnose()
         self.result.findings = self.result.remaining
         self._show(diagnosis)
@@ -161,7 +164,7 @@ class RecoverCommand:
         return (self._plan_code if diagnosis.assessment.planned else 0) or AnswerNo.exit_code
 
     def _act(self, diagnosis: CloudDiagnosis) -> bool:
-        """Repair, run a plan, or wait for a moment. Return False if none of these can help."""
+        """Run the due repairs or a recovery plan, or wait for a moment. Return False if none of these can help."""
         now, planned, progress = time.monotonic(), diagnosis.assessment.planned, self._progress
         # A repair could change the plan that a second person has signed.
         is_signed = planned is not None and bool(
@@ -215,7 +218,7 @@ class RecoverCommand:
         # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
         self._plan_code = _execute_run(console, start_run(planned, options.drill_options, console.note), self.result)
         self._progress.record_plan(time.monotonic())
-        # The --plan digest applies to one plan only.
+        # The digest given with --plan identifies only the first recovery plan; later plans are not checked.
         self._options = replace(options, drill_options=replace(options.drill_options, plan=""))
 
     def _diagnose(self) -> CloudDiagnosis:
@@ -241,7 +244,7 @@ class RecoverCommand:
         return CloudDiagnosis(assessment, findings, state.clients)
 
     def _await_work(self) -> CloudDiagnosis:
-        """Return the first diagnosis that has a repair or a plan; until then, print what changes."""
+        """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
         before: object = None
         while True:
             diagnosis = self._diagnose()
@@ -285,7 +288,11 @@ def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
 
 
 def _confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptions) -> None:
-    """Ask for confirmation, unless a required second approval is missing: then the run explains how to get it."""
+    """Ask the operator to confirm a plan, unless --yes was given.
+
+    Do not ask if the plan needs a second person's approval and none was given: starting the plan then fails with a
+    message that explains how to get the approval.
+    """
     if not options.yes and not (planned.needs_second_person and not options.drill_options.approval):
         _require_confirmation(console, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
 
@@ -296,7 +303,7 @@ def _require_confirmation(console: Console, question: Text) -> None:
 
 
 def _execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
-    """Execute a run, which writes its own journal and report, and return the exit code for its verdict."""
+    """Execute a recovery or switchover plan, add its summary to `result`, and return its verdict's exit code."""
     with run as open_run, DrillProgressPrinter(console, lambda: open_run.connection.workload_runner) as timeline:
         ended = open_run.execute(timeline.print_event, console.note)
     result.runs.append(report_run(console, ended))

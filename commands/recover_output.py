@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from topology.planning.recovery import ServiceDiagnosis
 
 PROVE_OFF = "prove-off"
-"""The step that verifies a lost site is off. It waits for an attestation if that cannot be checked remotely."""
+"""The step that verifies that a lost site is powered off. If that cannot be checked remotely, a person must attest."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
 SERVED = {
     Tristate.YES: Text("served", "业务正常"),
@@ -41,7 +41,7 @@ REPAIRS = {
 def show_diagnosis(
     console: Console, assessment: RecoveryAssessment, findings: Sequence[RepairFinding], clients: Sequence[ClientImpact]
 ) -> None:
-    """Print what has failed, the situation of each database, and what clients get."""
+    """Print which components have failed, the state of each database, and whether its clients are being served."""
     for line in _list_findings(findings):
         console.say(line)
     has_cause = any(not one.is_symptom for one in findings)
@@ -77,7 +77,7 @@ def describe_repair(repair: Repair) -> Text:
 
 
 def describe_wait(findings: Sequence[RepairFinding]) -> Text:
-    """Return one line of progress: the first finding that may still clear, and how many there are."""
+    """Return a "waiting" line that gives the number of remaining problems and the first that may clear by itself."""
     first, count = next((one for one in findings if not one.needs_operator), findings[0]), len(findings)
     return Text(
         f"waiting ({count} left): {first.where}: {first.cause.en}",
@@ -86,7 +86,10 @@ def describe_wait(findings: Sequence[RepairFinding]) -> Text:
 
 
 def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
-    """Yield each cause once, with all its locations. If a cause is known, symptoms are counted rather than listed."""
+    """Yield one line per cause of failure, naming the affected components, plus any command to run.
+
+    If a root cause is known, failed health checks that are only its symptoms are counted rather than listed.
+    """
     causes = [one for one in findings if not one.is_symptom]
     checks = [one for one in findings if one.is_symptom and one.rule]
     links = [one for one in checks if one.component == "link"]
@@ -107,7 +110,10 @@ def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
 
 
 def _explain_no_plan(diagnosis: ServiceDiagnosis, *, has_cause: bool) -> Iterator[Text]:
-    """Yield what the operator can do when there is no plan. Omit refused steps if they distract from a known cause."""
+    """Yield what the operator can do for a database that has no recovery plan, and which steps are not allowed.
+
+    The disallowed steps are left out if a root cause is known, unless the primary or the etcd majority is lost.
+    """
     if diagnosis.fix:
         yield Text(f"  {diagnosis.fix.en}", f"  {diagnosis.fix.zh}")
     for one in diagnosis.refused if not has_cause or diagnosis.situation in {"primary-lost", "majority-lost"} else ():

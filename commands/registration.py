@@ -93,7 +93,7 @@ def _format_examples(examples: tuple[str, ...]) -> str:
 
 
 def create_group(name: str) -> typer.Typer:
-    """Return a new command group. The caller adds it to the root application."""
+    """Return a Typer command group, such as `govcloud drill`, for the caller to add to the root application."""
     command_help = GROUP_HELP[name]
     return typer.Typer(
         name=name,

@@ -38,13 +38,13 @@ _FINDING_COLUMNS = (Text("rule", "规则"), Text("verdict", "判定"), Text("lin
 
 @dataclass(frozen=True)
 class ShowReportResult:
-    """The result of `report show`: the report document of one run."""
+    """The result of `report show`: the JSON report of one drill or restore run."""
 
     report: Mapping[str, Any]
 
     @property
     def exit_code(self) -> int:
-        """0 pass, 1 fail, 5 unknown."""
+        """The exit code for the report's verdict: 0 for pass, 1 for fail, 5 for unknown."""
         return _EXIT_CODES[self.report["verdict"]]
 
     @property
@@ -64,7 +64,7 @@ class VerifyEvidenceResult:
 
     @property
     def exit_code(self) -> int:
-        """0 without findings, 1 if the evidence was modified, 5 if that cannot be determined."""
+        """The exit code: 0 if the evidence is intact, 1 if it was modified, 5 if that cannot be determined."""
         verdicts = {str(finding.verdict) for finding in self.findings}
         return 1 if "fail" in verdicts else 5 if verdicts else 0
 
@@ -76,7 +76,8 @@ class VerifyEvidenceResult:
         if self.exit_code:
             what = Text("cannot verify that the evidence is complete", "无法确认证据是否完整")
             fix = Text(
-                "compare with a hash-chain head kept elsewhere: --head FILE, --head-from etcd or --head-from ADDRESS",
+                "compare with an off-site copy of the journal's last hash: "
+                "--head FILE, --head-from etcd or --head-from ADDRESS",
                 "请与他处留存的链头比对：--head FILE、--head-from etcd 或 --head-from 地址",
             )
             return (OutsideFailed(what, code="evidence-unverifiable", where=str(self.path), fix=fix),)
@@ -91,7 +92,7 @@ class VerifyEvidenceResult:
 
 
 def show_report(console: Console, run: str, html: Path | None) -> int:
-    """Regenerate a run's report from its journal and print it. With `html`, also write the HTML report there."""
+    """Regenerate a drill or restore report from its journal and print it. With `html`, also write it as HTML there."""
     from dr_drills.evidence.journal.heads import write_text_atomically
     from dr_drills.evidence.report.files import REPORT_HTML, derive_report
     from dr_drills.evidence.report.page import render_report_html
@@ -110,7 +111,11 @@ def show_report(console: Console, run: str, html: Path | None) -> int:
 def verify_evidence(
     console: Console, path: Path, head: Path | None, head_from: str | None = None, supervisor: Path | None = None
 ) -> int:
-    """Verify a run directory or journal, optionally against hash-chain heads from a file, etcd or an address."""
+    """Verify that a drill's evidence (its directory or journal file) is unmodified, and print any problems.
+
+    `head` (a file) and `head_from` (etcd or an address) supply off-site copies of the journal head, which is the hash
+    of the last event. These copies reveal a truncated or replaced journal.
+    """
     from dr_drills.drills.remote_journals import fetch_journal_heads
     from dr_drills.evidence.report.files import verify_run
 
@@ -137,7 +142,7 @@ def _read_key_fingerprint(path: Path) -> str:
 
 
 def find_run_folder(run: str) -> Path:
-    """Return the directory of a run given by path or ID. Raise InputInvalid unless exactly one run matches."""
+    """Return the directory of a drill or restore run, given its path or ID. Raise InputInvalid unless one matches."""
     from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER
     from govcloud.home import get_state_directory, get_state_root, list_local_clouds
 
@@ -149,7 +154,7 @@ def find_run_folder(run: str) -> Path:
     found = [folder for folder in folders if named.name == run and folder.is_dir()]
     if len(found) != 1:
         raise InputInvalid(
-            Text("run not found", "找不到这次演练")
+            Text("run not found: no drill or restore on this machine has this ID", "找不到这次演练")
             if not found
             else Text("several clouds have a run with this ID", "多个云有同名演练"),
             code="run-not-identified",
@@ -160,7 +165,7 @@ def find_run_folder(run: str) -> Path:
 
 
 def report_tables(shown: ShowReportResult) -> Iterator[Table]:
-    """Yield the table of verdict rules and, for a drill, the tables of steps and outages."""
+    """Yield the table of pass/fail rules with their results and, for a drill, the tables of steps and outages."""
     report = shown.report
     title = Text(f"{report['run']}: {report['verdict']}", f"{report['run']}：{VERDICTS[report['verdict']].zh}")
     rows = report["reasons"]
@@ -191,7 +196,7 @@ def report_tables(shown: ShowReportResult) -> Iterator[Table]:
 
 
 def finding_tables(checked: VerifyEvidenceResult) -> Iterator[Table]:
-    """Yield the table of integrity findings, with the journal line of each."""
+    """Yield the table of integrity problems that `report verify` found, each with its line number in the journal."""
     yield Table(
         _FINDING_COLUMNS,
         tuple((f.rule, VERDICTS[str(f.verdict)], str(f.line or "-"), f.message) for f in checked.findings),

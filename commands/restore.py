@@ -49,7 +49,10 @@ LOAD_TEST_MESSAGES = {
 
 
 def check_usage(given: Mapping[str, object]) -> None:
-    """Raise WrongUsage for an option that would be ignored, or is empty and would widen the restore."""
+    """Raise WrongUsage if `restore` options conflict, lack an option they depend on, or have an empty value.
+
+    An empty value is rejected because, for example, `--table ""` would restore all tables.
+    """
     for option, value in given.items():
         if value == "":
             raise WrongUsage(Text(f"{option} must not be empty", f"{option} 不能为空"), code="option-value-empty")

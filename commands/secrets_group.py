@@ -125,7 +125,7 @@ def _load_credentials(console: Console, path: Path) -> CloudSecrets:
     name = load_cloud(path).name
     credentials = read_cloud_secrets(get_state_directory(name, os.environ), os.environ, console.note)
     if credentials is None:
-        fix = Text(f"`govcloud deploy {path}` generates them", f"由 `govcloud deploy {path}` 生成")
+        fix = Text(f"`govcloud deploy {path}` generates the secrets", f"由 `govcloud deploy {path}` 生成")
         raise GateRefused(
             Text("this machine has no secrets for this cloud", "本机没有该云的密钥"),
             code="secrets-not-generated",

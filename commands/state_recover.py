@@ -1,4 +1,4 @@
-"""`govcloud state recover`: rebuild lost state and protect the configured hosts from getting new secrets."""
+"""`govcloud state recover`: rebuild lost deployment state, without generating new secrets for existing hosts."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _ORPHAN_COLUMNS = (
 
 
 def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
-    """Rebuild the state from the sites, and say what must be restored from a backup instead."""
+    """Rebuild the Pulumi state from the sites' resources. Warn if the secrets file must be restored from a backup."""
     from govcloud.home import get_state_directory
     from inventories.vault import SECRETS_FILE
     from stacks.rollout.private_keys import read_private_key
@@ -43,7 +43,9 @@ def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], termina
         RecoverInputs(lambda servers: _mark_hosts_configured(home, servers), [*map(read_private_key, keys)]),
     )
     if not found.rows and not found.errors:
-        terminal.note(Text("nothing to recover: no deployed resource lacks state", "没有缺少状态的现网资源"))
+        terminal.note(
+            Text("nothing to recover: no deployed resource is missing from the state", "没有缺少状态的现网资源")
+        )
     elif not (home.folder / SECRETS_FILE).exists():
         terminal.note(
             Text(
@@ -56,7 +58,7 @@ def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], termina
 
 
 def _mark_hosts_configured(home: StateDirectory, servers: Mapping[str, str]) -> None:
-    """Record hosts (name -> server ID) as already configured, so that no new secrets are made that lock them out."""
+    """Record hosts (name -> server ID) as configured, so that govcloud does not lock them out with new secrets."""
     from playbooks.controller.configured import (
         CONFIGURED_HOSTS_FILE,
         ConfiguredHosts,
@@ -74,7 +76,7 @@ def _mark_hosts_configured(home: StateDirectory, servers: Mapping[str, str]) -> 
 
 
 def recover_tables(report: RecoverReport) -> Iterator[Table]:
-    """Yield the tables of stacks, of recovery problems, and of resources marked as ours that are in no stack."""
+    """Yield the tables of recovered stacks, of problems, and of resources tagged as this cloud's but in no stack."""
     yield from stack_tables(report)
     yield Table(_PROBLEM_COLUMNS, tuple((row.stack, problem) for row in report.rows for problem in row.problems))
     yield Table(_ORPHAN_COLUMNS, tuple((row.site, row.what, row.detail) for row in report.unmanaged))

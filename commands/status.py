@@ -138,7 +138,7 @@ def _component_row(one: EvaluatedView) -> tuple[Cell, ...]:
 
 
 def _finding_rows(rows: tuple[CheckResult, ...]) -> Iterator[tuple[Cell, ...]]:
-    """Yield one row per finding, merging hosts that have the same finding."""
+    """Yield one table row per health problem. Hosts that have the same problem share a row."""
     alike: dict[tuple[str, str, str, Text], list[str]] = {}
     for row in rows:
         alike.setdefault((row.rule, str(row.verdict), row.subject, row.message), []).append(row.where)

@@ -107,7 +107,7 @@ def _summarize_losses(lost: list[PlannedLoss]) -> Text:
 
 
 def confirm_tables(report: PlanReport) -> Iterator[Table]:
-    """Yield the tables that the user must see before confirming."""
+    """Yield the tables shown before confirming a plan: totals per site, affected servers and destroyed resources."""
     yield from islice(plan_tables(report), 1)
     yield affected_servers_table(report.document()["servers"])
     yield destroyed_resources_table(report)
@@ -215,7 +215,7 @@ _SITE_DRIFT_LABELS = {
 
 
 def drift_tables(report: DriftReport) -> Iterator[Table]:
-    """Yield a table of all differences and a table with the result for each site."""
+    """Yield a table of the differences between deployed resources and the topology, and one of results per site."""
     columns = (
         _SITE,
         Text("drift", "差异"),
@@ -260,7 +260,7 @@ def join_tables(report: JoinReport) -> Iterator[Table]:
 
 
 def verify_tables(report: StatesReport) -> Iterator[Table]:
-    """Yield a table of all problems and a table with the number of valid stacks."""
+    """Yield the tables of `state verify`: the problems in each stack's state, and the number of valid stacks."""
     problems = tuple((row.stack, problem) for row in report.rows for problem in row.problems)
     yield Table((_STACK, Text("problem", "问题")), problems)
     valid = sum(1 for row in report.rows if not row.problems)

@@ -34,7 +34,7 @@ _COLUMNS = (
 
 
 class ConsoleTerminal:
-    """Implements stacks.rollout.terminal.Terminal on top of a Console."""
+    """Shows a deployment's plan and progress on the console and asks for confirmation. Implements `Terminal`."""
 
     def __init__(self, console: Console) -> None:
         self._console = console
@@ -102,12 +102,12 @@ class ConsoleTerminal:
 
 
 def create_terminal(console: Console) -> ConsoleTerminal:
-    """Return the interactive terminal for a console."""
+    """Return the object that shows a deployment's plan and progress on `console` and asks for confirmation."""
     return ConsoleTerminal(console)
 
 
 def progress_table(progress_by_site: dict[str, SiteProgress], seconds: float) -> Table:
-    """Return the progress table, given the elapsed seconds."""
+    """Return a table of each site's deployment progress, given the seconds since the deployment started."""
     return Table(_COLUMNS, tuple(_progress_row(site, progress, seconds) for site, progress in progress_by_site.items()))
 
 

@@ -27,11 +27,14 @@ SECRET_FILES = {
     "AWS_SECRET_ACCESS_KEY": "AWS_SHARED_CREDENTIALS_FILE",
     "PGPASSWORD": "PGPASSFILE",
 }
-"""Secrets are never written into a unit; each has a variable that names a file instead."""
+"""For each environment variable that holds a secret, the variable that names a file with that secret instead.
+
+Secrets are never written into a systemd unit, so a timer must read them from files.
+"""
 
 
 def describe_invocation() -> UnitEnvironment:
-    """Return the executable, user, directory and environment of this invocation, for a timer to reuse."""
+    """Return the executable, user, directory and environment of this command, for a systemd timer to reuse."""
     from dr_drills.drills.timers import UnitEnvironment
     from dr_drills.evidence.approvals.operator_identity import get_operator_name
 
@@ -47,7 +50,10 @@ def describe_invocation() -> UnitEnvironment:
 
 
 def write_units(console: Console, texts: Mapping[str, str], folder: Path, **answer: object) -> None:
-    """Write the units, warn about secrets they lack and print how to enable them. `answer` is added to the JSON."""
+    """Write systemd unit files to `folder` and print how to enable them. `answer` is added to the --json output.
+
+    Warn about secrets in the environment, because they are not passed on to the units.
+    """
     folder.mkdir(parents=True, exist_ok=True)
     for name, text in texts.items():
         (folder / name).write_text(text, encoding="utf-8")

@@ -50,7 +50,7 @@ def validate(console: Console, paths: Sequence[Path], base: str | None, output: 
 
 
 def build_validation_result(command: str, checked: Checked, subject: str = "") -> AnalysisResult:
-    """Convert validation findings into a command result."""
+    """Convert a topology's validation findings into a result that can be output in any format."""
     from topology.formats.catalogue import RULES
     from topology.formats.render import build_document, build_suites, format_lines, list_notes, summarize_counts
 
@@ -134,7 +134,7 @@ def _write_topology_errors(console: Console, path: Path, invalid: TopologyInvali
 def _compare_with_revision(
     console: Console, path: Path, report: AssessmentReport, revision: str
 ) -> TopologyComparison | None:
-    """Return the changes since a revision. If it has no valid topology, print a note and return None."""
+    """Compare the topology with its version at a git revision. If that is missing or invalid, say so; return None."""
     from topology.addressing.ledger import load_address_plan
     from topology.assess.comparison import TopologyComparison, TopologyRevision
     from topology.language.revision import NotThere, checkout_revision
@@ -145,7 +145,7 @@ def _compare_with_revision(
     except NotThere as new:
         reason = new.what
     except TopologyInvalid:
-        reason = Text(f"it was invalid at {revision}", f"在 {revision} 时存在错误")
+        reason = Text(f"the topology was invalid at {revision}", f"在 {revision} 时存在错误")
     else:
         after = TopologyRevision(report.assessment, load_address_plan(report.assessment.cloud, path))
         return TopologyComparison(revision, before, after, report.drills)
@@ -215,7 +215,7 @@ def _list_details(report: AssessmentReport) -> tuple[Text | Table, ...]:
 
 
 def _build_suite(path: Path, failures: Iterable[FailureFindings]) -> JunitSuite:
-    """Return a test suite with one case per failure; a case passes if all objectives are met."""
+    """Return a JUnit suite with one test case per assessed failure. A case passes if all objectives are still met."""
     from topology.language.source import printable_path
 
     return JunitSuite(

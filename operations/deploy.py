@@ -31,7 +31,7 @@ if TYPE_CHECKING:
         """The user interface of all deployment phases."""
 
         def show_build_result(self, report: RunReport) -> None:
-            """Show the result of the build phase while the later phases are still to run."""
+            """Show the result of creating the OpenStack resources, before the hosts are configured."""
 
 
 _RENEWAL_HINT = Text(
@@ -61,7 +61,7 @@ class DeployReport:
 
     @property
     def exit_code(self) -> int:
-        """The highest exit code of all phases."""
+        """The highest exit code of all deployment phases that ran."""
         return max(result.exit_code for result in (*self._phases, self.halt_error) if result)
 
     @property
@@ -70,7 +70,7 @@ class DeployReport:
         return (*messages, self.halt_error) if self.halt_error else messages
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON document of the build phase, with the other phases nested in it."""
+        """Return the deployment's result as JSON: the build phase at the top level, the later phases nested in it."""
         from stacks.rollout.report import error_document
 
         built = self.build.document()
@@ -204,7 +204,10 @@ class Maintenance:
         return patch_hosts(cloud, hosts_within_limit(cloud.inventory, options), self.confirm)
 
     def prune(self, options: RunOptions, *, dry_run: bool = False) -> list[dict[str, str]]:
-        """With --refresh, remove undeclared resources (with `dry_run`, only list them) and return them."""
+        """With --refresh, delete the resources that the topology does not declare, and return them.
+
+        With `dry_run`, only return them. Without --refresh, do nothing.
+        """
         if not options.refresh:
             return []
         from stacks.rollout.prune import prune
@@ -214,7 +217,7 @@ class Maintenance:
         ]
 
     def build_plan(self, stacks: PlanReport, options: RunOptions) -> DeploymentPlan:
-        """Add the host changes and the resources to prune to the plan of the stacks."""
+        """Return the full deployment plan: stack changes, host changes and the undeclared resources to delete."""
         return DeploymentPlan(
             stacks, self._plan_host_changes(stacks.cloud, options.sites), self.prune(options, dry_run=True)
         )
@@ -233,7 +236,7 @@ class Maintenance:
             return None
 
     def confirm(self, what: Text) -> None:
-        """Raise GateRefused unless the user agrees."""
+        """Ask the user to confirm the action `what`, unless --yes was given. Raise GateRefused if the user declines."""
         if self.yes:
             self.terminal.note(what)
         elif not self.terminal.confirm(Text(f"{what.en}. Type yes to continue:", f"{what.zh}。输入 yes 继续："), "yes"):
@@ -246,7 +249,7 @@ class Maintenance:
         return RestartCoordinator(self._open_cloud())
 
     def _open_cloud(self) -> DeployedCloud:
-        """Load the cloud again each time, because every phase changes what is deployed and configured."""
+        """Return a freshly loaded view of the cloud, because each deployment phase changes its servers and hosts."""
         from operations.maintenance.deployed_cloud import DeployedCloud
 
         return DeployedCloud(self.path, self.terminal.note)

@@ -10,7 +10,10 @@ from topology.planning.steps import StepAction
 
 @dataclass(frozen=True)
 class DrillPhase:
-    """A phase of a drill. A run interrupted in it resumes there if `resumes` is set, and otherwise skips to healing."""
+    """A phase of a drill, such as injecting the faults or promoting a standby.
+
+    If `resumes` is set, a drill interrupted in this phase continues there. Otherwise it skips to undoing the faults.
+    """
 
     id: str
     title: Text

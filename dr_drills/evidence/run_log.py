@@ -1,4 +1,4 @@
-"""Writes a run's events (the intent before each action, the outcome after) and notifies a listener of each."""
+"""Writes a drill's events to its journal, before and after each action, and passes each event to a listener."""
 
 from __future__ import annotations
 
@@ -22,11 +22,14 @@ class RunLog:
         return self._journal.events
 
     def start_rollback(self) -> None:
-        """Switch to rollback mode, in which a full disk no longer stops the run."""
+        """Mark that the drill is only undoing its faults now, so that a full disk no longer stops it."""
         self._journal.undoing = True
 
     def write(self, kind: EventKind, row: str, **data: Any) -> Event:
-        """Write an event and notify the listener of it, and of any status event that the journal inserted first."""
+        """Write an event to the journal and pass it to the listener.
+
+        If the journal first inserts an event of its own, such as "etcd unreachable", the listener gets that too.
+        """
         known = len(self._journal.events)
         event = self._journal.append(kind, row, **data)
         for fresh in self._journal.events[known:]:
@@ -34,14 +37,14 @@ class RunLog:
         return event
 
     def enter_phase(self, phase: str) -> None:
-        """Start a phase, first ending the current one with the verdict pass."""
+        """Record the start of a drill phase. The previous phase, if still open, is recorded as passed."""
         if phase != self._phase:
             self.end_phase()
             self.write(EventKind.PHASE_BEGAN, phase, phase=phase)
             self._phase, self._began = phase, self._seconds()
 
     def end_phase(self, verdict: str = "pass", **more: Any) -> None:
-        """End the open phase, if there is one."""
+        """Record the end of the current drill phase with its duration and verdict. Do nothing if no phase is open."""
         if self._phase:
             phase, self._phase = self._phase, ""
             seconds = round(self._seconds() - self._began, 3)
@@ -49,7 +52,7 @@ class RunLog:
 
     @contextmanager
     def phase(self, phase: str) -> Iterator[None]:
-        """Run the block as a phase. If it raises, the phase ends with the verdict unknown."""
+        """Record the block as one drill phase. If the block raises, the phase ends with the verdict unknown."""
         self.enter_phase(phase)
         try:
             yield

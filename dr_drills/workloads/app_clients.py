@@ -70,8 +70,8 @@ class DnsClient:
 class ApplicationClient:
     """A test client that acts as an end user: it resolves the application's name and submits a request.
 
-    The marker is the request's key. Each attempt starts at a different address and uses the first reachable one. A
-    request that was sent is never retried; without a response, its outcome is indeterminate.
+    The attempt's unique ID (marker) is sent as the request's key. Each attempt starts at a different address and uses
+    the first reachable one. A request that was sent is never retried; without a response, its outcome is indeterminate.
     """
 
     kind = ClientKind.CITIZEN

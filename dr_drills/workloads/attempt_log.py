@@ -1,4 +1,4 @@
-"""The attempt log: one JSON line per attempt, written when it ends so that it survives a controller crash."""
+"""The attempt log: one JSON line per test client request, written as soon as the request ends, to survive a crash."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class AttemptLog:
         self.close()
 
     def append(self, attempt: Attempt) -> None:
-        """Append one attempt. A write error is not raised here but by `close`."""
+        """Append one test client request to the log. A write error is not raised here, but later by `close`."""
         line = json.dumps(asdict(attempt), ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
         with self._lock:
             if self._write_error is None:

@@ -7,11 +7,11 @@ from enum import StrEnum
 from typing import Protocol
 
 ATTEMPT_TIMEOUT_S = 1.0
-"""The time limit of one attempt. For an application client it starts once DNS has returned the addresses."""
+"""The time limit of one test client request. For an application client, it starts after the DNS lookup."""
 
 
 class AttemptOutcome(StrEnum):
-    """The outcome of an attempt. `refused` certainly had no effect; `indeterminate` may or may not have had one."""
+    """The outcome of a test client's request. `refused` certainly had no effect; `indeterminate` may have had one."""
 
     ACKNOWLEDGED = "acknowledged"
     REFUSED = "refused"
@@ -33,7 +33,7 @@ class ClientKind(StrEnum):
 
     @property
     def writes(self) -> bool:
-        """Return whether this kind of client writes its marker to a database or an object store."""
+        """Return whether this kind of test client writes data (to a database or an object store) or only reads."""
         return self in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER}
 
     @property

@@ -22,7 +22,7 @@ from inventories.fleet import Fleet, Host
 
 
 def build_test_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> tuple[WorkloadClient, ...]:
-    """Build the test clients of a run. Call `MarkerTables.prepare` first to create the tables they write to.
+    """Build the clients that send requests during a drill. Call `MarkerTables.prepare` first to create their tables.
 
     Each application gets a database writer and a reader per active site, each able to use all proxies, plus one
     application client and one DNS client.

@@ -14,9 +14,12 @@ from health.probes.database import DatabaseLogin
 
 CANCEL_TIMEOUT_S = 0.2
 ALTERNATIVE_TIME_SHARE = 0.5
-"""The share of an attempt's time spent on trying an alternative proxy; the rest is kept for the preferred one."""
+"""The share of a request's time limit for connecting through another proxy; the rest is for the preferred proxy."""
 POOL_SIZE, FILL_TIMEOUT_S = 5, 2.0
-"""The pool is filled after the first success, as an application's is: connecting over a failing link would time out."""
+"""How many connections the pool opens after the first successful request, and the time limit for opening them.
+
+Like a real application, the client connects in advance, because connecting over a failing link would time out.
+"""
 
 
 class ConnectionPool:

@@ -14,7 +14,7 @@ MAX_LISTED_MARKERS = 20
 
 @dataclass(frozen=True)
 class WriteLedger:
-    """Counts of written markers, by what the client was told and what the database holds.
+    """Counts of a drill's test writes, by what the client was told and whether the row is in the database.
 
     `lost`: acknowledged, but missing at the end. `missing_before`: acknowledged, but missing before the site rejoined.
     `recovered`: missing before the rejoin, present after it. `unexpected`: refused, but present. `lost_since_s`: when
@@ -44,9 +44,9 @@ def build_write_ledger(
     before_s: float = math.inf,
     after_s: float = math.inf,
 ) -> WriteLedger:
-    """Compare the write attempts with the markers found in the database.
+    """Count lost and unexpected rows by comparing the test clients' writes with the rows in the database.
 
-    `before` and `after` are the markers found before and after the failed site rejoined. If the clients were still
+    `before` and `after` are the row IDs found before and after the failed site rejoined. If the clients were still
     running, pass the monotonic times at which those reads began, so that later writes are not counted as missing.
     """
     found, kept = frozenset(before), frozenset(after)

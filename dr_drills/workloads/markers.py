@@ -1,4 +1,4 @@
-"""Manages the marker rows that a run's test clients write: creates their table, reads them and deletes them."""
+"""Creates, reads and deletes the marker rows: uniquely named rows that a drill's test clients write to detect loss."""
 
 from __future__ import annotations
 
@@ -31,12 +31,15 @@ Connection = psycopg.Connection[tuple[Any, ...]]
 
 
 def get_marker_table_name(run: str) -> str:
-    """Return the name of a run's marker table, valid for any run name. Application clients use it as the applicant."""
+    """Return the name of the table that a drill's test clients write to. It is a valid SQL name for any run ID.
+
+    Application clients also put this name in the `applicant` field of their requests, so that their rows can be found.
+    """
     return f"drill_{sha256(run.encode()).hexdigest()[:16]}"
 
 
 def build_marker_insert(run: str) -> bytes:
-    """Return the SQL statement that inserts a marker and returns the server's address."""
+    """Return the SQL that inserts a marker (a test write's unique ID) and returns the database server's address."""
     return INSERT_MARKER.format(sql.Identifier(get_marker_table_name(run))).as_bytes()
 
 
@@ -48,25 +51,25 @@ def list_active_applications(fleet: Fleet) -> tuple[Host, ...]:
 
 @dataclass(frozen=True)
 class MarkerTables:
-    """The markers of one run, in the databases of all applications."""
+    """The rows (markers) that one drill's test clients write, in the databases of all applications."""
 
     fleet: Fleet
     credentials: ProbeCredentials
     run: str
 
     def prepare(self) -> None:
-        """Create the run's marker table in each database; the clients need it. Raises NoAnswer."""
+        """Create in each database the table that the drill's test clients write to. Raises NoAnswer."""
         for instance in self._databases():
             self._run_on_primary(instance, lambda connection: connection.execute(CREATE_TABLE.format(self._table)))
 
     def read_markers(self) -> frozenset[str]:
-        """Return the markers now on the primaries. Raises NoAnswer if any database cannot be read."""
+        """Return the IDs of the test writes now on the primaries. Raises NoAnswer if any database cannot be read."""
         return frozenset(
             marker for instance in self._databases() for marker in self._run_on_primary(instance, self._read)
         )
 
     def delete_markers(self) -> None:
-        """Delete the run's table and rows. Idempotent. Raises NoAnswer."""
+        """Delete the table and the rows that the drill's test clients wrote. Idempotent. Raises NoAnswer."""
         for instance in self._databases():
             self._run_on_primary(instance, self._remove)
 
@@ -75,11 +78,11 @@ class MarkerTables:
         return sql.Identifier(get_marker_table_name(self.run))
 
     def _databases(self) -> tuple[Host, ...]:
-        """Return one application for each database."""
+        """Return one application host per database; its login is used to reach that database."""
         return tuple({instance.app.database: instance for instance in list_active_applications(self.fleet)}.values())
 
     def _read(self, connection: Connection) -> list[str]:
-        """Return the markers in one database. If the marker table itself was lost, it counts as empty."""
+        """Return the IDs of the test writes in one database. If their table was lost, it counts as empty."""
         table_oid = connection.execute("SELECT to_regclass(%s)", [get_marker_table_name(self.run)]).fetchone()
         rows = connection.execute(SELECT_MARKERS.format(self._table)).fetchall() if table_oid and table_oid[0] else []
         rows += connection.execute(SELECT_REQUEST_KEYS, [get_marker_table_name(self.run)]).fetchall()

@@ -23,16 +23,16 @@ from dr_drills.workloads.outage import (
 
 SAMPLE_MS = 100
 SPLIT_BRAIN_WINDOW_S = 0.5
-"""Two changes of the acknowledging site within this time count as split-brain."""
+"""If the site that acknowledges writes changes twice within this many seconds, that counts as split-brain."""
 
 
 @dataclass(frozen=True)
 class MeasurementInput:
-    """What a run knows when it measures its outcome. Times are on the controller's monotonic clock.
+    """The data from which a drill's outages and data loss are computed. Times are on the monotonic clock.
 
-    `record` is the attempt log. `begun_s` is the run's first action, and `fault_s` the first one that may interrupt
-    service. `before` holds the markers in the databases at `before_s`, before the lost site returned, and `after` those
-    at the end; each is None if it could not be read. `rejoin_s` is the duration of the rejoin phase.
+    `begun_s` is the drill's first action, and `fault_s` the first action that may interrupt service. `markers_before`
+    holds the IDs of the test writes in the databases at `before_s`, before the lost site returned, and `markers_after`
+    those at the end; each is None if it could not be read. `rejoin_s` is the duration of the rejoin phase.
     """
 
     attempt_log: Path
@@ -46,7 +46,7 @@ class MeasurementInput:
 
 
 def compute_measurements(clients: Iterable[WorkloadClient], inputs: MeasurementInput) -> dict[str, Any]:
-    """Compute the data of the journal's `measured` event. Values that cannot be determined are None."""
+    """Compute a drill's outages, lost rows and split-brain samples for the journal. Unknown values are None."""
     attempts = read_attempt_log(inputs.attempt_log)
     client_by_name = {client.name: client for client in clients}
     document: dict[str, Any] = {"outages": [], "whole": None, "early": [], "ledger": None, "rejoin_s": inputs.rejoin_s}

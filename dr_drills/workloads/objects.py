@@ -1,4 +1,4 @@
-"""Writes objects during a drill, and afterwards verifies that each exists at every site."""
+"""Uploads test objects to the object stores during a drill, and afterwards verifies that each exists at every site."""
 
 from __future__ import annotations
 
@@ -62,7 +62,10 @@ class ObjectUploader:
         """Do nothing: the HTTP pool owns the connections."""
 
     def verify_objects(self, attempts: Sequence[Attempt]) -> dict[str, Any]:
-        """Read every acknowledged object at every site and return the counts. An unreachable site is not a loss."""
+        """Read back every acknowledged object at every site; return how many were found, lost or under-replicated.
+
+        An object is not counted as lost if a site that might hold it is unreachable.
+        """
         markers = [one.marker for one in attempts if one.acknowledged]
         sites = {server.site: server for server in self._servers}
         needed = min(len(sites), self._servers[0].object_store.quorum)
@@ -100,7 +103,7 @@ class ObjectUploader:
 
 
 class ObjectWorkload:
-    """The object storage workload of the run in `folder`, covering all object stores of a cloud.
+    """Uploads, verifies and deletes test objects in all of a cloud's object stores, for the drill in `folder`.
 
     Its clients have their own runner and attempt log, because a drill does not wait for them or count them in its RTO.
     """
@@ -117,7 +120,7 @@ class ObjectWorkload:
         return WorkloadRunner(self.clients, UPLOADS_PER_SECOND, self._record)
 
     def measure(self) -> dict[str, Any]:
-        """Return the object storage data of the journal's `measured` event."""
+        """Read back the uploaded objects; return each store's counts and the upload log's hash, for the journal."""
         return {
             "objects": [client.verify_objects(self._attempts(client)) for client in self.clients],
             "objects_sha256": sha256(self._record.read_bytes()).hexdigest(),
@@ -135,7 +138,7 @@ class ObjectWorkload:
 def _call_for_each_marker(
     work: Callable[[Host, str], Result], server: Host, markers: Iterable[str]
 ) -> dict[str, Result]:
-    """Call `work` for each marker on one server, in parallel; return the results of the calls that succeeded."""
+    """Call `work` in parallel for each test object (named by its marker) on one server; return the successes."""
     results: dict[str, Result] = {}
     failures = 0
 
@@ -153,7 +156,7 @@ def _call_for_each_marker(
 
 
 def _find_longest_pause(attempts: Sequence[Attempt]) -> float | None:
-    """Return the longest time without an acknowledgement, between the first attempt and the last."""
+    """Return the longest time in which no upload was acknowledged, between the first upload and the last."""
     if not attempts:
         return None
     begins = [one.began_s for one in attempts]

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from dr_drills.workloads.attempts import Attempt
 
 MAX_PAUSE_S = 1.0
-"""A slower response counts as an outage; a longer gap between attempts counts as a possible outage."""
+"""A response slower than this counts as an outage. A longer gap between requests counts as a possible outage."""
 CONNECT_ALLOWANCE_S = 0.3
 """Opening a new connection may take this long even when the service is healthy."""
 
@@ -99,7 +99,7 @@ def combine_outages(outages: Sequence[Outage]) -> Outage:
 
 
 def restrict_to_overall_outage(one: Outage, overall: Outage) -> Outage:
-    """Restrict a client's outage to the overall outage. Interruptions that began after it are separate outages."""
+    """Recompute one client's outage without the interruptions that began after all clients had recovered."""
     if overall.back_s is None:
         return one
     narrowed = _build_outage(
@@ -116,7 +116,7 @@ def restrict_to_overall_outage(one: Outage, overall: Outage) -> Outage:
 
 
 def merge_spans(spans: Iterable[OutageSpan]) -> tuple[OutageSpan, ...]:
-    """Sort spans and merge those that overlap or touch."""
+    """Sort the intervals without service by start time, and merge those that overlap or touch."""
     found: list[OutageSpan] = []
     for span in sorted(spans, key=lambda span: span.began_s):
         if found and span.began_s <= _get_span_end(found[-1]):
@@ -163,7 +163,10 @@ def _build_outage(
 
 
 def _find_recovery_span(spans: tuple[OutageSpan, ...], hold_s: float) -> OutageSpan | None:
-    """Return the first interruption that is followed by `hold_s` without another; None if there are none."""
+    """Return the interruption that ends the outage: the first that is followed by `hold_s` seconds of service.
+
+    If there is no such interruption, return the last; if there are no interruptions, return None.
+    """
     for span, following in pairwise(spans):
         if following.began_s - _get_span_end(span) >= hold_s:
             return span
@@ -191,7 +194,10 @@ def _find_interruptions(
 
 
 def _build_span(began_s: float, next_good: Attempt | None, normal_latency_s: float) -> OutageSpan:
-    """Build the span up to the next success. If that was unusually slow, the outage lasted almost until it ended."""
+    """Return the interval without service from `began_s` to the end of the next successful request.
+
+    If that request was unusually slow, it was waiting for the service, so the outage lasted almost until it ended.
+    """
     if next_good is None:
         return OutageSpan(began_s, None, began_s)
     held_s = next_good.ended_s - normal_latency_s
@@ -199,7 +205,7 @@ def _build_span(began_s: float, next_good: Attempt | None, normal_latency_s: flo
 
 
 def _find_next_successes(after: Sequence[Attempt]) -> list[Attempt | None]:
-    """Return, for each attempt, the earliest-acknowledged attempt among itself and those started later."""
+    """Return, for each request, the first success to finish among that request and all that started after it."""
     found: list[Attempt | None] = []
     first: Attempt | None = None
     for attempt in reversed(after):

@@ -1,4 +1,4 @@
-"""A PostgreSQL session with a deadline on every wait, which distinguishes refused statements from unknown outcomes."""
+"""A PostgreSQL session for test clients. Every wait has a deadline, and errors say if a write may have committed."""
 
 from __future__ import annotations
 
@@ -145,7 +145,10 @@ def _wait_for_socket(fd: int, events: int, deadline_s: float) -> None:
 
 
 def _classify_failure(result: PGresult, *, is_alive: bool) -> NoAnswer:
-    """Classify a failure. A session can die after committing, so only an ERROR in a live one proves a rollback."""
+    """Return Refused if a failed statement was certainly rolled back, or else NoAnswer (outcome unknown).
+
+    A session can die just after committing, so only an ERROR in a session that is still alive proves a rollback.
+    """
     message = " ".join(result.get_error_message().split())
     proven = is_alive and result.error_field(DiagnosticField.SEVERITY_NONLOCALIZED) == b"ERROR"
     return Refused(Text(message, message)) if proven else _build_connection_error(message)

@@ -25,12 +25,12 @@ class RunningClients(Protocol):
 
 
 def find_last_acknowledged_time(attempts: Sequence[Attempt]) -> float | None:
-    """Return when the last acknowledged attempt ended, None when there is none."""
+    """Return when a test client's last successful request ended; None if none has succeeded."""
     return next((a.ended_s for a in reversed(attempts) if a.outcome == ACKNOWLEDGED), None)
 
 
 def list_cut_off_clients(clients: RunningClients, now: float) -> tuple[str, ...]:
-    """Return the clients that have had no acknowledgement for CUT_OFF_AFTER_S."""
+    """Return the names of the test clients that have had no successful request for CUT_OFF_AFTER_S seconds."""
     ends = {name: find_last_acknowledged_time(clients.attempts(name)) for name in clients.rates()}
     return tuple(name for name, end in ends.items() if end is None or now - end > CUT_OFF_AFTER_S)
 
@@ -47,7 +47,10 @@ def find_healthy_since(attempts: Sequence[Attempt], now: float) -> float | None:
 
 @dataclass(frozen=True)
 class ClientWaiter:
-    """Polls the test clients' results. If `needs_clients` is false, a cloud without clients counts as healthy."""
+    """Waits for the test clients to see an outage or a recovery.
+
+    If `needs_clients` is false, a cloud without test clients counts as healthy.
+    """
 
     clients: RunningClients
     seconds: Callable[[], float]
@@ -55,7 +58,7 @@ class ClientWaiter:
     needs_clients: bool = True
 
     def wait_for_outage(self, limit_s: float) -> tuple[str, ...]:
-        """Wait until some client is cut off and return the names of all that are; empty after `limit_s`."""
+        """Wait until a test client stops being served; return all such clients, or none after `limit_s` seconds."""
         end = self.seconds() + limit_s
         while not (cut_off := list_cut_off_clients(self.clients, self.seconds())) and self.seconds() < end:
             self.sleep(POLL_INTERVAL_S)

@@ -37,7 +37,10 @@ class ClientStats:
 
 @dataclass
 class _ClientState:
-    """One client's state: its schedule position, running attempts (start time by marker), and finished attempts."""
+    """One test client's state: its last scheduled request number, its running requests and its finished requests.
+
+    `open` maps the unique ID (marker) of each running request to its start time.
+    """
 
     client: WorkloadClient
     label: str
@@ -62,7 +65,7 @@ class WorkloadRunner:
     """
 
     def __init__(self, clients: Iterable[WorkloadClient], hz: float, attempt_log: Path) -> None:
-        # Markers get a random prefix per runner and client, so that a resumed run never reuses one.
+        # Each client's write IDs (markers) get a new random prefix, so that a resumed drill never reuses an ID.
         self._lanes = {client.name: _ClientState(client, secrets.token_hex(5)) for client in clients}
         self._hz, self._path = hz, attempt_log
         self._lock, self._stop = Lock(), Event()
@@ -146,7 +149,7 @@ class WorkloadRunner:
             return dict(lane.open)
 
     def _record_attempt(self, lane: _ClientState, marker: str, attempt: Attempt) -> None:
-        """Record an attempt exactly once; ignore a late result for one that was already recorded at shutdown."""
+        """Log a finished request once. Ignore a late result for a request already logged as unfinished at shutdown."""
         with self._lock:
             if lane.open.pop(marker, None) is None:
                 return

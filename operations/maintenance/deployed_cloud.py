@@ -26,7 +26,10 @@ HEALTH_TIMEOUT_S, READ_TIMEOUT_S = 3.0, 10.0
 
 @dataclass
 class DeployedCloud:
-    """A deployed cloud, with each part loaded on first use. `keys` is None until hosts have been configured."""
+    """The inventory, credentials and health of a deployed cloud, each loaded on first use.
+
+    `credentials` is None until hosts have been configured.
+    """
 
     source: Path
     note: Callable[[Text], None]
@@ -48,7 +51,7 @@ class DeployedCloud:
 
     @cached_property
     def variables(self) -> dict[str, Any]:
-        """The Ansible variables of the hosts that have been configured. A new server runs no service to wait for."""
+        """The Ansible variables of the configured hosts. New servers are left out, because they run no service yet."""
         known = self.configured.read()
         return {host: host_vars for host, host_vars in self.inventory.inventory.variables.items() if host in known}
 

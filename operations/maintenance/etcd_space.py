@@ -34,7 +34,10 @@ def reclaim_all_etcd_space(cloud: DeployedCloud) -> None:
 
 
 def reclaim_etcd_space(client: ProbeClient, members: Sequence[str]) -> None:
-    """Reclaim space in one cluster. Raises OutsideFailed if a member is unreachable or live keys exceed the quota."""
+    """Compact and defragment one etcd cluster, and clear its NOSPACE alarm.
+
+    Raises OutsideFailed if a member is unreachable, or if the current keys alone exceed the quota.
+    """
     with suppress(NoAnswer):  # etcd rejects the request if this revision is already compacted
         call_etcd(
             client, members[0], "kv/compaction", {"revision": read_etcd(client, members[0]).revision, "physical": True}

@@ -37,7 +37,7 @@ FREE_SPACE_FACTOR = 3
 
 @dataclass(frozen=True)
 class MigrationDatabase:
-    """One database on the primary of a service."""
+    """The source or target database of a migration, with the host that is the primary of its PostgreSQL service."""
 
     service: RestoreService
     host: str
@@ -53,7 +53,10 @@ class MigrationDatabase:
 
 @dataclass(frozen=True)
 class MigrationResult:
-    """The result of a verified copy. `rows` has the row count per table; `kept` names any replaced database."""
+    """The result of copying and verifying a database.
+
+    `rows` has the row count per table. `kept` has the name under which any replaced target database was kept.
+    """
 
     rows: dict[str, int]
     seconds: float
@@ -69,7 +72,10 @@ def open_databases(
     _require_choice(app, list(cloud.of_kind("app")), "APP")
     current = require_dependency(cloud, app, "postgresql")
     if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
-        fix = Text("declare and deploy one first; see docs/maintenance.md", "请先声明并部署：docs/maintenance.md")
+        fix = Text(
+            "declare and deploy the target PostgreSQL service first; see docs/maintenance.md",
+            "请先声明并部署：docs/maintenance.md",
+        )
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
     _require_choice(to, others, "--to")
@@ -81,7 +87,7 @@ def open_databases(
 
 
 def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationResult:
-    """Copy a snapshot while the application keeps running. The target stays closed to the application."""
+    """Copy a snapshot of the old database to the new one. The application keeps using only the old database."""
     _require_target_closed(old, new)
     began = time.monotonic()
     new.run_action("drop_rehearsal")
@@ -119,7 +125,10 @@ def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationRe
 
 
 def cut_over(old: MigrationDatabase, new: MigrationDatabase) -> MigrationResult:
-    """Close the old database, copy it and open the new one. If the copy fails, reopen the old one."""
+    """Block the application's access to the old database, copy the data, and allow access to the new database.
+
+    If the copy fails, access to the old database is restored.
+    """
     _require_target_closed(old, new)
     try:
         old.run_action("close")
@@ -154,7 +163,10 @@ def cancel_migration(old: MigrationDatabase, new: MigrationDatabase) -> None:
 
 
 def _require_source_unchanged(old: MigrationDatabase, new: MigrationDatabase) -> None:
-    """Raise GateRefused if the source changed during the copy: a superuser wrote, or a failover undid the closing."""
+    """Raise GateRefused if the source database changed while it was being copied.
+
+    This can happen although it is closed to the application: a superuser may write, or a failover may reopen it.
+    """
     if old.service.find_primary() != old.host or old.compute_checksums() != new.compute_checksums():
         what = Text(
             "the source database changed during the copy; run the command again", "复制期间源数据库发生了变化；请重试"

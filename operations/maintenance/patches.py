@@ -1,4 +1,4 @@
-"""Upgrades the packages of running hosts to the bundle's versions, and rolls back a host that then fails."""
+"""Upgrades running hosts to the package versions from `govcloud bundle`, and rolls back a host that then fails."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from stacks.rollout.locking import lock_cloud
 PATCH_TOOL = "/usr/local/sbin/govcloud-patch"
 PATCH_TIMEOUT_S, COMMAND_TIMEOUT_S = 3600.0, 20.0
 RESYNC_TIMEOUT_S = 120.0
-"""How long services may stay out of sync without making progress, once their host is up."""
+"""How long a patched host's services may go without progress in getting back in sync, once the host is up."""
 READ_BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
 
 

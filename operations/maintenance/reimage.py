@@ -35,7 +35,10 @@ _connection = cache(connect)
 
 
 def find_outdated_images(cloud: DeployedCloud, chosen: Collection[str]) -> dict[str, str]:
-    """Return the declared image id of each host that runs another image or is in ERROR. Raises if a site is down."""
+    """Return the hosts that need reimaging, each with the ID of the image that the topology declares for it.
+
+    These are the hosts that run another image or whose server is in Nova's ERROR state. Raises if a site is down.
+    """
     inventory, source = cloud.inventory, cloud.source
     outputs = cache(
         stack_output_reader(inventory.home, source if source.is_dir() else source.parent, os.environ, cloud.note)
@@ -70,7 +73,7 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
             )
         elif reading.on_root or not service.volume_gb:
             yield Text(
-                "its data is on the root disk: set `volume_gb` and run `deploy --move-data` first",
+                "reimaging would erase data on the root disk: set `volume_gb` and run `deploy --move-data` first",
                 "其数据在系统盘上：请先设置 `volume_gb` 并执行 `deploy --move-data`",
             )
         elif service.kind == "postgresql" and reading.system.release != register.cloud.release_of(host.service):
@@ -79,7 +82,9 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
                 "PostgreSQL 的其他主版本无法读取其数据：见 `govcloud migrate`",
             )
     if service.kind == "etcd" and len(register.of_service(host.service)) < 3:
-        yield Text("its etcd cluster would lose quorum without this host", "缺少该主机时 etcd 将失去多数派")
+        yield Text(
+            "the etcd cluster would lose quorum while this host is being reimaged", "缺少该主机时 etcd 将失去多数派"
+        )
 
 
 def reimage_hosts(

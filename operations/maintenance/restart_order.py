@@ -1,4 +1,4 @@
-"""Orders a rolling restart of a service's servers: replicas first, the leader last, each once the rest is healthy."""
+"""Orders a rolling restart: replicas first, the leader last, and each server only while its service is healthy."""
 
 from __future__ import annotations
 
@@ -23,9 +23,12 @@ from operations.maintenance.switchover import switch_over_from
 
 POLL_INTERVAL_S = 1.0
 HEALTHY_TIMEOUT_S = 120.0
-"""How long to wait for a service to be healthy before stopping its first server; a prior run may have been killed."""
+"""How long to wait for a service to become healthy before stopping its first server.
+
+The service may still be recovering from an earlier deployment that was killed.
+"""
 RESTART_TIMEOUT_S = 600.0
-"""How long a server may take to boot and get in sync (minutes under emulation). Progress resets both timeouts."""
+"""How long a restarted server may go without progress in booting and resyncing. Emulated servers boot for minutes."""
 NON_BLOCKING_RULES = frozenset(
     {"S06", "S09", "S10", "S16", "S17", "S51", "S52", "S55", "S63", "S64", "S73", "S74", "S91"}
 )
@@ -73,12 +76,15 @@ def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> S
 
 
 def choose_next_server(servers: Sequence[str], state: ServiceRestartState) -> str:
-    """Return the server to restart next: the first of those with the lowest weight."""
+    """Return the server to restart next: replicas first, then etcd and standby leaders, and the primary last."""
     return min(servers, key=lambda server: state.weight.get(server, 0))
 
 
 def find_only_unhealthy_server(servers: Sequence[str], state: ServiceRestartState) -> str:
-    """Return the only unhealthy server if it is one of `servers` and not a leader; otherwise ""."""
+    """Return the one unhealthy server of a service, ignoring cluster leaders.
+
+    Return "" if there is no such server, if there are several, or if it is not one of `servers`.
+    """
     hosts = {finding.where for finding in state.problems if finding.where and not state.weight.get(finding.where)}
     return next(iter(hosts)) if len(hosts) == 1 and hosts <= set(servers) else ""
 
@@ -137,7 +143,10 @@ class RestartCoordinator:
 
     @contextmanager
     def _watch_progress(self, service: str) -> Iterator[ProgressWatch]:
-        """Track a database's servers for progress: replay, crash recovery and rewind times depend on the data size."""
+        """Watch a database's servers for progress, so that waits are extended while a server is still catching up.
+
+        A fixed timeout would not do: WAL replay, crash recovery and pg_rewind take longer the more data there is.
+        """
         servers = [host for host in self.cloud.fleet.running(Component.PATRONI) if host.service == service]
         if not servers or self.cloud.credentials is None:
             yield ProgressWatch()
@@ -146,7 +155,7 @@ class RestartCoordinator:
             yield watch_servers(self.cloud.credentials, hosts, servers, servers, self.cloud.note)
 
     def _wait_for_switchover(self, service: str, primary: str, stop: Event, progress: ProgressWatch) -> None:
-        """Wait for a switchover that outlasts Patroni's response, because the primary first writes a checkpoint."""
+        """Wait while a switchover that Patroni has not yet confirmed makes progress, e.g. writing its checkpoint."""
         until = time.monotonic() + SWITCHOVER_STALL_S
         while not stop.is_set() and time.monotonic() < until and self.observe_service(service).primary == primary:
             if progress.has_advanced():
@@ -154,7 +163,7 @@ class RestartCoordinator:
             self.sleep(stop, POLL_INTERVAL_S)
 
     def _report_waiting(self, service: str, state: ServiceRestartState) -> None:
-        """Print a waiting message, once per server."""
+        """Print which server the restart is waiting for, unless the previous message named the same server."""
         if (where := state.problems[0].where or service) != self._last_awaited:
             self._last_awaited = where
             self.cloud.note(Text(f"{service}: waiting until {where} is in sync", f"{service}：等待 {where} 恢复同步"))

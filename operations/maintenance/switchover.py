@@ -25,7 +25,7 @@ from topology.planning.plan import build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, StepAction
 
 PLAN_TIMEOUT_S, PLAN_INTERVAL_S = 15.0, 0.5
-"""How long the planner may keep refusing: one slow response is enough to leave a precondition unknown."""
+"""How long, and how often, to retry planning a switchover. One slow health probe can make the planner refuse."""
 REQUEST_TIMEOUT_S = 60.0
 REPLICATING_STATES = frozenset({"streaming", "running"})
 """The states in which Patroni lists a usable standby. It says `running` if it cannot see the WAL receiver."""
@@ -99,11 +99,13 @@ def _switch_over_to_site(driver: PatroniDriver, service: str, site: str) -> None
 
 
 def _switch_over_without_plan(cloud: DeployedCloud, host: Host, leader: str, members: Sequence[ClusterMember]) -> None:
-    """Check a candidate, then request the switchover from the Patroni on `host`. Raises GateRefused or NoAnswer.
+    """Choose the standby with the least lag and ask the Patroni on `host` to switch over to it.
 
-    The planner moves a primary between the two active sites, to a synchronous standby, and observes only the hosts of
-    the topology. So it has no plan for a move within one site (including the DR site), for a cluster with asynchronous
-    replication, or for a primary that was removed from the topology.
+    Raises GateRefused or NoAnswer.
+
+    This covers the cases that the planner does not: a move within one site (including the DR site), a cluster with
+    asynchronous replication, and a primary that was removed from the topology. The planner only moves a primary between
+    the two active sites, to a synchronous standby, and observes only the hosts of the topology.
     """
     assert cloud.credentials is not None
     declared = {member.patroni.name for member in cloud.fleet.patroni_clusters()[host.patroni.scope]}

@@ -19,7 +19,7 @@ DatabaseStats = Mapping[str, TableStats]
 MAINTENANCE_DATABASE = "postgres"
 """Patroni is connected to this database, so it is never replaced as a whole."""
 REHEARSAL_MAX_BYTES = 256 << 20
-"""A rehearsal loads a database in full only if its data and WAL need at most this many bytes."""
+"""A restore rehearsal test-loads all of a database only if its data and WAL need at most this many bytes."""
 
 
 @dataclass(frozen=True)
@@ -66,7 +66,7 @@ class TableComparison:
 
 @dataclass(frozen=True)
 class RestoreChange:
-    """One change to the live data, made in one transaction. `room` is the disk space in bytes for data and WAL."""
+    """One change that --put-back makes to the live data, in one transaction. `room` is the bytes of disk it needs."""
 
     action: str
     database: str
@@ -86,11 +86,16 @@ def find_backup_before(backups: Iterable[BaseBackup], at: datetime, head: WalHea
 
 
 def select_requested(restored: DatabaseStats, database: str, table: str) -> DatabaseStats:
-    """Return the requested databases and tables. Raises InputInvalid if none existed or the table is ambiguous."""
+    """Return the restored databases and tables that the user asked for.
+
+    Raises InputInvalid if they did not exist at the restore point, or if several databases have the requested table.
+    """
     selected = {name: tables for name, tables in restored.items() if tables or not table}
     if not selected:
         raise InputInvalid(
-            Text("this table or database did not exist at that time", "该对象在所选时刻不存在"),
+            Text(
+                "this table or database did not exist at that time (the time given with --at)", "该对象在所选时刻不存在"
+            ),
             code="restore-object-not-found",
             where=" ".join(filter(None, (database, table))),
             fix=Text(
@@ -142,14 +147,17 @@ def plan_changes(restored: DatabaseStats, live: DatabaseStats, table: str) -> li
 
 
 def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
-    """Return the trial load of a rehearsal: all rows of a small database, or the schema and a sample of a large one."""
+    """Return what a rehearsal test-loads on the primary: all of a small database, or a sample of a large one."""
     if _estimate_space(tables) <= REHEARSAL_MAX_BYTES:
         return RestoreChange("rehearse-database", database, tables, overwrites=False, room=_estimate_space(tables))
     return RestoreChange("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_MAX_BYTES)
 
 
 def compute_plan_digest(service: str, at: datetime, wanted: Sequence[RestoreChange]) -> str:
-    """Return the plan digest that an approver signs. It omits live rows, which keep changing and are all preserved."""
+    """Return the hash of a restore plan, which the approver signs.
+
+    The hash covers the restored tables but not the live rows, which keep changing and are kept when they are replaced.
+    """
     rows = [
         (change.action, change.database, {name: stats["checksum"] for name, stats in change.tables.items()})
         for change in wanted
@@ -167,7 +175,7 @@ def _plan_table_change(
     if live_tables is None or _get_columns(restored_tables) != _get_columns(live_tables):
         raise GateRefused(
             Text(
-                "the table's columns or partitions have changed since then, or its database no longer exists",
+                "the table's columns or partitions have changed since the restore point, or its database is gone",
                 "其列或分区此后已有变化，或其数据库已不存在",
             ),
             code="restore-schema-changed",

@@ -1,4 +1,4 @@
-"""Prints progress lines for long-running work on a host. The host-side program handles its own stall timeout."""
+"""Prints progress lines while a restore program runs on a host. That program stops by itself if it stalls."""
 
 from __future__ import annotations
 

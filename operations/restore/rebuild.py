@@ -54,7 +54,7 @@ class RebuildSource:
 
     @property
     def digest(self) -> str:
-        """The plan digest that an approver signs. It changes as soon as the cluster archives more WAL."""
+        """The hash of the rebuild plan, which an approver signs. It changes when the cluster archives more WAL."""
         named = ["rebuild", self.backup.stanza, self.backup.label, self.head.segment, self.at and self.at.isoformat()]
         return sha256(json.dumps(named).encode()).hexdigest()
 
@@ -183,9 +183,9 @@ def _has_data(service: RestoreService, source: RebuildSource, results: Mapping[s
 
 
 def _require_space(source: RebuildSource, replicas: Mapping[str, Any]) -> None:
-    """Raise GateRefused unless each replica can hold a new copy beside the data that it keeps.
+    """Raise GateRefused unless each replica has disk space for a new copy of the database next to its old data.
 
-    The first host checks its own space, because it may hold a restored copy from an earlier attempt.
+    The future primary checks its own space, because it may already hold a restored copy from an earlier attempt.
     """
     need = source.backup.size * 6 // 5 + SPARE_BYTES
     # Hosts that were last deployed by an earlier release do not report their free space.
@@ -245,7 +245,10 @@ def _replace_cluster_data(service: RestoreService, source: RebuildSource, kept: 
 
 
 def _wait_for_replicas(service: RestoreService, hosts: list[str]) -> None:
-    """Wait for the replicas as long as any of them makes progress, since one may be waiting for another."""
+    """Wait for the replicas to be cloned from the new primary. Raises OutsideFailed if all of them stall.
+
+    Progress on any replica extends the wait, because one replica may be waiting for another.
+    """
     began = advanced = time.monotonic()
     before: dict[str, str] = {}
     shown = -1.0
@@ -262,7 +265,7 @@ def _wait_for_replicas(service: RestoreService, hosts: list[str]) -> None:
                 what,
                 code="rebuild-replica-stalled",
                 where=", ".join(hosts),
-                fix=Text("check `journalctl -u patroni` on it", "请在该主机查看 `journalctl -u patroni`"),
+                fix=Text("check `journalctl -u patroni` on the replica", "请在该主机查看 `journalctl -u patroni`"),
             )
         if shown != (shown := (now - began) // PROGRESS_SECONDS):
             for host in hosts:
@@ -295,7 +298,8 @@ def _call_on_all_hosts(
     for host, result in results.items():
         if isinstance(result, Unknown):
             fix = Text(
-                "every database host is needed, or an old member could return: start or redeploy this host",
+                "every database host is needed, or an old member could return with stale data: "
+                "start or redeploy this host",
                 "需要该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
             )
             raise failure(result.reason, code="rebuild-host-unavailable", where=host, fix=fix)

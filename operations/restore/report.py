@@ -32,7 +32,10 @@ from stacks.store.sharing import hold_shared_state, try_pull_state
 
 @dataclass
 class RestoredCopy:
-    """One restored copy and its table comparison. `loaded` is a rehearsal's trial load: "database" or "sample"."""
+    """A database restored from one backup repository, and how its tables compare with the live ones.
+
+    `loaded` says how much of it a rehearsal test-loaded on the primary: "database" (everything) or "sample".
+    """
 
     repository: str
     backup: str
@@ -44,7 +47,7 @@ class RestoredCopy:
 
 @dataclass
 class RestoreReport:
-    """The progress of a restore run. If the run is killed, its journal keeps the exit code for "outcome unknown"."""
+    """The progress and result of a restore. `exit_code` means "outcome unknown" until the end, in case of a crash."""
 
     journal: Journal
     exit_code: int = OutcomeUnknown.exit_code
@@ -83,7 +86,7 @@ class RestoreReport:
         self.errors.append({lang: error.say(lang) for lang in ("en", "zh")})
 
     def read_used_approvals(self) -> set[str]:
-        """Return the approval statements already used by earlier runs that changed data, or may have."""
+        """Return the approvals that cannot be reused: an earlier restore used them and may have changed data."""
         folder = self.journal.folder.parent
         journals = folder.glob(f"{self.service}-restore-*/{JOURNAL}")
         earlier = [get_restore_state(read_intact_prefix(file.read_bytes())) for file in journals]
@@ -102,7 +105,7 @@ class RestoreReport:
 
 @contextmanager
 def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreReport]:
-    """Start a run's journal and yield its report. An error in the block is recorded in the report, not raised.
+    """Start a restore's journal and yield its report. An error in the block is recorded in the report, not raised.
 
     Only this service's restore lock is held, so that a long restore cannot block a failover.
     """

@@ -1,4 +1,7 @@
-"""Point-in-time restore into a scratch copy, with comparison and optional --put-back; also restore rehearsals."""
+"""Point-in-time restore into a temporary instance, whose data is compared with the live data and can replace it.
+
+Also runs restore rehearsals, which test that the backups can be restored.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +66,7 @@ class RestoreRequest:
 def run_restore(
     service: RestoreService, request: RestoreRequest, show: Callable[[RestoreReport], None], confirm: Callable[[], None]
 ) -> RestoreReport:
-    """Restore into a scratch copy, compare it with the live data, and put it back if requested.
+    """Restore into a temporary instance and compare it with the live data. With --put-back, replace the live data.
 
     `show` is called with the comparison and the planned changes; `confirm` must raise to cancel them.
     """
@@ -147,7 +150,7 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
 def _open_first_scratch_copy(
     service: RestoreService, request: RestoreRequest, head: WalHead | None, stack: ExitStack
 ) -> ScratchCopy:
-    """Return a scratch copy from the first repository that can provide one."""
+    """Restore into a temporary PostgreSQL instance, trying each backup repository until one succeeds."""
     failed: GovcloudError | None = None
     found = service.list_backups()
     for host, backups in (
@@ -250,7 +253,7 @@ def _put_back(service: RestoreService, scratch: ScratchCopy, todo: list[RestoreC
 
 
 def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str, restored: DatabaseStats) -> str:
-    """Load a dump into a temporary database on the primary, as --put-back would; return how much of it.
+    """Load a dump into a temporary database on the primary, as --put-back would. Return "database" or "sample".
 
     The load runs the database's own functions as a superuser, so it must not happen on the shared repository host.
     """

@@ -1,4 +1,7 @@
-"""A temporary PostgreSQL instance (scratch copy) on a backup repository host, kept alive by a renewed lease."""
+"""Restores a backup into a temporary PostgreSQL instance (scratch copy) on the backup repository host.
+
+govcloud keeps renewing a lease on the instance; the host removes the instance when the lease expires.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,7 @@ PHASE_LABELS = {
 
 @dataclass(frozen=True)
 class ScratchCopy:
-    """A running scratch copy. `socket` is the directory of its PostgreSQL socket."""
+    """A running temporary PostgreSQL instance restored from a backup. `socket` is the directory of its Unix socket."""
 
     host: str
     socket: str
@@ -48,7 +51,10 @@ def open_scratch_copy(
     *,
     keep: bool = False,
 ) -> Iterator[ScratchCopy]:
-    """Yield a scratch copy as of `at`, reusing one left by --keep. Raises OutsideFailed or InputInvalid."""
+    """Yield a temporary PostgreSQL instance restored to the time `at`, reusing one that --keep left running.
+
+    Raises OutsideFailed or InputInvalid.
+    """
     backup = choose_backup(host, backups, at, head)
     request = asdict(backup) | {
         "at": at.isoformat(" "),

@@ -14,7 +14,10 @@ UNIT_HEADER = "# Written by `govcloud restore --rehearse --schedule`.\n"
 
 
 def build_rehearsal_units(name: str, calendar: str, argv: list[str], caller: UnitEnvironment) -> dict[str, str]:
-    """Return the two units by file name. Raises WrongUsage if the calendar is invalid or has no time zone."""
+    """Return the systemd service and timer of a scheduled restore rehearsal, by file name.
+
+    Raises WrongUsage if the calendar expression is invalid or has no time zone.
+    """
     usage_error = WrongUsage(
         Text(
             "expected a systemd calendar expression with a time zone and a future occurrence",

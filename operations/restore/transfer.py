@@ -1,4 +1,4 @@
-"""Streams a dump from one host to another without storing it. Only a complete dump is committed."""
+"""Streams a PostgreSQL dump from one host to another without storing it. The load commits only if it is complete."""
 
 from __future__ import annotations
 
@@ -109,5 +109,8 @@ def _build_unknown_outcome_error(where: str, err: bytes) -> OutcomeUnknown:
         ),
         code="dump-load-unconfirmed",
         where=where,
-        fix=Text("run the command again without --put-back to see which", "请去掉 --put-back 重新执行以确认"),
+        fix=Text(
+            "run the command again without --put-back to see whether the data was loaded",
+            "请去掉 --put-back 重新执行以确认",
+        ),
     )

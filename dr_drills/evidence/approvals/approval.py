@@ -1,4 +1,4 @@
-"""Approval files, and the checks that decide whether an approval is valid for a run."""
+"""Approval files, in which a second person signs a plan that may lose data, and the checks of their validity."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ class VerifiedApproval:
 
 @dataclass(frozen=True)
 class ApprovalRequirement:
-    """What an approval must match to be valid for a run.
+    """What an approval must match to be valid for a drill, recovery or restore run.
 
     It must name the current cloud, plan and topology. Its signer must not be one of `operators` or hold any of
     `own_keys`. `used` holds the statements that other runs have already used.
@@ -112,7 +112,7 @@ def find_approval(path: Path, plan: str) -> Approval | None:
 
 
 def _read_if_for_plan(file: Path, plan: str) -> Approval | None:
-    """Return the file's approval if it is for the plan, else None. Unrelated files in a directory are not errors."""
+    """Return the approval in `file` if it approves this plan digest; None for any other file, even a malformed one."""
     try:
         approval = read_approval(file)
         signed = approval.parsed_statement.plan_sha256
@@ -128,7 +128,10 @@ def verify_approval(approval: Approval, approvers: Approvers) -> VerifiedApprova
 
 
 def verify_signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str, frozenset[str], frozenset[str]]:
-    """Verify that `who` signed; return the signing key and all names and keys of the signer. Raises GateRefused."""
+    """Verify that the approver `who` signed a statement. Raises GateRefused if not.
+
+    Return the fingerprint of the signing key, and all names and all keys that the approvers list has for that person.
+    """
     key = find_signing_key(signed.statement, signed.signature)
     if key is None:
         raise GateRefused(
@@ -148,7 +151,10 @@ def verify_signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str
 def require_valid_approval(
     verified_approval: VerifiedApproval, required: ApprovalRequirement, now: datetime | None
 ) -> None:
-    """Raise GateRefused if an approval is not valid for this run. Pass `now=None` to skip the expiry check."""
+    """Raise GateRefused if an approval is for another plan, signed by the operator, expired or already used.
+
+    An approval for another cloud or topology is rejected too. Pass `now=None` to skip the expiry check.
+    """
     statement = verified_approval.approval.parsed_statement
     is_expired = now is not None and not -MAX_CLOCK_SKEW <= now - statement.at <= APPROVAL_LIFETIME
     checks = (

@@ -33,10 +33,11 @@ class ApproverEntry:
 
 @dataclass(frozen=True)
 class Approvers:
-    """A cloud's approvers list.
+    """A cloud's approvers list: the people who may approve a plan that can lose data, and their SSH keys.
 
-    `party` is the supervising party that signed the list with `key`; both are empty for an unsigned list. `parties`
-    are the organisations whose staff may appear on a signed list, so that the operating party cannot approve itself.
+    `party` is the organisation that supervises the cloud and signed the list with `key`; both are empty for an unsigned
+    list. `parties` are the organisations whose staff may appear on a signed list, so that the organisation that
+    operates the cloud cannot approve its own plans.
     """
 
     text: bytes
@@ -77,7 +78,10 @@ class Approvers:
         return frozenset(names), frozenset(keys)
 
     def require_valid_key(self, who: str, key: str, now: datetime) -> None:
-        """Raise GateRefused if the key is not valid for the name. Overlaps OpenSSH's checks to give clearer errors."""
+        """Raise GateRefused if the approvers list does not allow `who` to sign with `key`, e.g. as it has expired.
+
+        OpenSSH makes some of the same checks later; these give clearer error messages.
+        """
         expiries = [entry.until for entry in self.entries if entry.key == key and who in entry.names]
         last = max((end for end in expiries if end), default=None)
         expired_on = f"{last:%Y-%m-%d}" if last and last <= now and None not in expiries else ""
@@ -109,7 +113,7 @@ class Approvers:
         return GateRefused(why, code="approver-not-authorized", where=self.where, fix=fix)
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON form for the journal. A signed list is included in full so it can be verified later."""
+        """Return the approvers list as JSON for the journal. A signed list is included in full for later checks."""
         facts = {"sha256": self.sha256, "party": self.party, "key": self.key}
         text = self.text.decode("utf-8", "replace")
         return {**facts, "list": text, "signature": self.signature} if self.party else facts

@@ -1,4 +1,7 @@
-"""Loads a cloud's approvers list and, if the topology has a supervising party's key, verifies its signature."""
+"""Loads a cloud's approvers list, and verifies that the organisation that supervises the cloud has signed it.
+
+The signature is required only if the topology gives a key for that organisation (`duties.supervise`).
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,7 @@ def load_approvers(topology: Path, cloud: Cloud, home: Path, who: str) -> Approv
 
 
 def get_signed_approvers_digest(topology: Path, cloud: Cloud, home: Path) -> str:
-    """Return the SHA-256 of the approvers list if a supervising party signed it, else ""."""
+    """Return the SHA-256 of the approvers list if the organisation that supervises the cloud signed it, else ""."""
     try:
         return load_approvers(topology, cloud, home, "").sha256 if _get_supervisors_by_key(cloud) else ""
     except GateRefused:
@@ -50,7 +53,7 @@ def get_signed_approvers_digest(topology: Path, cloud: Cloud, home: Path) -> str
 
 
 def get_signature_namespace(cloud: str) -> str:
-    """Return the signature namespace (`ssh-keygen -n`), which stops a list from being reused for another cloud."""
+    """Return the `ssh-keygen -n` namespace for signing an approvers list, which ties the signature to one cloud."""
     return f"approvers@{cloud}"
 
 
@@ -84,13 +87,16 @@ def find_approvers_file(topology: Path, home: Path) -> Path:
 
 
 def _get_supervisors_by_key(cloud: Cloud) -> Mapping[str, str]:
-    """Return the supervising parties by key fingerprint. A malformed key is kept, so a signature is still required."""
+    """Return the names of the organisations that supervise the cloud, by the fingerprints of their SSH keys.
+
+    A malformed key is included too, so that a typo in a key does not allow an unsigned approvers list.
+    """
     parties = cloud.duties.supervise.items()
     return {compute_fingerprint(key) or key: name for name, party in parties for key in party.keys}
 
 
 def _build_unsigned_error(path: Path, namespace: str, parties: str, key: str | None, who: str) -> GateRefused:
-    """Build the error for a list that lacks a supervising party's signature.
+    """Build the error for an approvers list that the organisation supervising the cloud has not signed.
 
     `key` is the fingerprint of the key that did sign it: "" if it is unsigned, None if the signature does not match.
     """

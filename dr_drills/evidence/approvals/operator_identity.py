@@ -1,4 +1,4 @@
-"""Identifies the operator by all account names and SSH keys, so that none can be passed off as a second person."""
+"""Finds all account names and SSH keys of the operator, so that the operator cannot approve their own plan."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def get_operator_name() -> str:
 
 
 def require_named_operator() -> None:
-    """Raise GateRefused for an anonymous root user, who could not be distinguished from the approver."""
+    """Raise GateRefused if the operator is known only as root, and so might be the same person as the approver."""
     if get_operator_names() <= {ROOT}:
         raise GateRefused(
             Text(

@@ -32,7 +32,7 @@ class ApprovalStatement:
 
     @classmethod
     def new(cls, cloud: str, plan_sha256: str, topology_sha256: str, who: str) -> Self:
-        """Create a statement dated now. Raises InputInvalid for a malformed approver name or plan digest."""
+        """Create an approval statement dated now. Raises InputInvalid for a malformed name or plan digest."""
         if not APPROVER_NAME_PATTERN.fullmatch(who):
             what = Text(
                 "invalid approver name: use up to 64 letters, digits or _.@-",

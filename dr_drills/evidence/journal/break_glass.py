@@ -1,6 +1,6 @@
-"""Break-glass resume: continues a run from a single etcd member's data when etcd has lost quorum.
+"""Emergency (break-glass) resume of a drill when etcd has lost quorum, using the journal on a single etcd member.
 
-Two people must sign for it.
+Two people must authorise this with their signatures.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class VerifiedSignature(Protocol):
 
 @dataclass(frozen=True)
 class MemberJournal:
-    """A run's events as one etcd member has them; `revision` is that member's latest revision."""
+    """A drill's journal events as one etcd member has them; `revision` is that member's latest revision."""
 
     address: str
     revision: int
@@ -54,7 +54,7 @@ class MemberJournal:
 
 
 def read_newest_member_journal(etcd: EtcdClient, run: str) -> MemberJournal:
-    """Read a run from the most up-to-date reachable etcd member, without needing quorum. Raises NoAnswer."""
+    """Read a drill's journal from the most up-to-date reachable etcd member, even without quorum. Raises NoAnswer."""
     journals = [
         MemberJournal(
             address, revision, parse_intact_events(join_event_lines(entries), f"{address}:{build_events_prefix(run)}")
@@ -68,7 +68,7 @@ def read_newest_member_journal(etcd: EtcdClient, run: str) -> MemberJournal:
 
 
 def list_unfinished_runs_without_quorum(etcd: EtcdClient) -> tuple[str, ...]:
-    """Return the unfinished runs known to any reachable etcd member; empty if no member is reachable."""
+    """Return the IDs of the unfinished drill runs that any reachable etcd member knows; empty if none is reachable."""
     return tuple(
         dict.fromkeys(
             run for _, _, heads in _read_each_member(etcd, HEADS_PREFIX) for run in select_unfinished_runs(heads)
@@ -84,7 +84,7 @@ def _read_each_member(etcd: EtcdClient, prefix: str) -> Iterator[tuple[str, int,
 
 
 def digest_to_sign(run: str, last: Event | None) -> str:
-    """Return the digest that two people sign to let this run continue from this event without the shared etcd."""
+    """Return the digest that two people must sign to let a drill continue after event `last` without etcd quorum."""
     return sha256(encode_canonical_json({"break-glass": run, "after": last.digest if last else ""})).hexdigest()
 
 
@@ -159,7 +159,7 @@ def _require_two_signers(
             code="break-glass-signatures-missing",
             where=f"{run} {joined.last.seq}",
             fix=Text(
-                f"fence the active sites, then have each person sign {digest}",
+                f"fence the active sites, then have two approvers each sign the digest {digest}",
                 f"确认生产中心已隔离后，各自签署 {digest}",
             ),
         )

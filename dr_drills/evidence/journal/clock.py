@@ -1,4 +1,4 @@
-"""The controller's clocks: monotonic time for durations and UTC for timestamps."""
+"""The clocks of a drill's journal: monotonic time for durations and UTC for timestamps."""
 
 from __future__ import annotations
 

@@ -40,7 +40,10 @@ class EtcdClient:
         self._first = 0
 
     def call(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
-        """Send a request to each member until one responds, starting with the last that did. Raises NoAnswer."""
+        """Send a request to the etcd members in turn until one responds. Raises NoAnswer if none does.
+
+        The member that answered the previous request is tried first.
+        """
         first, reason = self._first, Text("no members are configured", "未配置成员")
         for attempt in range(len(self.addresses)):
             number = (first + attempt) % len(self.addresses)

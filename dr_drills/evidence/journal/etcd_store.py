@@ -1,4 +1,7 @@
-"""Journal storage in the etcd cluster that the sites share. Every write checks the cloud's single drill lock."""
+"""Stores drill journals in the etcd cluster that the sites share.
+
+Every write checks the drill lock, an etcd key that lets only one govcloud process (the controller) run a drill.
+"""
 
 from __future__ import annotations
 
@@ -28,20 +31,20 @@ DRILLS_PREFIX = "/govcloud/drills/"
 DRILL_LOCK_KEY = DRILLS_PREFIX + "lock"
 LOCK_TTL_S = 15
 LOCK_GRACE_S = 3.0
-"""Extra time, beyond the lease TTL, that a resuming controller waits for a possibly dead holder's lock to expire."""
+"""Extra seconds, beyond the lease TTL, that `drill resume` waits for a possibly dead process's drill lock to expire."""
 POLL_S = 0.5
 MAX_BATCH_EVENTS, MAX_BATCH_BYTES = 60, 400_000
 """Limits for one transaction; etcd allows 128 operations and 1.5 MB."""
 
 
 class LockLost(NoAnswer):
-    """The drill lock's lease expired, and no other controller has taken the lock."""
+    """This process's drill lock in etcd expired, and no other govcloud process has taken the lock."""
 
     code = "drill-lock-expired"
 
 
 class EtcdJournalStore:
-    """One run's journal in etcd. Writes succeed only while this controller holds the drill lock."""
+    """The journal of one drill run in etcd. Writes succeed only while this process holds the cloud's drill lock."""
 
     def __init__(self, etcd: EtcdClient, run: str, command: str, ttl_s: int) -> None:
         self.quorum, self.name, self.run, self.ttl_s = etcd, etcd.name, run, ttl_s
@@ -50,7 +53,7 @@ class EtcdJournalStore:
 
     @property
     def has_lock(self) -> bool:
-        """Return whether this controller acquired the lock and is not known to have lost it."""
+        """Return whether this process acquired the drill lock and is not known to have lost it."""
         return self._lock_revision > 0
 
     def acquire_lock(self, timeout_s: float = 0.0) -> None:
@@ -76,14 +79,17 @@ class EtcdJournalStore:
             raise LockLost(Text("the drill lock's lease has expired", "演练锁的租约已到期"))
 
     def read_head(self) -> JournalHead | None:
-        """Return the run's head in etcd, or None. Raises NoAnswer, or InputInvalid if the head is malformed."""
+        """Return the journal head (the last event's number and hash) that etcd has for this run, or None.
+
+        Raises NoAnswer, or InputInvalid if the stored head is malformed.
+        """
         return read_etcd_head(self.quorum, self.run)
 
     def lines(self) -> bytes:
         return join_event_lines(self.quorum.get_prefix(build_events_prefix(self.run)))
 
     def write(self, events: Sequence[Event]) -> None:
-        """Write events in atomic batches, each with the new head. Idempotent.
+        """Write events to etcd in atomic batches, each of which also updates the last-event record. Idempotent.
 
         Raises:
             Superseded: another controller holds the lock.
@@ -97,13 +103,16 @@ class EtcdJournalStore:
             self._transact_under_lock([*puts, build_put_op(build_head_key(self.run), encode_head(self.run, batch[-1]))])
 
     def truncate(self, seq: int) -> None:
-        """Delete the events from `seq` on, which a break-glass resume has replaced. Raises the same as `write`."""
+        """Delete the events from number `seq` on, because a run resumed without etcd quorum has replaced them.
+
+        Raises the same errors as `write`.
+        """
         key = build_event_key(self.run, seq)
         page = build_range_request(build_events_prefix(self.run), key, "0")
         self._transact_under_lock([{"requestDeleteRange": {"key": page["key"], "range_end": page["range_end"]}}])
 
     def close(self) -> None:
-        """Release the lock. If that fails, it expires with its lease."""
+        """Release the drill lock. If etcd cannot be reached, the lock expires with its lease."""
         if self._lease:
             lease, self._lease, self._lock_revision = self._lease, "", 0
             _revoke_lease(self.quorum, lease)
@@ -159,12 +168,15 @@ def build_head_key(run: str) -> str:
 
 
 def encode_head(run: str, last: Event) -> str:
-    """Return a run's head as JSON for etcd, including the kind of the last event."""
+    """Return the journal head for etcd: JSON with the number, hash, time and kind of the run's last event."""
     return json.dumps({"run": run, "seq": last.seq, "digest": last.digest, "at": last.at, "kind": str(last.kind)})
 
 
 def read_etcd_head(etcd: EtcdClient, run: str) -> JournalHead | None:
-    """Read a run's head from etcd; return None if there is none. Raises NoAnswer or InputInvalid."""
+    """Read a run's journal head (its last event's number and hash) from etcd; None if etcd has none.
+
+    Raises NoAnswer or InputInvalid.
+    """
     entry = etcd.get_key(build_head_key(run))
     return parse_head(entry.text, f"{etcd.name}:{entry.key}") if entry else None
 
@@ -199,7 +211,7 @@ def split_into_batches(events: Sequence[Event]) -> Iterator[list[Event]]:
 
 
 class EtcdHeadDestination:
-    """A HeadDestination in an etcd cluster that stores only heads, such as the DR site's own cluster."""
+    """Stores only journal heads (the last event's number and hash) in an etcd cluster, such as the DR site's."""
 
     def __init__(self, etcd: EtcdClient) -> None:
         self._quorum, self.name = etcd, etcd.name
@@ -217,7 +229,7 @@ def _revoke_lease(etcd: EtcdClient, lease: str) -> None:
 
 
 def is_head_in_chain(head: JournalHead | None, events: Sequence[Event]) -> bool:
-    """Return whether the head matches one of these events, so that the stored journal is a prefix of them."""
+    """Return whether the stored journal is a prefix of `events`, judging by `head` (its last event's hash)."""
     if head is None:
         return True
     run = build_head(events).run

@@ -16,7 +16,7 @@ GENESIS_DIGEST = "0" * 64
 
 
 class EventKind(StrEnum):
-    """The type of a journal event. An intent is written before its action, the result after it."""
+    """The type of a journal event. `*-intent` events are written before an action, and its result after it."""
 
     RUN_BEGAN = "run-began"
     GATE = "gate"
@@ -43,7 +43,7 @@ class EventKind(StrEnum):
 
 @dataclass(frozen=True)
 class Event:
-    """One entry of a run's journal.
+    """One entry of a drill's journal, the tamper-evident log of everything that the drill did.
 
     `seq` counts from 0. `at` is the UTC timestamp (ISO 8601 with milliseconds); `clock_s` is the controller's monotonic
     clock, used for durations. `row` is the id of the gate, phase, fault or step concerned. `previous` is the digest of
@@ -65,15 +65,15 @@ class Event:
 
     @property
     def computed_digest(self) -> str:
-        """Return the digest recomputed from the other fields."""
+        """Return the event's SHA-256, recomputed from its other fields. It differs from `digest` after tampering."""
         return compute_digest({name: getattr(self, name) for name in EVENT_FIELDS if name != "digest"})
 
 
 def find_outage_start_event(events: Iterable[Event]) -> Event | None:
-    """Return the event from which outages are measured: the first fault intent, else the first disruptive step.
+    """Return the event from which a drill's outages are measured, or None if the drill did not get that far.
 
-    If no step is disruptive (all have `serves` set), use the first step; if there are no steps, the start of the hold
-    phase. Return None if the run did not get that far.
+    This is the start of the first fault injection. In a run without faults, it is the start of the first step that
+    interrupts service (one without `serves`), else of the first step, else of the hold phase.
     """
     events_by_priority: dict[int, Event] = {}
     for event in events:
@@ -91,7 +91,7 @@ _TYPES = {**dict.fromkeys(EVENT_FIELDS, str), "seq": int, "clock_s": float, "dat
 
 
 def encode_events(events: Iterable[Event]) -> bytes:
-    """Return events as journal lines."""
+    """Return journal events in their file format: one line of canonical JSON per event."""
     return b"".join(event.to_line() for event in events)
 
 

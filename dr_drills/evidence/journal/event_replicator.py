@@ -1,4 +1,4 @@
-"""Replicates journal events to the shared etcd in a background thread, so that the writer rarely has to wait."""
+"""Replicates a drill's journal to the sites' shared etcd in a background thread, so the drill rarely has to wait."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class JournalSyncStatus(StrEnum):
 
 
 class EventReplicator:
-    """Replicates events to etcd and renews the drill lock. The first `kept` of the initial `events` are in etcd."""
+    """Replicates journal events to etcd and renews the drill lock. etcd already has the first `kept` of `events`."""
 
     def __init__(
         self, store: EtcdJournalStore, events: Sequence[Event], kept: int, reach: JournalSyncStatus, reason: Text
@@ -137,7 +137,11 @@ class EventReplicator:
             self._replicated_count = head.seq + 1 if head else 0
 
     def _build_conflict_error(self, who: object) -> GovcloudError:
-        """Build the error for a competing controller. After a break-glass resume, it does not supersede this one."""
+        """Build the error to raise when another govcloud process holds the drill lock or has written to the journal.
+
+        Normally the error is Superseded, which stops this process. If two people authorised this run to continue
+        without etcd (break-glass), the error is NoAnswer instead, and the run goes on.
+        """
         if any(event.kind == EventKind.BREAK_GLASS for event in self._events):
             what = Text(
                 f"another controller holds the drill lock in etcd: {who}", f"另一个控制端持有 etcd 中的演练锁：{who}"

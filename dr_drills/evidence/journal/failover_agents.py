@@ -1,4 +1,4 @@
-"""The failover agents' keys in etcd: reads their failover records, and permits them to act during a drill."""
+"""Reads the failover agents' records from etcd, and lets the agents fail over automatically during a drill."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
 
 
 def permit_agents(etcd: EtcdClient) -> None:
-    """Let the agents act although this controller holds the lock; the permit ends with the lock. Raises NoAnswer."""
+    """Let the failover agents act although a drill holds the drill lock. Raises NoAnswer.
+
+    The permit is an etcd key that shares the lock's lease, so it ends when the lock does.
+    """
     if lock := etcd.get_key(DRILL_LOCK_KEY):
         etcd.transact(
             [compare_create_revision(DRILL_LOCK_KEY, lock.created)],

@@ -1,4 +1,4 @@
-"""A run's write-ahead journal: hash-chained events from one writer, each synced to disk before its action starts."""
+"""A drill's write-ahead journal: hash-chained events from one writer, each synced to disk before its action starts."""
 
 from __future__ import annotations
 
@@ -45,9 +45,10 @@ _HEAD_COPY_EVENTS = frozenset({EventKind.PHASE_ENDED, EventKind.RUN_ENDED})
 
 
 class Journal:
-    """The open journal of one run. Create it with `begin` or `resume`; closing it or exiting releases its locks.
+    """The open journal (hash-chained event log) of one drill, recovery or restore run.
 
-    Set `undoing` once only rollback remains. From then on a full disk no longer stops the run.
+    Create it with `begin` or `resume`; closing it or exiting releases its locks. Set `undoing` once only rollback
+    remains. From then on a full disk no longer stops the run.
     """
 
     def __init__(self, store: LocalJournalStore, sync: JournalSyncResult, clock: JournalClock) -> None:
@@ -147,7 +148,11 @@ class Journal:
         return event
 
     def record_resume(self, aside: Sequence[Event], torn: bytes, facts: Mapping[str, JSON]) -> None:
-        """Record any dropped incomplete line, the resumed event, and discarded faults that may still be active."""
+        """Append the events that record a resumed run.
+
+        These are a note of any incomplete last line that was dropped (`torn`), the `resumed` event, and a copy of each
+        fault injection among the discarded events (`aside`), because those faults may still be active.
+        """
         if torn:
             shown, digest = torn[:TORN_PREVIEW_BYTES].decode("utf-8", "replace"), hashlib.sha256(torn).hexdigest()
             self.append(EventKind.TORN_TAIL, "", bytes=len(torn), sha256=digest, begins_with=shown)
@@ -156,7 +161,7 @@ class Journal:
             self.append(EventKind.FAULT_INTENT, event.row, **{**event.data, "set_aside": event.seq})
 
     def flush(self, wait_s: float = END_WAIT_S) -> tuple[str, ...]:
-        """Wait up to `wait_s` for replication; return the names of the targets that have the newest head."""
+        """Wait up to `wait_s` for replication; return the names of the locations that know of the newest event."""
         kept = (self._replicator.name,) if self._replicator and self._replicator.flush(wait_s) else ()
         return kept + self._head_replicator.flush(wait_s)
 
@@ -251,7 +256,7 @@ def write_merged_journal(
         details = {"set_aside": {"file": name, "events": len(joined.aside), "after": joined.same - 1}}
     if torn or joined.events != tuple(local_events):
         if joined.same:
-            # Move the head to the common prefix first, so that after a crash it matches both the old and the new file.
+            # First point head.json at the last event that the old and new journal share, so it fits both after a crash.
             write_json_atomically(store.folder / HEAD, build_head(joined.events[: joined.same]).document())
         else:
             (store.folder / HEAD).unlink(missing_ok=True)
@@ -271,7 +276,10 @@ def _sync_new_run(store: LocalJournalStore, targets: ReplicationTargets, run: st
 
 
 def _filter_corruption(findings: Iterable[JournalFinding]) -> Iterator[JournalFinding]:
-    """Yield the findings that indicate corruption: all but a missing head (V08) and a line cut by a crash (V09)."""
+    """Yield the findings that show a corrupt journal.
+
+    Two do not: no off-site copy of the last event's hash (V08), and a last line cut short by a crash (V09).
+    """
     return (finding for finding in findings if finding.rule not in {"V08", "V09"})
 
 

@@ -1,6 +1,7 @@
-"""Append-only archives of journal heads, which the drill operator can add to but not modify.
+"""Append-only archives of journal heads (the number and hash of a journal's last event).
 
-Each head is a new object whose name contains the run, the sequence number and the digest.
+The drill operator can add heads but not modify them, so the archives reveal a journal that was rewritten later. Each
+head is a new object whose name contains the run, the sequence number and the digest.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ class AppendOnlyStorage(Protocol):
 
 
 class AppendOnlyDirectory:
-    """Append-only storage in a directory of the supervising party.
+    """Append-only storage in a directory that belongs to the organisation that supervises the cloud.
 
     Files are created once, without subdirectories, and never reopened. `chattr +a` on the directory at the file server
     is therefore enough to protect them.
@@ -60,7 +61,10 @@ class AppendOnlyDirectory:
 
 
 class HeadArchive:
-    """A HeadDestination that archives the journal heads of a cloud's runs. The storage is opened on first use."""
+    """Archives the journal heads (last event's number and hash) of a cloud's runs in append-only storage.
+
+    The storage is opened on first use.
+    """
 
     def __init__(self, address: str, cloud: str) -> None:
         self._address, self._cloud, self.name = address, cloud, redact_url(address)
@@ -70,7 +74,7 @@ class HeadArchive:
         self._storage.create(f"{_build_run_prefix(self._cloud, head.run)}{head.seq:08d}-{head.digest}", text.encode())
 
     def list_heads(self, run: str) -> Iterator[JournalHead]:
-        """Yield every head ever archived for a run, oldest first."""
+        """Yield every journal head (last event's number and hash) ever archived for a run, oldest first."""
         matches = filter(None, map(HEAD_NAME_PATTERN.search, self._storage.ever(_build_run_prefix(self._cloud, run))))
         yield from (
             JournalHead(run, int(seq), digest, "") for seq, digest in sorted(match.groups() for match in matches)
@@ -89,7 +93,10 @@ class HeadArchive:
 
 
 def list_head_archives(cloud: Cloud, home: StateDirectory) -> tuple[HeadArchive, ...]:
-    """Return a cloud's head archives: the supervising parties' evidence locations and the shared state backend."""
+    """Return the archives for a cloud's journal heads (the hashes of the last events).
+
+    These are the `evidence` location of each organisation that supervises the cloud, and the shared state backend.
+    """
     named = [party.evidence for party in cloud.duties.supervise.values() if party.evidence]
     return tuple(HeadArchive(address, cloud.name) for address in dict.fromkeys((*named, *backend_url(home).split())))
 

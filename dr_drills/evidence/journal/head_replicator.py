@@ -1,4 +1,7 @@
-"""Copies a journal's head to other sites in background threads, so an unreachable site never blocks the run."""
+"""Copies a journal's head (its last event's number and hash) to other sites.
+
+Background threads do the copying, so an unreachable site never blocks the drill.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ RETRY_DELAY_S = 0.3
 
 
 class HeadReplicator:
-    """Sends the newest journal head to each destination. A failing destination does not delay the others."""
+    """Sends the journal head (the last event's hash) to off-site locations. One that fails does not delay the rest."""
 
     def __init__(self, destinations: Sequence[HeadDestination]) -> None:
         self._destinations = tuple(destinations)
@@ -33,13 +36,13 @@ class HeadReplicator:
             thread.start()
 
     def put(self, head: JournalHead) -> None:
-        """Queue a head for all destinations, replacing any older one that is still pending."""
+        """Queue a journal head (the last event's hash) for all destinations, replacing any older, unsent head."""
         with self._condition:
             self._head = head
             self._condition.notify_all()
 
     def flush(self, wait_s: float) -> tuple[str, ...]:
-        """Wait up to `wait_s` for all destinations to be tried; return the names of those with the newest head."""
+        """Wait up to `wait_s` for all destinations to be tried; return those that stored the newest event's hash."""
         with self._condition:
             head = self._head
             if head is None:
@@ -84,7 +87,7 @@ def _list_caught_up(seqs: Mapping[str, int], seq: int) -> tuple[str, ...]:
 
 
 def put_head(destination: HeadDestination, head: JournalHead) -> GovcloudError | None:
-    """Write a head to one destination. Return the error, or None on success."""
+    """Write a journal head (the last event's hash) to one off-site location. Return the error, or None on success."""
     try:
         destination.put(f"{head.run}.head.json", json.dumps(head.document(), indent=1))
     except GovcloudError as error:

@@ -15,7 +15,7 @@ from govcloud.text import Text
 
 
 class HeadDestination(Protocol):
-    """An off-site location that stores journal heads."""
+    """An off-site location that stores journal heads (the last event's number and hash) to reveal later tampering."""
 
     @property
     def name(self) -> str: ...
@@ -25,7 +25,7 @@ class HeadDestination(Protocol):
 
 
 def build_head(events: Sequence[Event]) -> JournalHead:
-    """Return the head of a journal, given its events from the first one on."""
+    """Return a journal's head: the run ID, and the number, hash and time of the last of `events`."""
     last = events[-1]
     return JournalHead(str(events[0].data.get("run", "")), last.seq, last.digest, last.at)
 
@@ -36,7 +36,10 @@ def write_json_atomically(path: Path, document: Mapping[str, JSON]) -> None:
 
 
 def read_head(path: Path) -> JournalHead | None:
-    """Read a head file; return None if it does not exist. Raises InputInvalid if it is malformed."""
+    """Read a journal head (the last event's number and hash) from a file; return None if the file does not exist.
+
+    Raises InputInvalid if the file is malformed.
+    """
     try:
         return parse_head(path.read_text(encoding="utf-8"), str(path))
     except FileNotFoundError:
@@ -46,7 +49,7 @@ def read_head(path: Path) -> JournalHead | None:
 
 
 def parse_head(text: str, where: str) -> JournalHead:
-    """Parse a head from JSON text. Raises InputInvalid if it is malformed."""
+    """Parse a journal head (the last event's number and hash) from JSON. Raises InputInvalid if it is malformed."""
     try:
         document = json.loads(text)
         return JournalHead(str(document["run"]), int(document["seq"]), str(document["digest"]), str(document["at"]))
@@ -56,7 +59,12 @@ def parse_head(text: str, where: str) -> JournalHead:
 
 def _build_malformed_error(where: str) -> InputInvalid:
     return InputInvalid(
-        Text("not a valid journal head", "不是有效的日志链头"), code="journal-head-malformed", where=where
+        Text(
+            "not a valid journal head: expected JSON with the last event's run, seq, digest and at",
+            "不是有效的日志链头",
+        ),
+        code="journal-head-malformed",
+        where=where,
     )
 
 

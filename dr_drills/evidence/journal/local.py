@@ -1,4 +1,4 @@
-"""Local journal storage, which every run has: a locked file that is synced to disk after each write."""
+"""Stores a run's journal in a locked local file, synced to disk after each write. Used with or without etcd."""
 
 from __future__ import annotations
 

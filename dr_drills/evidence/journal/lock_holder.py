@@ -1,4 +1,4 @@
-"""Identifies the process that holds a cloud's drill lock, for error messages and for detecting a dead holder."""
+"""Identifies the process that holds a cloud's drill lock, to name it in errors and to detect that it has died."""
 
 from __future__ import annotations
 

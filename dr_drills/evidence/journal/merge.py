@@ -44,5 +44,5 @@ def merge_events(local: Sequence[Event], remote: Sequence[Event]) -> MergedEvent
 
 
 def select_discarded_faults(aside: Sequence[Event]) -> tuple[Event, ...]:
-    """Return the fault intents among discarded events. The resuming controller must heal those faults too."""
+    """Return the fault injections among the events that a journal merge discarded; they must still be undone."""
     return tuple(event for event in aside if event.kind == EventKind.FAULT_INTENT)

@@ -1,4 +1,4 @@
-"""Off-site copies of a run: the full journal in the etcd cluster that the sites share, and copies of its head."""
+"""Off-site copies of a drill's journal: all events in the sites' shared etcd, and the last event's hash elsewhere."""
 
 from __future__ import annotations
 
@@ -33,10 +33,11 @@ NO_REASON = Text("", "")
 
 @dataclass(frozen=True)
 class ReplicationTargets:
-    """Where a journal is replicated to.
+    """The off-site locations that a drill's journal is replicated to.
 
     `quorum` is the shared etcd cluster that receives all events, or None. `copies` are destinations that receive only
-    the head. A controller loses its lock if it does not renew the lease within `ttl_s`.
+    the journal head (the last event's number and hash). A govcloud process loses the drill lock if it does not renew
+    the lease within `ttl_s`.
     """
 
     quorum: EtcdClient | None = None
@@ -52,17 +53,17 @@ class ReplicationTargets:
     def from_clusters(
         cls, stores: Sequence[EtcdClient], destinations: Sequence[HeadDestination] = ()
     ) -> ReplicationTargets:
-        """Use the first etcd cluster for the full journal, and the other clusters and `places` for heads only."""
+        """Send all events to the first etcd cluster, and only the last event's hash to the rest and `destinations`."""
         copies = (*(EtcdHeadDestination(store) for store in stores[1:]), *destinations)
         return cls(stores[0] if stores else None, copies, stores=tuple(stores))
 
     def heads_only(self) -> ReplicationTargets:
-        """Return the same targets, all receiving heads only, for a run that no other controller will resume."""
+        """Return the same targets, but send each only the last event's hash. For runs never resumed elsewhere."""
         shared = (EtcdHeadDestination(self.quorum),) if self.quorum else ()
         return replace(self, quorum=None, copies=(*shared, *self.copies))
 
     def document(self) -> list[dict[str, Any]]:
-        """Return the etcd clusters that hold a head, as JSON, so that the run can be verified later."""
+        """Return the etcd clusters that hold the journal's last hash, as JSON, for `report verify` to query later."""
         return [store.document() for store in self.stores]
 
 
@@ -71,7 +72,7 @@ NO_REPLICATION = ReplicationTargets()
 
 @dataclass(frozen=True)
 class JournalSyncResult:
-    """The result of synchronising a journal with the shared etcd. `shared` is None if there is no usable one."""
+    """The result of synchronising a journal with the shared etcd. `shared` is None if no such etcd can be used."""
 
     shared: EtcdJournalStore | None
     joined: MergedEvents
@@ -129,18 +130,22 @@ def _reconcile_etcd(shared: EtcdJournalStore, joined: MergedEvents) -> int:
 
 
 def parse_run_id(head: EtcdKeyValue) -> str:
-    """Return the run id from the etcd key of a head."""
+    """Return the run ID, which is the last part of an etcd key such as `/govcloud/drills/heads/<run>`."""
     return head.key.rpartition("/")[2]
 
 
 def select_unfinished_runs(heads: Iterable[EtcdKeyValue]) -> tuple[str, ...]:
-    """Return the runs whose head is not a run-ended event. Head-only copies have no `kind` and are skipped."""
+    """Return the IDs of the runs whose last event in etcd is not `run-ended`.
+
+    `heads` are etcd's records of each run's last event. A record without a `kind` is skipped: it belongs to a run whose
+    events are not stored in this cluster.
+    """
     ended = f'"kind": "{EventKind.RUN_ENDED}"'
     return tuple(parse_run_id(entry) for entry in heads if '"kind": ' in entry.text and ended not in entry.text)
 
 
 def fetch_runs(etcd: EtcdClient, folder: Path, name: str = "") -> tuple[str, ...]:
-    """Download runs from the shared etcd so that they can be resumed on this machine; return their names.
+    """Download drill journals from the shared etcd so that they can be resumed here; return their run IDs.
 
     Fetches the named run, or all unfinished runs. Never overwrites a local journal. Raises NoAnswer.
     """

@@ -1,4 +1,4 @@
-"""The interface of journal storage, and the errors raised when another controller has the lock."""
+"""The interface of journal storage, and the errors raised when another govcloud process holds the drill lock."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class JournalStore(Protocol):
     def name(self) -> str: ...
 
     def lines(self) -> bytes:
-        """Return all stored lines of the run in order; empty if there are none."""
+        """Return the run's stored journal, one JSON line per event, in order; empty if it has no events."""
 
     def write(self, events: Sequence[Event]) -> None:
         """Append events durably. Raises GovcloudError on failure."""
@@ -27,7 +27,7 @@ class JournalStore(Protocol):
 
 
 class Held(GateRefused):
-    """Another controller, named by `holder`, holds the drill lock."""
+    """Another govcloud process, named by `holder`, holds the lock that allows one drill at a time per cloud."""
 
     code = "drill-lock-held"
 
@@ -35,13 +35,13 @@ class Held(GateRefused):
         super().__init__(
             Text(f"another controller holds this cloud's drill lock: {holder}", f"另一个控制端正在操作该云：{holder}"),
             where=where,
-            fix=Text("wait for it to finish or for its lease to expire", "请等待其结束或租约到期"),
+            fix=Text("wait for that govcloud process to finish, or for its lock to expire", "请等待其结束或租约到期"),
         )
         self.holder = holder
 
 
 class Superseded(GateRefused):
-    """Another controller has taken over the run. This one must make no further changes, not even to heal faults."""
+    """Another govcloud process has taken over the drill. This process must change nothing more, nor undo faults."""
 
     code = "controller-superseded"
 
@@ -50,7 +50,7 @@ class Superseded(GateRefused):
             Text(f"another controller has taken over: {holder}", f"另一个控制端已接管：{holder}"),
             where=where,
             fix=Text(
-                "that controller continues the run and heals the faults; this one has stopped",
+                "the other govcloud process continues the drill and undoes the faults; this process has stopped",
                 "由该控制端继续演练并撤除故障；本控制端已停止操作",
             ),
         )

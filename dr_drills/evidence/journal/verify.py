@@ -173,7 +173,8 @@ def _check_against_head(events: Sequence[Event | None], head: JournalHead | None
             Verdict.UNKNOWN,
             0,
             Text(
-                "no off-site copy of the head was found, so a truncated or rewritten journal would go undetected",
+                "no off-site copy of the last event's hash was found, so a truncated or rewritten journal "
+                "would go undetected",
                 "没有异地留存的链头可供核验：无法发现尾部被删或整份日志被重写",
             ),
         )

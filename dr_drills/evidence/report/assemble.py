@@ -39,11 +39,11 @@ def build_drill_report(
     attempts: Sequence[Attempt] = (),
     copies: Iterable[str] = (),
 ) -> dict[str, Any]:
-    """Build a drill report.
+    """Build a drill's JSON report: its verdict, measurements, phases, steps, faults and approvals.
 
     `events` are the journal's intact events, `findings` its integrity problems, and `copies` the locations that hold
-    its head. Times (`t`, `*_t`) are seconds since the run began. The verdict is never "pass" if the run is unfinished,
-    a fault is not confirmed as healed, or the journal is corrupt.
+    the hash of its last event. Times (`t`, `*_t`) are seconds since the run began. The verdict is never "pass" if the
+    run is unfinished, a fault is not confirmed as healed, or the journal is corrupt.
     """
     record = RunRecord(tuple(events))
     verdict, reasons = evaluate_verdict(VerdictInput(record, findings, attempts))

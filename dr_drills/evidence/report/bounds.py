@@ -1,4 +1,4 @@
-"""The lower and upper bound of the longest interruption in a run."""
+"""Computes a lower and an upper bound for the duration of the longest outage in a drill."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from dr_drills.evidence.journal.event import JSON
 def bound_longest_outage(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JSON]]) -> tuple[float, float, int]:
     """Return the longest outage's lower and upper bound in seconds, and the number of outages.
 
-    The service must have recovered. A pause in a client's own attempts raises only the upper bound. Measurements that
-    lack the `observed` key do not distinguish such pauses from failures.
+    Call this only if the service recovered. While a test client sent no requests, the service may have been up or down,
+    so such a gap raises only the upper bound. Measurements that lack the `observed` key count such gaps as failures.
     """
 
     def list_bounds(spans: Sequence[Mapping[str, JSON]]) -> list[tuple[float, float]]:
@@ -25,6 +25,6 @@ def bound_longest_outage(whole: Mapping[str, JSON], early: Sequence[Mapping[str,
 
 
 def _bound_span(span: Mapping[str, JSON]) -> tuple[float, float]:
-    """Return the bounds of an interruption before or after the main outage, measured from its own start."""
+    """Return the shortest and longest possible duration of an interruption before or after the main outage."""
     began, back = float(span["began_s"]), span["back_s"]
     return (math.inf, math.inf) if back is None else (float(span["low_s"]) - began, float(back) - began)

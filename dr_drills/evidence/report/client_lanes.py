@@ -1,4 +1,7 @@
-"""Condenses each test client's attempts into timeline segments with one outcome, and finds gaps between attempts."""
+"""Prepares each test client's row in the report's timeline, and finds gaps in which a client sent no requests.
+
+Consecutive requests (attempts) with the same outcome are merged into one segment of the row.
+"""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ _VERDICT_LABELS = frozenset(label for text in VERDICTS.values() for label in tex
 
 
 def has_same_facts(stored: Mapping[str, Any], derived: Mapping[str, Any]) -> bool:
-    """Return whether two report.json documents differ only in wording. A malformed document never matches."""
+    """Return whether two report.json documents match apart from their wording. A malformed document never matches."""
     try:
         return _extract_facts(stored) == _extract_facts(derived)
     except (KeyError, TypeError):
@@ -27,12 +27,12 @@ def has_same_facts(stored: Mapping[str, Any], derived: Mapping[str, Any]) -> boo
 
 
 def shows_same_facts(stored_html: str, derived_html: str) -> bool:
-    """Return whether two report pages differ only in wording."""
+    """Return whether two HTML reports match apart from their wording: the same markup, verdicts and numbers."""
     return _remove_wording(stored_html) == _remove_wording(derived_html)
 
 
 def _extract_facts(report: Mapping[str, Any]) -> dict[str, Any]:
-    """Replace the sentences that the report code writes with their numbers. Text from the journal stays."""
+    """Return a report's facts: each generated sentence is reduced to the numbers in it. Journal text is kept."""
     reasons = [
         {**reason, "reason": None, "en": _list_numbers(reason["en"]), "zh": _list_numbers(reason["zh"])}
         for reason in report["reasons"]

@@ -38,9 +38,9 @@ VERIFY_RULES: dict[str, Text] = {
 
 
 def derive_report(folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None) -> dict[str, Any]:
-    """Derive a run's report from its journal. `head` is used if the run's directory has no head file.
+    """Build the JSON report of a drill or restore from its journal. Raises InputInvalid if there is no journal.
 
-    Raises InputInvalid if there is no journal.
+    The journal is checked against the hash of its last event in head.json, or against `head` if that file is missing.
     """
     raw = _read_journal(folder)
     events = read_intact_prefix(raw)
@@ -67,11 +67,12 @@ def write_report(folder: Path, copies: Iterable[str] = ()) -> dict[str, Any]:
 def verify_run(
     path: Path, head: Path | None = None, remote_heads: Iterable[JournalHead] = (), supervisor: str = ""
 ) -> tuple[JournalFinding, ...]:
-    """Verify a run's directory, or a single journal file, offline and return the problems found.
+    """Verify a drill's evidence (its directory, or a single journal file) offline and return the problems found.
 
-    Only heads stored elsewhere (the file `head`, and `remote_heads`) prove that the journal is complete, because
-    anyone who can write the journal can also write the head next to it. `supervisor` is the fingerprint of the key
-    that must have signed the list of approvers. Raises InputInvalid if the journal or the head is malformed.
+    A journal head is the number and hash of the last event. Only heads stored elsewhere (the file `head`, and
+    `remote_heads`) prove that the journal is complete, because anyone who can write the journal can also write the head
+    next to it. `supervisor` is the fingerprint of the key that must have signed the list of approvers. Raises
+    InputInvalid if the journal or the head is malformed.
     """
     folder = path if path.is_dir() else path.parent
     raw = _read_journal(path)
@@ -92,12 +93,17 @@ def verify_run(
 
 
 def _read_external_head(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
-    """Read a head file. The one next to the journal is left out, because it proves nothing."""
+    """Read an off-site copy of the journal head (the last event's hash) from a file.
+
+    The head.json next to the journal is ignored, because whoever can edit the journal can edit that file too.
+    """
     if head is None:
         return ()
     if (found := read_head(head)) is None:
         raise InputInvalid(
-            Text("the head file does not exist", "链头文件不存在"), code="journal-head-missing", where=str(head)
+            Text("the file given with --head does not exist", "链头文件不存在"),
+            code="journal-head-missing",
+            where=str(head),
         )
     return () if head.resolve() == (folder / HEAD).resolve() else (found,)
 
@@ -105,7 +111,10 @@ def _read_external_head(head: Path | None, folder: Path) -> tuple[JournalHead, .
 def _explain_head_findings(
     folder: Path, events: Sequence[Event], found: Iterable[JournalFinding], head: JournalHead
 ) -> Iterator[JournalFinding]:
-    """Yield a head's findings. A mismatch is only unknown if a resumed run explains it by events that it set aside."""
+    """Yield the findings from comparing a journal with a saved head (the hash of what was then its last event).
+
+    If the head names an event that was discarded when the run resumed, the mismatch gets the verdict unknown, not fail.
+    """
     for finding in found:
         if finding.rule in {"V06", "V07"} and (name := _find_set_aside_file(folder, events, head)):
             what = f"event {head.seq} was set aside when the run resumed elsewhere: {name}"
@@ -117,7 +126,7 @@ def _explain_head_findings(
 
 
 def _find_set_aside_file(folder: Path, events: Sequence[Event], head: JournalHead) -> str:
-    """Return the name of the file of set-aside events that contains the head, or "" if there is none."""
+    """Return the name of the file of events discarded on resume that has the event named by `head`, or ""."""
     for recorded in (event.data.get("set_aside") for event in events):
         after, name = (recorded.get("after"), str(recorded.get("file"))) if isinstance(recorded, dict) else (None, "")
         file = folder / Path(name).name
@@ -158,7 +167,9 @@ def _verify_attempt_logs(folder: Path, events: tuple[Event, ...]) -> Iterator[Jo
     for name, key in ((ATTEMPTS_FILE, "attempts_sha256"), (OBJECT_ATTEMPTS_FILE, "objects_sha256")):
         recorded, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
         if recorded and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != recorded[-1]):
-            yield _build_failure("V10", f"{name} differs from the log that was measured", f"{name} 不是测量所用的记录")
+            yield _build_failure(
+                "V10", f"{name} is missing or was changed after the drill was measured", f"{name} 不是测量所用的记录"
+            )
 
 
 def _verify_report_files(folder: Path, head: JournalHead) -> Iterator[JournalFinding]:
@@ -191,7 +202,10 @@ def _compare_with_journal(
 def _compare_across_versions(
     document: Mapping[str, Any], derived: Mapping[str, Any], page: str | None
 ) -> Iterator[JournalFinding]:
-    """A difference in the facts is unknown rather than a failure, because a rule may have been corrected since."""
+    """Compare a report that another govcloud version wrote with the one that this version derives from the journal.
+
+    Different facts get the verdict unknown rather than fail, because a verdict rule may have been corrected since.
+    """
     if not has_same_facts(document, derived):
         rule, name = "V11", REPORT_JSON
     elif page is not None and not shows_same_facts(page, render_report_html(derived)):

@@ -1,4 +1,4 @@
-"""Reads past drill and restore reports, to predict step durations and to support the assessment."""
+"""Reads past drill and restore reports, to predict step durations and to show drill results in `govcloud assess`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ class StepDurationPrediction(NamedTuple):
 
 
 def predict_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str, StepDurationPrediction]:
-    """Return a prediction for each rule id that has a successful step, even if that step's run later failed."""
+    """Predict the duration of each kind of step (by rule id) from its successful executions in past drills.
+
+    A successful step counts even if its drill failed later.
+    """
     durations: dict[str, list[float]] = {}
     for document in documents:
         for step in document.get("steps") or ():
@@ -70,7 +73,7 @@ def collect_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str,
 
 
 def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[DrillEvidence, ...]:
-    """Return a summary of each drill that finished."""
+    """Return the scenario, verdict, date, outage and number of lost rows of each finished drill."""
     return tuple(
         DrillEvidence(
             str(report["run"]),

@@ -35,7 +35,10 @@ def render_report_metrics(home: StateDirectory) -> str:
 
 
 def render_metric_lines(prefix: str, label: str, metrics: MetricReaders, reports: Iterable[Report]) -> Iterator[str]:
-    """Yield metric lines for the latest finished run of each label value, omitting values it did not measure."""
+    """Yield Prometheus lines for the latest finished run of each scenario or database (whichever `label` names).
+
+    Values that a run did not measure are omitted.
+    """
     ended = sorted((one for one in reports if one.get("ended") and one.get(label)), key=lambda one: str(one["ended"]))
     last = {one[label]: one for one in ended}
     for name, read in metrics.items():

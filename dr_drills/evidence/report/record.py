@@ -1,4 +1,4 @@
-"""Groups a run's events by subject: phases, faults and their healing, steps, approvals and measurements."""
+"""Extracts from a drill's journal events its phases, faults, steps, approvals and measurements, for the report."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from dr_drills.evidence.journal.event import JSON, Event, EventKind, find_outage
 
 ReportEntry = dict[str, JSON]
 DECISION_GATES = frozenset({"two-observers", "by-cluster", "by-person"})
-"""Ids of the gates that record a failover decision, as opposed to the health gate."""
+"""Ids of the `gate` events that record who decided on a failover. Other `gate` events record a health check."""
 _FAULT_KINDS = frozenset({EventKind.FAULT_INTENT, EventKind.FAULT_INJECTED, EventKind.HEAL_INTENT, EventKind.HEALED})
 
 
 @dataclass(frozen=True)
 class RunRecord:
-    """A read-only view of one run's events. Times (`*_t`) are seconds since it began, or None if not reached."""
+    """A read-only view of a drill's journal. Times (`*_t`) are seconds since the drill began; None if not reached."""
 
     events: tuple[Event, ...]
 
     @cached_property
     def facts(self) -> Mapping[str, JSON]:
-        """Return the data of the run-began event; empty if that event is missing."""
+        """Return the drill's metadata (cloud, scenario, operator, ...) from its first event; empty if it is missing."""
         first = self.events[0] if self.events else None
         return first.data if first and first.kind == EventKind.RUN_BEGAN else {}
 
@@ -56,7 +56,7 @@ class RunRecord:
 
     @cached_property
     def fault_t(self) -> float | None:
-        """Return the time from which outages are measured."""
+        """Return when the first fault or disruptive step began, in seconds into the drill. Outages count from then."""
         event = find_outage_start_event(self.events)
         return self.get_elapsed_s(event) if event else None
 
@@ -108,7 +108,10 @@ class RunRecord:
 
     @cached_property
     def saved(self) -> tuple[ReportEntry, ...]:
-        """Return {service, copies, en, zh} per service whose writes after the timeline fork were counted."""
+        """Return, per database, what was found of the writes made after its PostgreSQL timelines diverged.
+
+        Each entry is {service, copies, en, zh}, where `en` and `zh` are a sentence for the report.
+        """
         events = {
             event.data["service"]: event.data
             for event in self.select_events(EventKind.STEP_DONE)

@@ -20,7 +20,10 @@ RULE_DESCRIPTIONS = {
     "B04": Text("The journal is complete and unmodified.", "日志完整且未被改动。"),
 }
 FAILING_EXIT_CODES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
-"""Exit codes that fail the verdict. A refused or interrupted run says nothing about the backups, so it is unknown."""
+"""Exit codes that make a restore's verdict "fail".
+
+A refused or interrupted restore says nothing about the backups, so its verdict is "unknown" instead.
+"""
 RestoreRuleResult = tuple[str, Verdict, Text]
 
 
@@ -29,7 +32,7 @@ def is_restore(events: Sequence[Event]) -> bool:
 
 
 def get_restore_state(events: Sequence[Event]) -> dict[str, Any]:
-    """Return the latest progress recorded in a run's events, with defaults for anything missing."""
+    """Return a restore's latest progress from its journal: restored copies, changes, errors and exit code."""
     defaults: dict[str, Any] = {"seconds": None, "plan_sha256": None, "approval": None, "copies": [], "changes": []}
     recorded: dict[str, Any] = next((event.data["state"] for event in reversed(events) if "state" in event.data), {})
     return {**defaults, "exit_code": OutcomeUnknown.exit_code, "errors": [], **recorded}
@@ -38,7 +41,10 @@ def get_restore_state(events: Sequence[Event]) -> dict[str, Any]:
 def build_restore_report(
     events: Sequence[Event], findings: Sequence[JournalFinding], copies: Iterable[str]
 ) -> dict[str, Any]:
-    """Build a restore report. `findings` are the journal's integrity problems, `copies` the locations of its head."""
+    """Build the JSON report of a restore.
+
+    `findings` are the journal's integrity problems; `copies` are the locations that hold the hash of its last event.
+    """
     first, last, state = events[0], events[-1], get_restore_state(events)
     ended = last.at if last.kind == EventKind.RUN_ENDED else None
     results = [
@@ -80,7 +86,11 @@ def _check_finished(state: Mapping[str, Any], ended: str | None) -> RestoreRuleR
 
 
 def _check_tables(state: Mapping[str, Any], kind: str) -> Iterator[RestoreRuleResult]:
-    """Check table checksums, for rehearsals only: a real restore compares with live tables that have changed since."""
+    """Check that the restored tables have the checksums of the originals.
+
+    Only rehearsals are checked: in a real restore, the live tables are expected to have changed since the restore
+    point.
+    """
     if kind == "rehearsal":
         tables = [table for copy in state["copies"] for table in copy["tables"]]
         same, repositories = (

@@ -45,7 +45,7 @@ class VerdictInput:
 
     @property
     def tolerates_pauses(self) -> bool:
-        """Whether the outage bounds account for pauses in the clients' attempts and still decide the RTO rule.
+        """Whether the RTO rule can pass or fail even though the test clients sometimes stopped sending requests.
 
         Always false for runs measured without `observed`, so that their saved reports still verify.
         """
@@ -188,7 +188,7 @@ def _check_resolution(run: VerdictInput) -> RuleResult:
 
 
 def _check_client_gaps(run: VerdictInput) -> RuleResult:
-    """Check that no client paused from its first attempt (or the fault, if earlier) to the end of the hold phase."""
+    """Check that every test client kept sending requests until the end of the hold (observation) phase."""
     zero, tried = run.record.began_clock_s, group_by_client(run.attempts)
     held = next((entry["ended_t"] for entry in reversed(run.record.phases) if entry["phase"] == "hold"), None)
     if not tried or held is None:
@@ -250,7 +250,7 @@ def _check_finished(run: VerdictInput) -> RuleResult:
 
 
 def _check_steps_done(run: VerdictInput) -> RuleResult:
-    """Check the steps that were started. The others were not needed: plans are recomputed from the observed state."""
+    """Check that every started step succeeded. Planned steps that never started had turned out to be unnecessary."""
     begun = [entry for entry in run.record.steps if entry["began_t"] is not None]
     for verdict, answers in ((Verdict.FAIL, {"no"}), (Verdict.UNKNOWN, {"unknown", None})):
         left = ", ".join(f"{entry['rule']} {entry['target']}" for entry in begun if entry["answer"] in answers)
@@ -264,7 +264,7 @@ def _check_steps_done(run: VerdictInput) -> RuleResult:
 
 
 def _check_second_person(run: VerdictInput) -> RuleResult:
-    """Check that a second person signed this plan before the first step that needs approval. A name is not enough."""
+    """Check that someone other than the operator signed the plan before the first step that needs approval."""
     facts = run.record.facts
     needed = [entry for entry in run.record.steps if entry["consent"] == SECOND_PERSON and entry["began_t"] is not None]
     if not needed:
@@ -298,7 +298,7 @@ def _matches_statement(approval: Mapping[str, JSON]) -> bool:
 
 
 def _check_failover_decision(run: VerdictInput) -> RuleResult:
-    """Check that a fast failover was decided by a person, or by two observer locations that lost sight of the site."""
+    """Check that a fast failover was decided by a person, or by two locations that could not reach the failed site."""
     failovers = [
         entry for entry in run.record.steps if entry["rule"] == FAST_FAILOVER_RULE and entry["began_t"] is not None
     ]
@@ -336,7 +336,7 @@ def _check_refused_rows(run: VerdictInput) -> RuleResult:
 
 
 def _check_objects(run: VerdictInput) -> RuleResult:
-    """Check that no acknowledged object was lost. Refused writes are only reported: they are correct without quorum."""
+    """Check that no acknowledged object was lost. Refused writes are no failure: a store without quorum must refuse."""
     stores = run.record.measured["objects"]
     acknowledged, lost, few, unverified, refused = (
         sum(store[name] for store in stores)
@@ -358,7 +358,7 @@ def _check_objects(run: VerdictInput) -> RuleResult:
 OBJECT_RULE = VerdictRule(
     "R13", Text("Every acknowledged object can be read back.", "每个已确认的对象均可读回。"), _check_objects
 )
-"""Applies only to runs that wrote objects."""
+"""The verdict rule for object storage. It applies only to drills whose test clients uploaded objects."""
 VERDICT_RULES: tuple[VerdictRule, ...] = (
     VerdictRule(
         "R01",

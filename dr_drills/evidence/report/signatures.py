@@ -1,4 +1,4 @@
-"""Verifies the approvals in a journal: their signatures, and that the supervising party had listed the approvers."""
+"""Verifies the approvals in a journal: their signatures, and that each signer was on the signed approvers list."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ CHAR_WIDTH = 6.6
 
 @dataclass(frozen=True)
 class TimelineBar:
-    """A rectangle on the timeline. `look` is its CSS class; `fits` is whether its name fits inside."""
+    """A bar in the timeline chart. `look` is its CSS class; `fits` is whether its name fits inside the bar."""
 
     name: str
     look: str
@@ -70,7 +70,7 @@ class TimeScale:
 
 
 def build_timeline_panels(document: Mapping[str, Any]) -> tuple[TimelinePanel, ...]:
-    """Return a panel for the whole run and, if there was an outage, a second one zoomed in on it."""
+    """Return the timeline charts of a report: one of the whole drill and, if there was an outage, one zoomed in."""
     end = float(document.get("seconds") or 0.0)
     if end <= 0:
         return ()
