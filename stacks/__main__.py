@@ -1,4 +1,4 @@
-"""The Pulumi program that `pulumi up` runs: reads the stack config, loads the topology, and builds one shard."""
+"""The Pulumi program that `pulumi up` runs: builds the resources of one stack from the topology file."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from topology.load import load_cloud  # noqa: E402 - as above
 
 
 def main() -> None:
-    """Build the shard that the stack's config names."""
+    """Build the resources of the site and department (or shared foundation) that the Pulumi stack config names."""
     config = pulumi.Config("govcloud")
     topology = ROOT / config.require("topology")
     try:

@@ -1,4 +1,4 @@
-"""Reads a site's non-secret connection settings and its generation id from clouds.yaml."""
+"""Reads from clouds.yaml a site's non-secret connection settings and the id of its OpenStack installation."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def _normalize_keystone_url(auth_url: str) -> str:
 
 
 def refuse_shared_keystone(entries: Mapping[str, str]) -> None:
-    """Raise InputInvalid when sites are regions of one Keystone."""
+    """Raise InputInvalid if two sites share one Keystone, where their projects, groups and accounts would collide."""
     sites: dict[str, list[str]] = {}
     for site, keystone in keystone_addresses(entries).items():
         sites.setdefault(keystone, []).append(site)
@@ -98,7 +98,7 @@ def unverified_tls_warning(entries: Mapping[str, str]) -> Text | None:
     """Return a warning about the sites whose TLS certificates are not verified, or None if there are none."""
     names = []
     for site, entry in entries.items():
-        with suppress(InputInvalid):  # as above
+        with suppress(InputInvalid):  # an unusable entry is reported when the site is used
             names += [site] if read_site_access(entry).insecure else []
     if not names:
         return None
@@ -110,7 +110,10 @@ def unverified_tls_warning(entries: Mapping[str, str]) -> Text | None:
 
 
 def read_generations(entries: Mapping[str, str]) -> dict[str, str]:
-    """Return the generation id of each site's OpenStack, or "" if it has none. `entries` is keyed by site."""
+    """Return each site's generation id, which changes when its OpenStack is re-created, or "" if it has none.
+
+    `entries` maps each site to the name of its clouds.yaml entry.
+    """
     import openstack.config  # noqa: PLC0415 - as above
     from openstack.exceptions import ConfigException  # noqa: PLC0415 - as above
 

@@ -11,7 +11,7 @@ from topology.model import Cloud
 SITE_CONNECT_TIMEOUT_S = 2.0
 """The TCP connect timeout. A site that exceeds it is unreachable; one that connects is reachable even if slow."""
 SLOW_SECONDS = 1.0
-"""A response that takes longer than this is shown with its duration."""
+"""A site's response time is shown to the user if it exceeds this many seconds."""
 
 
 @dataclass(frozen=True)

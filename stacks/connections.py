@@ -18,7 +18,7 @@ from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 @cache
 def pool_classes(idle_timeout: float) -> Mapping[str, type[HTTPConnectionPool]]:
-    """Return connection pool classes for a PoolManager's `pool_classes_by_scheme`.
+    """Return urllib3 pool classes with separate connect and idle timeouts, for `pool_classes_by_scheme`.
 
     A request's connect timeout then limits only the TCP connect. The TLS handshake and each send may take
     `idle_timeout` seconds, so a large upload continues for as long as it makes progress.
@@ -48,7 +48,7 @@ def pool_classes(idle_timeout: float) -> Mapping[str, type[HTTPConnectionPool]]:
 
 
 def create_pool_manager(proxy: str, idle_timeout: float, **settings: Any) -> urllib3.PoolManager:
-    """Return a pool manager with these timeouts. It uses `proxy` unless that is empty."""
+    """Return a urllib3 pool manager with separate connect and idle timeouts. An empty `proxy` means no proxy."""
     manager: urllib3.PoolManager
     if proxy:
         account = urlsplit(proxy).netloc.rpartition("@")[0]

@@ -10,7 +10,10 @@ _INSTANCE = "openstack:compute/instance:Instance"
 
 
 def defer_resize(servers: Collection[str]) -> pulumi.ResourceTransformation:
-    """Return a Pulumi transformation that ignores flavor changes of these servers. It works with both engines."""
+    """Return a Pulumi transformation that ignores flavor changes of the named servers, so they are not resized yet.
+
+    The transformation works with both the embedded engine and the Pulumi CLI.
+    """
 
     def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
         if args.type_ != _INSTANCE or args.name not in servers:

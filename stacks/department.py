@@ -1,4 +1,4 @@
-"""Builds one department at one site from its inputs and the outputs of the site's foundation."""
+"""Builds one department's project, networks and servers at one site, on top of the site's shared resources."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from stacks.tenancy import Tenancy
 
 
 def build_department(spec: inputs.DepartmentInputs, site_access: SiteAccess) -> dict[str, Any]:
-    """Build the department and return the shard's outputs.
+    """Declare a department's OpenStack resources at one site and return the outputs of its Pulumi stack.
 
     The outputs are `project` (its id), `networks` (network, subnet and router ids by zone), `servers` (one entry per
     server) and `private_key` (the secret key of the department's key pair, or None if it has no servers).
@@ -41,7 +41,7 @@ def _build_networks(
 
 
 def _floating_ip_pool(spec: inputs.DepartmentInputs, foundation: pulumi.StackReference) -> pulumi.Input[str] | None:
-    """Return the name of the floating IP network. The provider does not accept its id."""
+    """Return the name of the floating IP network, because the OpenStack provider does not accept a network id."""
     if spec.edge_network and names.is_uuid(spec.edge_network):
         return foundation_output(foundation, "external")[spec.edge_zone]["name"]
     return spec.edge_network

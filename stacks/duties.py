@@ -1,4 +1,4 @@
-"""Maps the duties supervise (管), operate (运) and use (用) to Keystone roles and groups."""
+"""Maps the duties that an organization can have, supervise (管), operate (运) and use (用), to Keystone roles."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from topology.model import Cloud, DutyName, RoleName, Site
 
 @dataclass(frozen=True)
 class DutyRole:
-    """The Keystone role for a duty. It is one of the default roles, which every service's policy already defines."""
+    """The Keystone role granted for a duty (supervise, operate or use).
+
+    Only Keystone's default roles are used, because every OpenStack service's policy already defines them.
+    """
 
     duty: DutyName
     role: RoleName
@@ -22,16 +25,16 @@ DUTY_ROLES = (
     DutyRole("use", "member", "the department's staff use the resources allocated to it"),
 )
 BUILDER_ROLE: RoleName = "member"
-"""The role that a department's builder account needs to create servers, volumes and ports in its project."""
+"""The role of the account that deploys a department, needed to create servers, volumes and ports in its project."""
 
 
 def role_for_duty(duty: DutyName, site: Site) -> str:
-    """Return the name of a duty's role in the site's Keystone. Two duties may map to the same role."""
+    """Return the site's Keystone role name for a duty (supervise, operate or use). Two duties may share a role."""
     return site_role_name(site, next(row.role for row in DUTY_ROLES if row.duty == duty))
 
 
 def site_role_name(site: Site, role: RoleName) -> str:
-    """Return the name that a role has in the site's Keystone."""
+    """Return the site's own name for a standard Keystone role such as `member`."""
     return site.roles.get(role, role)
 
 
@@ -41,11 +44,11 @@ def site_role_names(site: Site) -> tuple[str, ...]:
 
 
 def party_group(cloud: str, duty: DutyName, party: str) -> str:
-    """Return the name of the identity group of a party that holds a duty over all departments of a cloud."""
+    """Return the Keystone group name of an organization (`party`) with a cloud-wide duty, such as supervising."""
     return f"{cloud}-{duty}-{party}"
 
 
 def party_groups(cloud: Cloud, duty: DutyName) -> tuple[str, ...]:
-    """Return the groups of all parties that hold the duty."""
+    """Return the Keystone group names of all organizations that have this cloud-wide duty, such as supervising."""
     parties = {"supervise": cloud.duties.supervise, "operate": cloud.duties.operate, "use": cloud.duties.use}[duty]
     return tuple(party_group(cloud.name, duty, party) for party in sorted(parties))

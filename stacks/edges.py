@@ -1,4 +1,7 @@
-"""Determines the external network of each edge zone at a site: an existing network, or one to create."""
+"""Determines the Neutron external network of each edge zone (a network zone that provides floating IPs).
+
+At each site, that network either exists already or is created by govcloud.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,10 @@ FIRST_VLAN, LAST_VLAN = 100, 3900
 
 
 def edge_vlans(cloud: str, zones: Iterable[str]) -> Mapping[str, int]:
-    """Return the VLAN of each edge zone. Collisions between clouds on one OpenStack are rare, and are rejected."""
+    """Return the VLAN id of each edge zone's external network.
+
+    Two clouds on one OpenStack rarely get the same VLAN id; if they do, the collision is rejected.
+    """
     taken: dict[int, str] = {}
     for zone in zones:
         taken[find_free_slot(f"{cloud}/{zone}", LAST_VLAN - FIRST_VLAN + 1, taken)] = zone

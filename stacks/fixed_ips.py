@@ -1,4 +1,4 @@
-"""Assigns fixed IP addresses to service servers."""
+"""Assigns fixed IP addresses to the servers of services such as PostgreSQL."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ from topology.model import Cloud
 def fixed_addresses(
     cloud: Cloud, addresses: AddressPlan, department: str, zone: str, site: str
 ) -> Mapping[tuple[str, int], str]:
-    """Return the address of each service server of a department in a zone at a site, by (service, number).
+    """Return the fixed IP of each server that runs one of a department's services in one network zone at a site.
+
+    The keys are (service name, server number).
 
     Raises InputInvalid if the subnet reserves fewer addresses than there are servers.
     """
@@ -24,7 +26,7 @@ def fixed_addresses(
     if len(wanted) > len(reserved):
         raise InputInvalid(
             Text(
-                f"there are {len(wanted)} service servers, but {subnet} reserves only {len(reserved)} addresses",
+                f"{len(wanted)} service servers need a fixed IP, but {subnet} reserves only {len(reserved)} addresses",
                 f"服务需要 {len(wanted)} 台服务器，但子网 {subnet} 只保留 {len(reserved)} 个地址",
             ),
             code="fixed-addresses-exhausted",

@@ -1,4 +1,4 @@
-"""Reads the outputs of a site's foundation stack from a department stack."""
+"""Lets a department's stack read the ids of a site's shared resources from the site's foundation stack."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pulumi
 
 
 def foundation_output(foundation: pulumi.StackReference, name: str) -> pulumi.Output[Any]:
-    """Return an output of the foundation stack. In a preview, an output that does not exist yet is unknown.
+    """Return an output of the site's shared foundation stack. In a preview, a missing output is treated as unknown.
 
     Outside a preview, a missing output raises KeyError and fails the program, as `require_output` does.
     """

@@ -14,7 +14,9 @@ from topology.model import Cloud
 
 
 def image_hashes(cloud: Cloud, folder: Path) -> dict[str, str]:
-    """Return the SHA-256 of each image file under the topology's folder, or "" if it is unreadable or private.
+    """Return the SHA-256 of each image file, by image name.
+
+    The hash is "" if the file is unreadable, or is private: outside the topology's folder and not world-readable.
 
     Images that every site already provides are omitted, because they are never uploaded.
     """
@@ -26,7 +28,7 @@ def image_hashes(cloud: Cloud, folder: Path) -> dict[str, str]:
 
 
 def require_images(cloud: Cloud, contents: Mapping[str, str], folder: Path) -> None:
-    """Raise InputInvalid if an image file is private, or is unreadable so that changes cannot be detected."""
+    """Raise InputInvalid if an image file is unreadable, or is outside the topology's folder and not world-readable."""
     for name, content in contents.items():
         file = cloud.images[name].path_in(folder)
         if file and _is_private(file, folder):

@@ -1,4 +1,4 @@
-"""Computes the ingress rules of servers: common rules, rules of each service kind, and declared `openings`."""
+"""Computes servers' security group rules: common ones, those of each service kind, and the topology's `openings`."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ COMMON_INGRESS = (
 
 
 def declared_ingress(openings: Iterable[Opening]) -> tuple[KindIngressRule, ...]:
-    """Convert the `openings` of a template or service into ingress requirements."""
+    """Convert the ports listed under `openings` in the topology for a template or service into ingress rules."""
     return tuple(KindIngressRule(o.protocol, o.port, o.source, "declared in the topology") for o in openings)
 
 
 def service_ingress(cloud: Cloud, name: str) -> tuple[KindIngressRule, ...]:
-    """Return the ingress that a service's servers accept: what its kind requires plus what it declares."""
+    """Return the ingress rules of a service: those its kind (such as PostgreSQL) needs, plus its `openings`."""
     return (*list_ingress_rules(cloud, name), *declared_ingress(cloud.services[name].openings))
 
 
@@ -90,7 +90,7 @@ def _source_prefixes(
 
 
 def _global_prefixes(source: str, cloud: Cloud, site: str) -> tuple[str, ...]:
-    """Return the prefixes of a source that is the same for every department."""
+    """Return the CIDRs of an ingress rule's named source, for sources that are the same for every department."""
     if source == TENANTS:
         return tuple(str(z.addresses) for z in cloud.zones.values() if z.kind == "tenant")
     return tuple(map(str, cloud.management_at(site) if source == MANAGEMENT else cloud.ranges_of(source)))

@@ -1,4 +1,4 @@
-"""The inputs of a shard's Pulumi program, as frozen plain data. Nothing else affects what the program builds."""
+"""The inputs of each stack's Pulumi program, as frozen plain data. Nothing else affects what the program builds."""
 
 from __future__ import annotations
 
@@ -140,7 +140,7 @@ class QuotaInput:
 
 @dataclass(frozen=True)
 class FoundationInputs:
-    """The inputs of a site's foundation stack. `openstack` is the site's entry in clouds.yaml."""
+    """The inputs of the stack that holds a site's shared resources. `openstack` is the site's clouds.yaml entry."""
 
     cloud: str
     site: str
@@ -162,7 +162,7 @@ class FoundationInputs:
 
 @dataclass(frozen=True)
 class DepartmentInputs:
-    """The inputs of one department's stack at one site. `foundation` names the stack whose outputs it uses."""
+    """The inputs of one department's stack at one site. `foundation` names the stack of the shared resources."""
 
     cloud: str
     site: str

@@ -1,4 +1,4 @@
-"""Adds an ownership mark to each OpenStack object, so that its stack can be identified at the site."""
+"""Labels each OpenStack object with an ownership mark, `govcloud <stack>`, that names the stack that created it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ MarkField = Literal["description", "metadata", "properties"]
 
 @dataclass(frozen=True)
 class MarkLocation:
-    """The field that holds the mark of a resource type. If `field` is None, `reason` says how it is identified."""
+    """The field, such as the description, in which a resource type stores its ownership mark `govcloud <stack>`.
+
+    If the type has no suitable field, `field` is None and `reason` says how the owner is determined instead.
+    """
 
     type: str
     field: MarkField | None
@@ -58,7 +61,7 @@ _FIELDS = {f"openstack:{row.type}": row.field for row in MARK_LOCATIONS if row.f
 
 
 def mark_resources(stack: str) -> pulumi.ResourceTransformation:
-    """Return a Pulumi transformation that adds the stack's ownership mark to each resource's creation request."""
+    """Return a Pulumi transformation that labels each resource with its owner, as the text `govcloud <stack>`."""
     mark = names.owner_mark(stack)
 
     def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:

@@ -9,9 +9,10 @@ from govcloud.text import Text
 
 
 def deduplicate_errors(failed: Iterable[tuple[str, GovcloudError]]) -> Iterator[GovcloudError]:
-    """Yield each distinct error among (site, error) pairs once, adding the number of stacks if there are several.
+    """Yield each distinct error among (site, error) pairs once, with the number of affected stacks if above one.
 
-    An error in a file is reported once for all sites. A GateRefused that several stacks share already names them.
+    An error in an input file is reported once for all sites. No count is added to a GateRefused error that several
+    stacks share, because its message already names them.
     """
     refusals: set[int] = set()
     groups: dict[tuple[str, str], list[tuple[str, GovcloudError]]] = {}

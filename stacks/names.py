@@ -12,12 +12,12 @@ _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
 def stack_name(cloud: str, site: str, shard: str) -> str:
-    """Return the stack of a shard: `<cloud>.<site>.<shard>`."""
+    """Return the Pulumi stack name `<cloud>.<site>.<shard>`, where `shard` names a department or is `foundation`."""
     return f"{cloud}.{site}.{shard}"
 
 
 def department_shard(department: str) -> str:
-    """Return a department's shard name, which no other shard of the site has."""
+    """Return the last part of a department's stack name: the department's name, with a prefix if it is reserved."""
     return f"dept.{department}" if department == FOUNDATION else department
 
 
@@ -27,7 +27,7 @@ def is_uuid(text: str) -> bool:
 
 
 def owner_mark(stack: str) -> str:
-    """Return the ownership mark of a stack's objects, such as `govcloud quanzhou.donghai.health`."""
+    """Return the text that labels a stack's OpenStack objects, such as `govcloud quanzhou.donghai.health`."""
     return f"{PROJECT} {stack}"
 
 
@@ -37,7 +37,7 @@ def stack_reference(stack: str) -> str:
 
 
 def flavor_name(cloud: str, size: FlavorSize) -> str:
-    """Return a name such as `quanzhou-2c-4g-40d`."""
+    """Return the Nova flavor name for a size, such as `quanzhou-2c-4g-40d` (2 vCPUs, 4 GiB RAM, 40 GiB disk)."""
     return f"{cloud}-{size.vcpus}c-{size.ram_gb}g-{size.disk_gb}d"
 
 

@@ -1,4 +1,4 @@
-"""Builds a department's network in one zone: subnet, router to the edge, security groups."""
+"""Builds a department's network in one zone: the subnet, a router to the external network, and security groups."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class ZoneNetwork(pulumi.ComponentResource):
 
     @property
     def outputs(self) -> dict[str, Any]:
-        """The ids that inventories and drills read."""
+        """The ids of the network, subnet and router, exported for inventories and failure drills."""
         router = None if self.router is None else self.router.id
         return {"network": self.network.id, "subnet": self.subnet.id, "router": router}
 

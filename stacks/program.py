@@ -1,4 +1,4 @@
-"""The Pulumi program of one shard, the same under both engines."""
+"""The Pulumi program that builds one stack. The embedded engine and the Pulumi CLI both run this same program."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ def import_resources() -> None:
 
 
 def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_dir: Path) -> None:
-    """Build the shard `foundation` or a department's shard at `site`. Raises InputInvalid if it does not exist."""
+    """Declare the resources of one stack at `site`: the shared ones if `shard` is `foundation`, else a department's.
+
+    Raises InputInvalid if the topology has no such stack.
+    """
     contents = image_hashes(cloud, topology_dir) if shard == names.FOUNDATION else {}
     if contents:
         require_images(cloud, contents, topology_dir)
@@ -39,7 +42,7 @@ def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_
 
 
 def build_shard(inputs: ShardInputs, topology_dir: Path, site_access: SiteAccess | None = None) -> None:
-    """Build a shard from its inputs and export its outputs; image files are looked up below `topology_dir`.
+    """Declare one stack's resources from its inputs and export its outputs. Image files are under `topology_dir`.
 
     `site_access` is read from clouds.yaml unless given.
     """
@@ -55,7 +58,7 @@ def build_shard(inputs: ShardInputs, topology_dir: Path, site_access: SiteAccess
 def read_shard_inputs(
     cloud: Cloud, addresses: AddressPlan, site: str, shard: str, contents: Mapping[str, str]
 ) -> ShardInputs:
-    """Return the inputs of a shard's program. Raises InputInvalid if the cloud has no such shard."""
+    """Return the program inputs of the stack named by `site` and `shard`. Raises InputInvalid if there is none."""
     if site in cloud.sites and shard == names.FOUNDATION:
         return foundation_inputs(cloud, addresses, site, contents)
     department = next((d for d in cloud.departments if names.department_shard(d) == shard), None)

@@ -1,4 +1,4 @@
-"""Computes the Pulumi program's version as a hash of its sources, so that a code change replans every shard."""
+"""Computes the Pulumi program's version as a hash of its sources, so that a code change replans every stack."""
 
 from __future__ import annotations
 

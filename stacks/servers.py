@@ -13,7 +13,10 @@ from stacks import inputs
 from stacks.network import ZoneNetwork
 
 SPREAD_POLICY = "anti-affinity"
-"""Strict anti-affinity: one hypervisor failure must not take down two servers of a set. Too few hosts is an error."""
+"""Strict anti-affinity, so that one hypervisor failure takes down at most one server of a service or application.
+
+Creating a server fails if there are too few hypervisors.
+"""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Derives the inputs of each shard's program from a cloud and its address plan."""
+"""Derives the inputs of each stack's Pulumi program from the topology and its address plan."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ RULES_PER_GROUP = 5
 
 
 def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapping[str, str]) -> FoundationInputs:
-    """Return the inputs of a site's foundation stack. They do not depend on the departments.
+    """Return the inputs of the stack that holds a site's shared resources. They do not depend on the departments.
 
     `contents` maps each image name to the SHA-256 of its file.
     """
@@ -97,14 +97,14 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
 
 
 def department_zones(cloud: Cloud, department: str) -> tuple[str, ...]:
-    """Return the tenant zones of a department's applications and services. They are the same at every site."""
+    """Return the network zones that a department's applications and services use. They are the same at every site."""
     used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
     used |= {service_zone(cloud, service) for service in _services(cloud, department).values()}
     return tuple(zone for zone in cloud.zones if zone in used)
 
 
 def service_zone(cloud: Cloud, service: Service) -> str:
-    """Return the zone of a service: its own, else the first tenant zone of the file."""
+    """Return a service's network zone: the one that it declares, else the first tenant zone in the topology."""
     return service.zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
 
 
@@ -171,7 +171,7 @@ def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department
 
 
 def base_group_name(cloud: str) -> str:
-    """Return the name of the security group for all servers of a cloud, which each site's foundation shares."""
+    """Return the name of the security group that all servers of a cloud use. Each site shares it across projects."""
     return f"{cloud}.base"
 
 

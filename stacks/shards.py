@@ -1,4 +1,7 @@
-"""Splits a cloud into shards: one foundation per site, and one shard per department and site."""
+"""Splits a cloud into shards, each deployed as one Pulumi stack.
+
+Each site has one shard for its shared resources (the foundation) and one for each department.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +25,9 @@ MAX_SHARD_RESOURCES = 500
 
 @dataclass(frozen=True)
 class Shard:
-    """The unit of deployment, built as one Pulumi stack.
+    """The definition of one Pulumi stack: either a site's shared resources or one department at one site.
 
-    `needs` are the stacks that must be built first. `typed` holds the inputs of its program.
+    `needs` are the stacks that must be built first. `typed` holds the inputs of the stack's Pulumi program.
     """
 
     stack: str
@@ -36,12 +39,12 @@ class Shard:
 
     @cached_property
     def inputs(self) -> PlainData:
-        """Everything the shard's program reads, as plain data."""
+        """Everything that this stack's Pulumi program reads, as plain data."""
         return asdict(self.typed)
 
     @cached_property
     def digest(self) -> str:
-        """SHA-256 over the canonical JSON of `inputs`."""
+        """The SHA-256 of the stack's `inputs` as canonical JSON, used to detect that the stack has changed."""
         canonical = json.dumps(self.inputs, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
         return sha256(canonical.encode()).hexdigest()
 
@@ -52,7 +55,9 @@ class Shard:
 
 
 def plan_shards(cloud: Cloud, addresses: AddressPlan, contents: Mapping[str, str]) -> tuple[Shard, ...]:
-    """Return all shards, each site's foundation first. Raises InputInvalid if a shard has too many resources.
+    """Return the definitions of all stacks, each site's shared foundation stack first.
+
+    Raises InputInvalid if a stack would have too many resources.
 
     `contents` maps each image name to the SHA-256 of its file.
     """
@@ -102,8 +107,8 @@ def _refuse_oversize(shard: Shard) -> None:
     if count > MAX_SHARD_RESOURCES:
         raise InputInvalid(
             Text(
-                f"shard {shard.stack} would hold {count} resources, at most {MAX_SHARD_RESOURCES} are allowed",
-                f"分片 {shard.stack} 将有 {count} 个资源，上限为 {MAX_SHARD_RESOURCES}",
+                f"stack {shard.stack} would hold {count} resources, at most {MAX_SHARD_RESOURCES} are allowed",
+                f"堆栈 {shard.stack} 将有 {count} 个资源，上限为 {MAX_SHARD_RESOURCES}",
             ),
             code="shard-too-large",
             where=shard.stack,

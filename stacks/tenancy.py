@@ -1,4 +1,4 @@
-"""Builds a department's tenancy at a site: its project, quotas, builder account and role assignments."""
+"""Builds a department's Keystone project at a site, with its quotas, deployment account and role assignments."""
 
 from __future__ import annotations
 
@@ -45,7 +45,8 @@ class Tenancy(pulumi.ComponentResource):
                 cores=quota.cores,
                 ram=quota.ram_mb,
                 instances=quota.servers,
-                # Each set of servers is a group; by default Nova allows ten groups of ten.
+                # Each service or application has its own server group; by default Nova allows ten groups of ten
+                # servers.
                 server_groups=quota.servers,
                 server_group_members=quota.servers,
                 opts=self._options,

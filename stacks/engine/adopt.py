@@ -1,4 +1,4 @@
-"""Rebuilds a lost state by adopting the objects that exist at a site. The next update creates the missing ones."""
+"""Rebuilds a stack's lost state from the OpenStack objects that exist. The next deploy creates missing objects."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from stacks.engine.values import UNKNOWN, has_secret, mark_secret, without_unkno
 
 
 class AdoptExecutor:
-    """Executor for `state recover`. It changes only secrets lost with the state, and what `recall` asks for."""
+    """Executor for `govcloud state recover`: records existing OpenStack objects in the state instead of creating them.
+
+    It changes an object only to reset a secret that was lost with the state, or if `RunRequest.recall` asks for it.
+    """
 
     def __init__(
         self, record: RunRecord, providers: ProviderRegistry, recovery: IntentRecovery, builder: ApplyExecutor
@@ -25,10 +28,13 @@ class AdoptExecutor:
         self._recovery, self._builder = recovery, builder
 
     def execute(self, task: ResourceTask) -> Resource:
-        """Adopt the matching object. Raises ResourceError if the match is ambiguous or no account can look it up."""
+        """Find the existing object for the task's resource and record it in the state.
+
+        Raises ResourceError if several objects match, or if the account needed for the lookup no longer exists.
+        """
         if not self._providers.has_known_inputs(task.goal.provider):
             raise ResourceError(
-                "cannot look it up: the account that created it is gone; re-create the account and its role"
+                "cannot look up the object: the account that created it is gone; re-create the account and its role"
             )
         found = self._find_existing(task)
         if found is None:
@@ -47,7 +53,7 @@ class AdoptExecutor:
         return found and replace(found, outputs=without_unknown(found.outputs, {}))
 
     def _reset_secrets(self, task: ResourceTask, stored: Resource) -> Resource:
-        """Set the program's secrets on an object, because its current secrets were lost with the state."""
+        """Reset an object's secrets (such as a password) to the program's values, as the old ones are lost."""
         secret = {key: value for key, value in task.inputs.items() if has_secret(value)}
         return (
             self._apply_inputs(task, stored, secret, ResourceStep(Op.UPDATE, "renew", tuple(sorted(secret))))

@@ -1,4 +1,4 @@
-"""Deletes objects in parallel, dependents first, unless they are protected or hold data."""
+"""Deletes OpenStack objects in parallel, dependents first. Protected objects and unapproved data loss are refused."""
 
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ ResourceKey = tuple[str, str]
 class DeleteOptions:
     """Options for deleting a set of resources.
 
-    `pending` means that replacements follow. `listed` means that each delete counts as a change of the run.
+    `pending` is set if the resources will be re-created afterwards. `listed` is set if each delete is to appear in the
+    run's list of changes.
     """
 
     pending: bool = False
@@ -36,7 +37,7 @@ class DeleteOptions:
 
 
 def owns_cloud_object(resource: Resource) -> bool:
-    """Return whether deleting the resource deletes an object of the cloud."""
+    """Return whether deleting the resource from the stack also deletes a real OpenStack object."""
     kept = resource.get("external") or resource.get("retainOnDelete") or resource.get("pendingReplacement")
     return bool(resource["custom"] and not resource["type"].startswith("pulumi:") and not kept)
 
@@ -89,18 +90,24 @@ def _key(resource: Resource) -> ResourceKey:
 
 
 class ResourceDeleter:
-    """Deletes objects through their providers and journals each delete."""
+    """Deletes OpenStack objects through their providers and records each delete in the stack's journal."""
 
     def __init__(self, record: RunRecord, providers: ProviderRegistry) -> None:
         self._record, self._providers = record, providers
 
     def delete_obsolete(self) -> None:
-        """Delete replaced and no longer declared resources. Deletes nothing if any of them may not be deleted."""
+        """Delete the resources that were replaced or that the program no longer declares.
+
+        If any of them is protected, or holds data and was not approved for deletion, nothing is deleted.
+        """
         state = self._record.state
         self._delete_all(list(state.pending_deletes.values()), self._record.list_undeclared())
 
     def destroy(self) -> None:
-        """Delete every resource of the stack. Deletes nothing if any of them may not be deleted."""
+        """Delete every resource of the stack.
+
+        If any resource is protected, or holds data and was not approved for deletion, nothing is deleted.
+        """
         state = self._record.state
         self._delete_all(list(state.pending_deletes.values()), list(state.live.values()))
 
@@ -128,7 +135,10 @@ class ResourceDeleter:
             )
 
     def delete_in_order(self, resources: list[Resource], options: DeleteOptions) -> bool:
-        """Delete a set, dependents first, and return whether all were deleted. Skips any that is still depended on."""
+        """Delete the resources, dependents first, and return whether all were deleted.
+
+        If a resource cannot be deleted, the resources that it depends on are kept.
+        """
         order, finished = DeleteOrder(resources), SimpleQueue[tuple[Resource, bool]]()
 
         def work(resource: Resource) -> None:
@@ -189,9 +199,10 @@ class ResourceDeleter:
     def delete_under_intent(
         self, number: int, resource: Resource, *, pending: bool, maybe_deleted: bool = True
     ) -> None:
-        """Delete an object under an open intent. `maybe_deleted` means that an earlier attempt may have succeeded.
+        """Delete an object whose deletion is already recorded in the journal as started (an open intent).
 
-        Raises ApiRejected if the object still exists (the intent is dropped), or ResponseLost (the intent is kept).
+        `maybe_deleted` means that an earlier attempt may have succeeded. Raises ApiRejected and closes the intent if
+        the object still exists. Raises ResponseLost and leaves the intent open if the outcome is unknown.
         """
         state = self._record.state
         connection = self._providers.get_connection(resource["provider"])
@@ -219,7 +230,7 @@ class ResourceDeleter:
                 raise ResourceError("; ".join(refused))
             if not self.delete_in_order([*going, old], DeleteOptions(pending=True, listed=False)):
                 record.check_cancel(old["urn"])
-                raise ResourceError("the old object, or one that depends on it, could not be deleted")
+                raise ResourceError("not replaced: the old object, or one that depends on it, could not be deleted")
         finally:
             record.release(free)
 

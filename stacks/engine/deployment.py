@@ -1,4 +1,7 @@
-"""Pulumi's deployment format, version 3, used for checkpoints and for moving a stack between engines."""
+"""Reads and writes stack state in Pulumi's JSON "deployment" format, version 3.
+
+The format is used for state snapshots (checkpoints) and to move a stack between the embedded engine and the Pulumi CLI.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,10 @@ _PENDING = frozenset({"creating", "updating", "deleting", "reading"})
 
 @dataclass(frozen=True)
 class OperationIntent:
-    """An operation that was started. `at` is its Unix time and `resource` is what it creates or changes."""
+    """A write-ahead record that a create, update or delete was started and has no result yet.
+
+    `at` is the Unix time of the start, and `resource` is the resource being changed.
+    """
 
     op: str
     resource: Resource
@@ -31,7 +37,7 @@ def utc_timestamp() -> str:
 
 
 def iter_dependencies(resource: Resource) -> Iterator[str]:
-    """Yield the URNs that must be created before the resource and deleted after it."""
+    """Yield the URNs of a resource's dependencies, which must be created before it and deleted after it."""
     yield from resource.get("dependencies") or ()
     for key in ("parent", "deletedWith"):
         if resource.get(key):
@@ -63,7 +69,7 @@ def sort_by_dependencies(resources: Iterable[Resource]) -> list[Resource]:
 def build_deployment(
     live: Mapping[str, Resource], pending_deletes: Iterable[Resource], intents: Iterable[OperationIntent], salt: str
 ) -> dict[str, Any]:
-    """Return a stack's deployment in the format that `pulumi stack import` accepts."""
+    """Return a stack's state as the JSON document that `pulumi stack import` accepts."""
     known = set(live)
     resources = [
         _prune_dangling_references(resource, known)
@@ -97,7 +103,7 @@ def _prune_dangling_references(resource: Resource, known: set[str]) -> Resource:
 
 @dataclass(frozen=True)
 class DeploymentContent:
-    """A parsed deployment: live resources, replaced resources awaiting deletion, pending operations and the salt."""
+    """A parsed Pulumi state: live resources, replaced ones awaiting deletion, pending operations, encryption salt."""
 
     live: dict[str, Resource]
     pending_deletes: dict[tuple[str, str], Resource]
@@ -106,7 +112,7 @@ class DeploymentContent:
 
 
 def parse_deployment(data: Any, where: str) -> DeploymentContent:
-    """Parse a deployment. Raises InputInvalid, with `where` as the location, if it is malformed."""
+    """Parse a stack state in Pulumi's export format. Raises InputInvalid, naming the source `where`, if malformed."""
     if (
         not isinstance(data, dict)
         or data.get("version") != DEPLOYMENT_VERSION
@@ -143,7 +149,7 @@ def _read_salt(body: Mapping[str, Any], where: str) -> str:
             f"its secrets provider is '{provider['type']}', not a passphrase",
             f"其加密由 {provider['type']} 负责，而非口令",
             Text(
-                "export it with `pulumi stack export --show-secrets` and import that",
+                "export the stack with `pulumi stack export --show-secrets` and import that file",
                 "请用 pulumi stack export --show-secrets 导出后再导入",
             ),
         )
@@ -153,7 +159,7 @@ def _read_salt(body: Mapping[str, Any], where: str) -> str:
 def _invalid_state_error(where: str, en: str, zh: str, fix: Text | None = None) -> InputInvalid:
     advice = fix or Text("restore the file from a backup; it was not modified", "请从备份恢复该文件；它未被改动")
     return InputInvalid(
-        Text(f"the state cannot be used: {en}", f"状态不可用：{zh}"),
+        Text(f"the stack's state cannot be used: {en}", f"状态不可用：{zh}"),
         code="stack-state-invalid",
         where=where,
         fix=advice,

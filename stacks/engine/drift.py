@@ -18,7 +18,7 @@ from stacks.engine.values import has_secret, mark_secret, mark_secret_outputs, r
 
 @dataclass(frozen=True)
 class ObservedResource:
-    """A resource updated to match its cloud object. `keys` are the inputs and outputs that drifted."""
+    """A state entry updated to match the real OpenStack object. `keys` names the properties that had drifted."""
 
     resource: Resource
     keys: tuple[str, ...]

@@ -19,9 +19,9 @@ class Op(StrEnum):
     READ = "read"
     IMPORT = "import"
     ADOPT = "adopt"
-    """Recovery found the object of an interrupted create and added it to the state."""
+    """Event: crash recovery found the object that an interrupted create had made, and added it to the state."""
     FORGET = "forget"
-    """A refresh found that the object no longer exists and removed it from the state."""
+    """Event: a refresh found that an OpenStack object no longer exists, and removed it from the state."""
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,10 @@ class ResourceFailure:
 
 @dataclass
 class RunOutcome:
-    """The result of one run on one stack. It is `ok` only if nothing failed and the run was not interrupted."""
+    """The result of one engine operation (such as a preview, update or destroy) on one stack.
+
+    `ok` is true only if nothing failed and the operation was not interrupted.
+    """
 
     changes: list[ResourceChange] = field(default_factory=list)
     failures: list[ResourceFailure] = field(default_factory=list)

@@ -1,4 +1,7 @@
-"""Executes planned steps: through the provider with write-ahead journaling, or as a simulation in a preview."""
+"""Carries out the planned create, update or replace of each resource, or only reports it in a preview.
+
+Each real change is written to the stack's journal before the OpenStack API is called.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ from stacks.engine.values import has_unknown, mark_secret_outputs
 
 _CONFLICT = 409
 _CREATE_ATTEMPTS = 3
-"""Attempts for a create that a busy service rejected. Each retry follows a lookup that found no object."""
+"""How often to try a create that an overloaded service rejects. A retry first checks that no object was created."""
 
 
 @dataclass(frozen=True)
@@ -56,13 +59,16 @@ class ResourceTask:
 
 
 class TaskExecutor(Protocol):
-    """Executes a task and returns the resulting resource."""
+    """Carries out the operation planned for one resource and returns the resource's new state entry."""
 
     def execute(self, task: ResourceTask) -> Resource: ...
 
 
 def _read_for_import(task: ResourceTask) -> Resource:
-    """Return the resource for an imported object. Raises ResourceError if it is missing or differs from the program."""
+    """Read an existing OpenStack object that the program imports, and return its state entry.
+
+    Raises ResourceError if the object does not exist or its properties differ from those that the program declares.
+    """
     managed_id, wanted = (task.old or {}).get("id"), task.goal.import_id
     if managed_id:
         raise ResourceError(
@@ -105,7 +111,7 @@ class PreviewExecutor:
 
 
 class ApplyExecutor:
-    """Executor that creates, updates and replaces objects, journaling an intent before each change."""
+    """Executor that creates, updates and replaces OpenStack objects. It journals each change before making it."""
 
     def __init__(self, record: RunRecord, recovery: IntentRecovery, deletes: ResourceDeleter) -> None:
         self._record, self._recovery, self._deletes = record, recovery, deletes
@@ -118,7 +124,11 @@ class ApplyExecutor:
         }
 
     def execute(self, task: ResourceTask) -> Resource:
-        """Execute the task. Raises ResourceError, ResourceSkipped, or GovcloudError if the state cannot be written."""
+        """Create, update or replace one resource as planned, and return its new state entry.
+
+        Raises ResourceError if the operation fails, ResourceSkipped if it was not started, and GovcloudError if the
+        state cannot be written.
+        """
         if task.step.op is not Op.SAME:
             self._record.check_can_start(task.goal.urn, task.to_resource())
             self._record.report_start(task.change)
@@ -202,7 +212,7 @@ class ApplyExecutor:
             raise ResourceError(f"no response: {lost}; looking up the object also failed: {err}", unknown=True) from err
 
     def _finish_adopted(self, task: ResourceTask, adopted: Resource) -> Resource:
-        """Apply the settings, such as tags, that an adopted object lacks because its create was interrupted.
+        """Finish setting up an object left by an interrupted create: apply the settings it lacks, such as tags.
 
         Raises ResourceError if the object must be replaced; the next run replaces it.
         """

@@ -1,4 +1,4 @@
-"""The desired state of one resource, read from its registration request."""
+"""The desired state ("goal") of one resource, read from the Pulumi SDK's RegisterResource request."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class ResourceGoal:
         return self.type.startswith(PROVIDER_PREFIX)
 
     def to_resource(self, inputs: dict[str, Any]) -> Resource:
-        """Return the resource to store in the state, without ID and outputs."""
+        """Return the state entry for this declared resource, still without an ID and outputs."""
         resource: Resource = {"urn": self.urn, "custom": self.custom, "type": self.type}
         optional = {
             "inputs": inputs,
@@ -70,7 +70,7 @@ class ResourceGoal:
 
 
 def parse_go_duration(duration: str) -> float:
-    """Return the length of a Go duration such as `1h30m` in seconds. Raises Unsupported."""
+    """Convert a Go duration such as `1h30m` to seconds. Raises Unsupported if the text is not a duration."""
     parts = _DURATION.findall(duration)
     if not parts or "".join(number + unit for number, unit in parts) != duration:
         raise Unsupported(f"custom timeout {duration!r} is not a duration such as '90s' or '1h30m'")
@@ -78,7 +78,10 @@ def parse_go_duration(duration: str) -> float:
 
 
 def read_goal(request: resource_pb2.RegisterResourceRequest, urn: str) -> ResourceGoal:
-    """Return the goal of a registration request. Raises Unsupported for features the embedded engine lacks."""
+    """Return the desired state of the resource in a Pulumi RegisterResource request.
+
+    Raises Unsupported if the request uses a feature that the embedded engine lacks.
+    """
     _reject_unsupported(request, urn)
     return ResourceGoal(
         urn=urn,

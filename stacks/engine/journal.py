@@ -1,4 +1,7 @@
-"""A stack's append-only journal, with per-line checksums and group commit. Survives torn writes and a full disk."""
+"""A stack's write-ahead journal: an append-only file of state changes, with a checksum on each line.
+
+Concurrent writers share one fsync. The journal stays readable after a partial write or a full disk.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +20,11 @@ from govcloud.text import Text
 JournalRecord = dict[str, Any]
 _CHECKSUM_WIDTH = 8
 STATE_SUFFIXES = (".json", ".journal")
-"""Suffixes of a stack's state files: the checkpoint and the journal of later changes."""
+"""Suffixes of a stack's two state files: the full snapshot (checkpoint) and the journal of later changes."""
 
 
 def state_files(folder: Path, stack: str) -> tuple[Path, Path]:
-    """Return the checkpoint and the journal of a stack."""
+    """Return the paths of a stack's state snapshot (checkpoint) and of its journal of later changes."""
     checkpoint, journal = (folder / f"{stack}{suffix}" for suffix in STATE_SUFFIXES)
     return checkpoint, journal
 
@@ -40,7 +43,7 @@ def _decode(line: bytes) -> JournalRecord | None:
 
 
 def read_journal(path: Path) -> tuple[list[JournalRecord], int]:
-    """Return the records and the number of valid bytes. An unterminated last line is a torn write and is ignored.
+    """Return a journal file's records and their total size in bytes. A partly written last line is ignored.
 
     Raises InputInvalid, with file and line number, if a complete line fails its checksum.
     """
@@ -76,7 +79,7 @@ def state_write_error(path: Path, err: OSError) -> OutsideFailed:
     what = (
         Text("the disk is full", "磁盘已满")
         if full
-        else Text(f"cannot write: {err.strerror}", f"无法写入：{err.strerror}")
+        else Text(f"cannot write the state file: {err.strerror}", f"无法写入状态文件：{err.strerror}")
     )
     return OutsideFailed(
         Text(f"{what.en}; no further change was started", f"{what.zh}；未再开始新的更改"),
@@ -103,11 +106,11 @@ class StackJournal:
 
     @property
     def size(self) -> int:
-        """The number of valid bytes."""
+        """The size in bytes of the complete records in the journal file."""
         return self._valid_bytes
 
     def append(self, record: JournalRecord, *, sync: bool = True) -> None:
-        """Write one record. With `sync`, return only once it is on disk. Raises OutsideFailed."""
+        """Append a record to the journal; with `sync`, wait until it is on disk. Raises OutsideFailed on failure."""
         line = _encode(record)
         try:
             with self._condition:
@@ -175,7 +178,7 @@ class StackJournal:
                 self._condition.notify_all()
 
     def clear(self) -> None:
-        """Empty the journal after its records have been written to a checkpoint."""
+        """Empty the journal after its records have been merged into the state snapshot (checkpoint)."""
         with self._condition:
             if self._path.exists():
                 os.truncate(self._path, 0)

@@ -36,11 +36,14 @@ _LEVELS = {engine_pb2.DEBUG: 10, engine_pb2.INFO: 20, engine_pb2.WARNING: 30, en
 
 
 class AlreadyReported(Exception):
-    """Raised inside the program for a failure that the run has already recorded."""
+    """Raised inside the Pulumi program to abort it after a failure that the engine has already recorded."""
 
 
 class ResourceMonitor:
-    """The service with which the SDK registers resources. A failed resource gets a FAIL result, so others continue."""
+    """The in-process service that receives the Pulumi SDK's resource registrations.
+
+    If one resource fails, the SDK gets a FAIL result for that resource, so that independent resources continue.
+    """
 
     def __init__(self, record: RunRecord, providers: ProviderRegistry, executor: TaskExecutor) -> None:
         self._record, self._providers, self._executor = record, providers, executor
@@ -123,7 +126,7 @@ class ResourceMonitor:
         before = len(self._record.outcome.failures)
         response = self._run_recording_errors(change, lambda: self._reads.invoke(request), unknown)
         if response is unknown and len(self._record.outcome.failures) > before:
-            # A plain invoke returns its result to program code, which cannot continue without it.
+            # A plain invoke (a Pulumi function call) returns its result to program code, which needs it to continue.
             raise AlreadyReported(request.tok)
         return response
 

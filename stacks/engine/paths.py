@@ -12,14 +12,17 @@ PathSegment = str | int
 
 
 def split_path(path: str) -> tuple[PathSegment, ...]:
-    """Split a path into keys and list indexes. `*` matches all."""
+    """Split a property path such as `rules[0].name` into keys and list indexes. `*` matches any key or index."""
     return tuple(
         int(position) if position else (star or quoted or key) for key, position, quoted, star in _SEGMENT.findall(path)
     )
 
 
 def restore_paths(new: Mapping[str, Any], old: Mapping[str, Any], paths: tuple[str, ...]) -> dict[str, Any]:
-    """Return `new` with the value from `old` at each path. A value that `old` lacks is removed."""
+    """Return the inputs `new` with the values at `paths` reset to those in `old`, as `ignore_changes` requires.
+
+    If `old` has no value at a path, the value is removed.
+    """
     result: Any = dict(new)
     for path in paths:
         result = _restore(result, old, split_path(path))
@@ -71,5 +74,5 @@ def _replace_child(value: Any, step: PathSegment, item: Any) -> Any:
 
 
 def differs_at_path(new: Mapping[str, Any], old: Mapping[str, Any], path: str) -> bool:
-    """Return whether `new` and `old` differ at a path."""
+    """Return whether the new and old inputs differ at a property path such as `metadata.tier`."""
     return restore_paths(new, old, (path,)) != new

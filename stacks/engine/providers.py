@@ -1,4 +1,4 @@
-"""The providers of a run: registration, default providers, and connections that handle secrets and timeouts."""
+"""Tracks the Pulumi providers that a stack uses, and wraps calls to them to handle secrets and timeouts."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _INTERNAL = "__internal"
 
 
 class ProviderConnection:
-    """Wraps a provider for the engine: reveals secrets for each call, applies timeouts and counts calls.
+    """Wraps a provider for the engine: passes it secrets in plain text, applies timeouts and counts calls.
 
     Methods that call the API raise only ApiRejected, ResponseLost or Unsupported.
     """
@@ -38,7 +38,7 @@ class ProviderConnection:
         self._provider, self._record = provider, record
 
     def check(self, goal: ResourceGoal, old: Resource | None) -> Properties:
-        """Return the inputs with defaults; secrets stay marked."""
+        """Validate a resource's inputs and return them with defaults added. Secret values stay marked as secret."""
         before = reveal_secrets(old["inputs"]) if old and old.get("inputs") else None
         checked = self._provider.check(goal.type, reveal_secrets(goal.inputs), before, goal.urn)
         return {key: _mark_if_secret(value, goal.inputs.get(key)) for key, value in checked.items()}
@@ -72,7 +72,10 @@ class ProviderConnection:
         self._call_provider(lambda: self._provider.delete(resource["type"], resource["id"], inputs, outputs, seconds))
 
     def find(self, resource: Resource, known: frozenset[str], started_at: float = 0.0) -> list[CloudObject]:
-        """Return the objects that a create may have produced. If `started_at` is known, foreign objects are marked."""
+        """Return the objects that an interrupted create of this resource may have produced.
+
+        If the create's start time `started_at` is known, objects from another time are marked as someone else's.
+        """
         inputs, seconds = reveal_secrets(resource["inputs"]), self._timeout_for(resource, "find")
         window = CreationWindow(started_at, started_at + self._timeout_for(resource, "create")) if started_at else None
         return self._call_provider(lambda: self._provider.find(resource["type"], inputs, known, seconds, window))
@@ -176,7 +179,7 @@ class ProviderRegistry:
     def _connect(self, urn: str) -> ProviderConnection:
         resource = self._record.registered.get(urn) or self._record.get_stored(urn)
         if resource is None:
-            raise ResourceError(f"its provider {urn} is not in the stack")
+            raise ResourceError(f"the resource's provider {urn} is not in the stack")
         inputs = {key: value for key, value in reveal_secrets(resource.get("inputs") or {}).items() if key != _INTERNAL}
         package = resource["type"].removeprefix(PROVIDER_PREFIX)
         return ProviderConnection(self._record.request.connect(package, inputs), self._record)

@@ -26,7 +26,10 @@ _GET_RESOURCE = "pulumi:pulumi:getResource"
 
 
 class ReadHandler:
-    """Handles read requests. In a preview, a result that depends on a resource not yet created is unknown."""
+    """Serves a Pulumi program's read-only requests: existing resources, lookup functions and stack references.
+
+    In a preview, a result is unknown if it depends on a resource that has not been created yet.
+    """
 
     def __init__(self, record: RunRecord, providers: ProviderRegistry) -> None:
         self._record, self._providers = record, providers
@@ -95,7 +98,7 @@ class ReadHandler:
         return resource_pb2.ExistsResourceResponse(exists=exists)
 
     def invoke(self, request: resource_pb2.ResourceInvokeRequest) -> resource_pb2.ResourceInvokeResponse:
-        """Run a function. The result is unknown until the resources it depends on exist."""
+        """Run a Pulumi function such as `getNetwork`. The result is unknown until the resources it depends on exist."""
         args = from_struct(request.args)
         if request.tok == _GET_RESOURCE:
             return _build_invoke_response(self._get_registered(str(args["urn"])))

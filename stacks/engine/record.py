@@ -1,4 +1,4 @@
-"""Shared bookkeeping of one run: registered resources, changes, failures, and whether new operations may start."""
+"""Tracks one engine run on a stack: registered resources, changes, failures, and whether new operations may start."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class ResourceError(Exception):
 
 
 class RunRecord:
-    """Bookkeeping shared by all threads of one run.
+    """The resources, changes and failures of one engine run on a stack, shared by all of the run's threads.
 
     A `preview` writes no state. With `dry_run` (preview or recover), missing objects are not created and the program
     sees their outputs as unknown.
@@ -93,7 +93,7 @@ class RunRecord:
     # Scheduling
 
     def start(self, urn: str) -> None:
-        """Mark a URN as started. Raises ResourceError if the program declares it twice."""
+        """Record that work on the resource `urn` has begun. Raises ResourceError if the program declares it twice."""
         with self._condition:
             if urn in self._started:
                 raise ResourceError(f"{urn} is declared twice")
@@ -101,7 +101,7 @@ class RunRecord:
             self._started.add(urn)
 
     def reserve(self, urns: Collection[str]) -> frozenset[str]:
-        """Block the program from starting these URNs; return those that had not started yet."""
+        """Keep work on these resources from starting until `release`. Return the URNs that had not started yet."""
         with self._condition:
             free = frozenset(urns) - self._started
             self._reserved |= free
@@ -147,7 +147,7 @@ class RunRecord:
         self._notify_listener(ProgressEvent("start", change))
 
     def report_done(self, change: ResourceChange, seconds: float = 0.0, *, listed: bool = True) -> None:
-        """Report a successful operation. If `listed`, it counts as a change of the run."""
+        """Report a successful resource operation. With `listed`, also add it to the run's list of changes."""
         with self._condition:
             if listed:
                 self.outcome.changes.append(change)

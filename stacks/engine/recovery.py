@@ -23,18 +23,24 @@ _FIRST_PAUSE = 0.25
 
 
 class IntentRecovery:
-    """Resolves a stack's open intents. A provider's intents are resolved before that provider is used."""
+    """Completes or discards a stack's open intents: operations that the journal shows as started but not finished.
+
+    The intents that belong to a provider are resolved before that provider is used for anything else.
+    """
 
     def __init__(self, record: RunRecord, providers: ProviderRegistry, deletes: ResourceDeleter) -> None:
         self._record, self._providers, self._deletes = record, providers, deletes
         self._adopting = threading.Lock()
 
     def resolve_for_provider(self, urn: str) -> None:
-        """Resolve one provider's open intents. One that cannot be resolved is reported as failed and not retried."""
+        """Complete or discard the interrupted operations of one provider.
+
+        An operation that cannot be resolved is reported as failed and is not retried.
+        """
         self._resolve_all({n: i for n, i in self._record.state.intents.items() if uses_provider(i.resource, urn)})
 
     def resolve_remaining(self) -> None:
-        """Resolve the open intents of providers that the program did not declare."""
+        """Complete or discard the interrupted operations of providers that the program no longer declares."""
         self._resolve_all(dict(self._record.state.intents))
 
     def _resolve_all(self, intents: dict[int, OperationIntent]) -> None:
@@ -106,13 +112,16 @@ class IntentRecovery:
         return connection.find(resource, self.list_managed_ids(resource["type"]), started_at)
 
     def list_managed_ids(self, type_: str) -> frozenset[str]:
-        """Return the managed IDs of one type. IDs can repeat across types: a project's three quota sets share one."""
+        """Return the IDs of the stack's objects of one resource type.
+
+        IDs are unique only within a type: a project's Nova, Neutron and Cinder quotas all have the same ID.
+        """
         state = self._record.state
         stored = (*list(state.live.values()), *list(state.pending_deletes.values()))
         return frozenset(resource.get("id", "") for resource in stored if resource["type"] == type_)
 
     def adopt(self, number: int, resource: Resource, found: CloudObject) -> Resource:
-        """Add the object to the stack's state with its actual inputs."""
+        """Record an existing object in the stack's state, with its actual property values as the inputs."""
         connection = self._providers.get_connection(resource["provider"])
         made = {**resource, "id": found.id, "outputs": {}, "created": utc_timestamp(), "modified": utc_timestamp()}
         current = merge_actual_outputs(connection, made, found.outputs).resource

@@ -1,4 +1,4 @@
-"""Parameters of an engine run."""
+"""The parameters of one operation of the embedded Pulumi engine on one stack."""
 
 from __future__ import annotations
 
@@ -11,14 +11,16 @@ from stacks.engine.events import ProgressListener, ignore_progress
 from stacks.engine.provider import CloudObject, Properties, ProviderFactory
 
 RunMode = Literal["preview", "update", "recover", "destroy", "refresh"]
-"""`recover` rebuilds a stack's state by adopting existing objects; it does not create missing ones."""
+"""The operation to run. `recover` rebuilds a lost state from existing objects and does not create missing ones."""
 StackOutputReader = Callable[[str], Mapping[str, Any] | None]
 """Returns another stack's outputs with secrets marked, or None if that stack does not exist."""
 
 
 @dataclass(frozen=True)
 class RecoveredValues:
-    """Outputs that an API returns only at creation, recovered from another source. Empty if none are known.
+    """Values that an API returns only at creation (a private key), obtained elsewhere when a lost state is rebuilt.
+
+    The fields are empty if no such value is known.
 
     If `inputs` is set, the existing object is unusable and is re-created with these inputs added to the program's.
     """
@@ -55,7 +57,7 @@ def _default_timeout(_: str, __: str) -> float:
 
 @dataclass(frozen=True)
 class RunRequest:
-    """Parameters of one run on one stack.
+    """The parameters of one engine operation (preview, update, recover, destroy or refresh) on one stack.
 
     `config` uses Pulumi's namespaced keys; `secret_config_keys` lists those with secret values.
     `stateful` identifies the types that may be replaced or deleted only if their URN is in `allow`.

@@ -59,12 +59,12 @@ class SecretsCipher:
         self._lock = threading.Lock()
 
     def with_salt(self, salt: str) -> SecretsCipher:
-        """Return a cipher with the same passphrase and another stack's salt."""
+        """Return a cipher with the same passphrase but the given salt, to read another stack's secrets."""
         return self if salt == self._salt else SecretsCipher(self._passphrase, salt)
 
     @property
     def salt(self) -> str:
-        """The salt with its check value. Generating a new one derives the key."""
+        """The salt in Pulumi's format, which includes a value for checking the passphrase. Generated on first use."""
         with self._lock:
             if self._salt is None:
                 raw = os.urandom(_SALT_BYTES)

@@ -1,4 +1,4 @@
-"""The on-disk state of one stack: a checkpoint in Pulumi's format and a journal of later changes."""
+"""The on-disk state of one stack: a snapshot (checkpoint) in Pulumi's format and a journal of later changes."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ class StackState:
                 code="stack-checkpoint-corrupt",
                 where=str(self._checkpoint),
                 fix=Text(
-                    "restore it from the replica at another site; the file was not modified",
+                    "restore the state file from the replica at another site; the file was not modified",
                     "请用其他中心的副本恢复；该文件未被改动",
                 ),
             ) from err
@@ -110,7 +110,10 @@ class StackState:
         )
 
     def record_intent(self, op: str, resource: Resource) -> int:
-        """Durably record an intent and return its number. If this raises OutsideFailed, do not run the operation."""
+        """Write to the journal on disk that an operation is about to start, and return the number of this intent.
+
+        If this raises OutsideFailed, the caller must not run the operation.
+        """
         with self._lock:
             number, self._next = self._next, self._next + 1
         record = {"k": "intent", "n": number, "op": op, "at": time.time(), "res": self.secrets.encrypt(resource)}
@@ -120,7 +123,10 @@ class StackState:
         return number
 
     def put(self, resource: Resource, intent: int = 0, *, sync: bool = True) -> None:
-        """Record a resource and close its intent. A previous object with another ID becomes a pending delete."""
+        """Store a resource in the state, and mark the journaled operation number `intent` as finished.
+
+        If the resource had an object with another ID before, that object is queued for deletion.
+        """
         self._record({"k": "put", "n": intent, "res": self.secrets.encrypt(resource)}, sync=sync)
 
     def record_deleted(self, resource: Resource, intent: int = 0, *, pending: bool = False) -> None:
@@ -129,7 +135,7 @@ class StackState:
         self._record(record, sync=pending)
 
     def drop_intent(self, intent: int) -> None:
-        """Close an intent whose operation had no effect."""
+        """Mark the journaled operation number `intent` as ended without having changed anything."""
         self._record({"k": "drop", "n": intent}, sync=False)
 
     def rename(self, old: str, new: str) -> None:
@@ -209,7 +215,10 @@ class StackState:
             )
 
     def import_deployment(self, data: Mapping[str, Any], where: str = "deployment") -> None:
-        """Replace the whole state with a deployment. Raises InputInvalid without changing anything."""
+        """Replace the whole state with one in Pulumi's export format.
+
+        Raises InputInvalid, without changing anything, if `data` is not usable.
+        """
         content = deployment.parse_deployment(data, where)
         secrets = self.secrets.with_salt(content.salt) if content.salt else self.secrets
         for resource in (*content.live.values(), *content.pending_deletes.values()):
@@ -225,7 +234,10 @@ class StackState:
             self.compact()
 
     def compact(self) -> None:
-        """Write a new checkpoint and empty the journal. Crash-safe at every point. Raises OutsideFailed."""
+        """Merge the journal into a new state snapshot (checkpoint), then empty the journal.
+
+        A crash at any point leaves a valid state. Raises OutsideFailed if the files cannot be written.
+        """
         with self._lock:
             if not self._dirty and not self._journal.size:
                 return

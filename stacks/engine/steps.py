@@ -1,4 +1,4 @@
-"""Chooses the operation for one resource from its stored state, its goal and the provider's diff. No I/O."""
+"""Decides whether to create, update, replace or keep a resource, from its stored and desired state. No I/O."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from stacks.engine.provider import InputDiff
 
 @dataclass(frozen=True)
 class StepContext:
-    """The facts that determine a resource's step. `old` is None if the resource is not in the state."""
+    """The facts that decide whether a resource is created, updated, replaced or kept.
+
+    `old` is None if the resource is not in the state.
+    """
 
     old: Resource | None
     import_id: str
@@ -24,7 +27,10 @@ class StepContext:
 
 @dataclass(frozen=True)
 class OperationRule:
-    """A rule that selects an operation; the first match wins. `id` and `reason` identify it in logs and tests."""
+    """A rule that selects a resource's operation, such as update or replace. The first matching rule applies.
+
+    `id` and `reason` identify the rule in logs and tests.
+    """
 
     id: str
     reason: str
@@ -80,7 +86,7 @@ OPERATION_RULES = (
 
 
 def choose_step(context: StepContext) -> ResourceStep:
-    """Return the step selected by the first matching rule."""
+    """Return the operation for a resource (such as create, update or replace), chosen by the first matching rule."""
     row = next(row for row in OPERATION_RULES if row.matches(context))
     if not context.diff.changed:
         return ResourceStep(row.op, row.id)
@@ -94,7 +100,7 @@ def choose_step(context: StepContext) -> ResourceStep:
 def apply_replace_on_changes(
     diff: InputDiff, replace_on: tuple[str, ...], old: Mapping[str, Any], new: Mapping[str, Any]
 ) -> InputDiff:
-    """Return the diff extended with the keys that `replace_on_changes` forces to be replaced."""
+    """Return the diff with changed inputs that are listed in `replace_on_changes` marked as forcing a replacement."""
     changed = set(diff.changed)
     forced = {key for key in changed if "*" in replace_on}
     for path in replace_on:

@@ -39,7 +39,7 @@ def provider_urn(reference: str) -> str:
 
 @dataclass(frozen=True)
 class Alias:
-    """An alias declared by the program: either a full URN or the parts that differ from the current one."""
+    """A former name of a resource (a Pulumi alias): a full URN, or the parts that differ from the current URN."""
 
     urn: str = ""
     name: str = ""

@@ -18,7 +18,10 @@ _MIN_SECRET_MATCH_LENGTH = 8
 
 
 def from_struct(struct: struct_pb2.Struct) -> dict[str, Any]:
-    """Convert to Python values. Whole numbers become int and secrets stay wrapped. Raises Unsupported for assets."""
+    """Convert a protobuf Struct to a dict. Whole numbers become int, and secrets stay marked as secret.
+
+    Raises Unsupported for Pulumi assets and archives.
+    """
     found = {key: _from_value(value) for key, value in struct.fields.items()}
     if found.get(SIGNATURE) in _ASSET_SIGNATURES:
         raise Unsupported("the embedded engine does not support assets and archives; give the content or a path")
@@ -43,7 +46,7 @@ def _from_value(value: struct_pb2.Value) -> Any:
 
 
 def to_struct(values: Mapping[str, Any]) -> struct_pb2.Struct:
-    """Return the wire form of plain or secret values."""
+    """Convert a dict of property values, which may include secrets, to a protobuf Struct for the Pulumi SDK."""
     struct = struct_pb2.Struct()
     fields = struct.fields
     for key, value in values.items():
@@ -116,9 +119,9 @@ def has_unknown(value: Any) -> bool:
 
 
 def escape_unknowns(value: Any) -> Any:
-    """Encode unknown leaves so that the SDK passes them through individually.
+    """Encode each not-yet-known value inside a nested structure, so that the known values next to it survive.
 
-    The SDK treats a whole structure as unknown if one leaf is. `from_struct` decodes these leaves again.
+    The Pulumi SDK treats a whole structure as unknown if one value in it is. `from_struct` reverses the encoding.
     """
     if isinstance(value, dict):
         return {key: escape_unknowns(item) for key, item in value.items()}
@@ -136,7 +139,11 @@ def without_unknown(values: Mapping[str, Any], fallback: Mapping[str, Any]) -> d
 def mark_secret_outputs(
     outputs: Mapping[str, Any], inputs: Mapping[str, Any], named: Mapping[str, Any] | set[str]
 ) -> Any:
-    """Mark an output as secret if it is in `named`, its input is secret, or it contains a secret input's text."""
+    """Return a resource's outputs with the sensitive ones marked as secret.
+
+    An output is sensitive if it is listed in `named`, if the input of the same name is secret, or if it contains the
+    text of a secret input.
+    """
     clear = frozenset(_iter_secret_strings(inputs))
     return {
         key: mark_secret(value)

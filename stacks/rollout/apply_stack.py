@@ -25,7 +25,8 @@ from stacks.rollout.workspace import Workspace
 class StackApplier:
     """Builds or destroys the stacks of a confirmed plan. `apply_stack` is thread-safe.
 
-    `held` lists, per stack, the servers whose resize is deferred. Such a stack stays unfinished and must run again.
+    `held` lists, per stack, the servers whose resize is deferred to a rolling restart. A stack with such servers stays
+    unfinished and must run again.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Creates the production backends of a deployment: the stack engines and the OpenStack readers."""
+"""Creates the real (non-test) components through which a deploy reaches OpenStack: Pulumi engines and API readers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from stacks.rollout.workspace import Workspace
 
 
 def create_backends(workspace: Workspace, options: RunOptions, terminal: Terminal) -> DeployBackends:
-    """Return the backends for a workspace. Engines and connections are created on first use."""
+    """Return the Pulumi engines and OpenStack readers for one cloud. Engines and connections open on first use."""
 
     def read_inventories(sites: Mapping[str, str], cloud: str) -> Mapping[str, SiteInventory | GovcloudError]:
         return read_site_inventories(sites, cloud, options.parallel)
@@ -56,7 +56,7 @@ class _EngineCache:
             return self._engines[name]
 
     def requests(self) -> Mapping[str, int]:
-        """Return the HTTP requests sent so far per site, logins included."""
+        """Return the number of HTTP requests sent so far to each site, including logins."""
         entries = self._workspace.entries(self._workspace.cloud.sites)
         with self._lock:
             return {site: self._request_counts[entry] for site, entry in entries.items()}

@@ -1,4 +1,4 @@
-"""Finds existing OpenStack objects that use a stack's names: department projects and foundation networks."""
+"""Finds existing OpenStack projects and shared networks that already have a name that a stack needs."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ PROJECT, NETWORK = "openstack:identity/project:Project", "openstack:networking/n
 
 @dataclass(frozen=True)
 class ExistingObject:
-    """An existing OpenStack object that may use a name that a stack needs.
+    """An existing OpenStack object that may have a name that a stack needs.
 
-    `mark_text` is its ownership mark or description; `ours` is whether it belongs to that stack.
+    `mark_text` is the object's ownership mark (`govcloud <stack>`) or description. `ours` is whether the object belongs
+    to the stack that needs the name.
     """
 
     type: str
@@ -31,7 +32,7 @@ class ExistingObject:
 
 @dataclass(frozen=True)
 class SiteClaims:
-    """The stack names that are already in use at one site.
+    """The project and network names that stacks need and that are already in use at one site.
 
     `holders` maps a stack to the object using its name. `marked` counts the objects found that belong to this cloud.
     """
@@ -74,7 +75,7 @@ def match_claims(shards: Sequence[Shard], existing: Iterable[ExistingObject]) ->
 
 
 def identifying_objects(shard: Shard) -> Iterator[tuple[str, str]]:
-    """Yield the type and name of each object that identifies a stack at its site."""
+    """Yield the type and name of each object (project or shared network) whose presence shows a stack is deployed."""
     if isinstance(shard.typed, FoundationInputs):
         yield from ((NETWORK, net.name) for net in shard.typed.zones)
     else:

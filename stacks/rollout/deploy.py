@@ -1,4 +1,4 @@
-"""Deploys a cloud: plans, checks the gates, asks for confirmation, writes the ledger, builds, and reports."""
+"""Deploys a cloud: plans, runs safety checks, asks for confirmation, saves address assignments, builds, reports."""
 
 from __future__ import annotations
 
@@ -113,14 +113,17 @@ def deploy(
 
 
 def _upgrade_ledger(workspace: Workspace) -> None:
-    """Add server addresses to an older-format ledger, before a topology change can reassign them."""
+    """Add the server IPs to an address ledger (the file of assigned addresses) that an older version wrote.
+
+    This must happen before a topology change can reassign those IPs.
+    """
     path = ledger.ledger_path(workspace.source)
     if path.exists() and os.access(path.parent, os.W_OK) and not (current := ledger.read_ledger(path)).servers:
         ledger.write_ledger(path, replace(current, servers=workspace.addresses.ledger.servers))
 
 
 def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
-    """Warn if a deployed cloud has no address ledger, because the plan may then assign different addresses."""
+    """Warn if a deployed cloud's file of assigned addresses (the ledger) is missing, because addresses may change."""
     path = ledger.ledger_path(workspace.source)
     if path.exists() or not workspace.records.read():
         return
@@ -134,7 +137,10 @@ def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
 
 
 def select_jobs(plan: PlanReport, options: RunOptions) -> list[StackJob]:
-    """Return the stacks to run, including unchanged departments at sites whose foundation may change its outputs."""
+    """Return the stacks to run.
+
+    If the outputs of a site's shared foundation stack may change, the site's unchanged department stacks run too.
+    """
     changing_sites = {
         s.site for s in plan.stacks_to_run if s.kind == "foundation" and s.status is not StackStatus.REMOVED
     }
@@ -211,6 +217,6 @@ def build_run_report(
 
 
 def _is_noop_rerun(result: JobResult) -> bool:
-    """Return whether a department ran only because its foundation did, and nothing in it changed."""
+    """Return whether a department's stack changed nothing and ran only because the site's shared stack had run."""
     done = result.plan.status is StackStatus.UNCHANGED and result.verdict is JobVerdict.DONE
     return bool(done and result.outcome and not result.outcome.changes)

@@ -1,4 +1,4 @@
-"""Destroys a cloud: first the department stacks, then the foundation stacks they depend on, and their state."""
+"""Destroys a cloud: first the department stacks, then each site's shared foundation stack, and their state."""
 
 from __future__ import annotations
 

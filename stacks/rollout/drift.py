@@ -77,7 +77,7 @@ class DriftReport:
 
     @property
     def exit_code(self) -> int:
-        """130 if interrupted, 5 or 6 if a site could not be read, 1 if there is drift, otherwise 0."""
+        """The exit code: 130 if interrupted, 5 or 6 if a site could not be read, 1 if there is drift, otherwise 0."""
         if self.interrupted:
             return Interrupted.exit_code
         if self.unknown:
@@ -196,9 +196,9 @@ def _parity_drift(built: tuple[Shard, ...], site: str, inventory: SiteInventory)
 def undeclared_drift(
     workspace: Workspace, site: str, inventory: SiteInventory, managed: frozenset[str], unseen: Collection[str] = ()
 ) -> Iterator[DriftItem]:
-    """Yield the resources that are in a department's project or carry the cloud's mark, but belong to no stack.
+    """Yield the resources that no stack manages but that are in a department's project or labelled as this cloud's.
 
-    Departments in `unseen` have no local state, so their resources cannot be classified and are skipped.
+    Departments in `unseen` are skipped: without their local state, managed and unmanaged resources look alike.
     """
     expected = {shard.department for shard in workspace.shards if shard.site == site}
     for name in sorted(set(inventory.summary.departments) - expected):
@@ -213,7 +213,10 @@ def undeclared_drift(
 def undeclared_resources(
     workspace: Workspace, inventory: SiteInventory, managed: frozenset[str]
 ) -> Iterator[SiteResource]:
-    """Yield the resources that are in no stack and are not accepted drift. Children of such resources are omitted."""
+    """Yield the resources that no stack manages, except those that the topology accepts as drift.
+
+    A resource contained in an unmanaged resource, such as a rule of an unmanaged security group, is omitted.
+    """
     today = datetime.now().astimezone().date()
     known = managed | {resource.id for resource in workspace.cloud.accepted_drift if resource.until >= today}
     return (

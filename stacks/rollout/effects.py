@@ -48,13 +48,13 @@ class ServerSize(NamedTuple):
 
 
 def address_offset(old: ServerSize, new: ServerSize) -> int:
-    """Return the new address minus the old address, or 0 if either is not fixed."""
+    """Return how far a server's fixed IP would move (new minus old, as integers), or 0 if either IP is not fixed."""
     return int(IPv4Address(new.address)) - int(IPv4Address(old.address)) if old.address and new.address else 0
 
 
 @dataclass(frozen=True)
 class EffectRule:
-    """A rule that maps a changed property of a resource type to its effect. The first matching rule applies.
+    """A rule that says what a changed property does to a server, such as a restart. The first matching rule applies.
 
     An empty `property` matches any change that forces a replacement. `fits` is called with the current and the desired
     sizes. `field` is the corresponding topology key.
@@ -143,7 +143,7 @@ class AffectedServers:
 
 @dataclass(frozen=True)
 class StackChanges:
-    """The data needed to predict effects in one stack: its changes, desired server sets and current server sizes.
+    """The data needed to predict how one stack's changes affect servers: the changes, and desired and current sizes.
 
     `disks` maps a flavor name to its disk size in GB.
     """
@@ -164,7 +164,10 @@ def may_affect_server(change: ResourceChange) -> bool:
 def find_affected_servers(
     stacks: Iterable[StackChanges], pause: Callable[[str], WritePause | None]
 ) -> Iterator[AffectedServers]:
-    """Yield the effects on servers, grouped across sites. `pause` returns a service's downtime during restarts."""
+    """Yield the servers that planned changes affect, grouped across sites by service or application and by effect.
+
+    `pause` returns how long a service stops accepting writes during a rolling restart.
+    """
     found: dict[tuple[str, str, str, ServerSize, ServerSize], list[StackServer]] = {}
     for stack in stacks:
         set_by_server = {server.name: server_set for server_set in stack.sets for server in server_set.servers}

@@ -1,4 +1,4 @@
-"""Adapts the embedded engine to one cloud: opens stack states, passes inputs, and resolves stack references."""
+"""Runs a cloud's stacks with the embedded (in-process) Pulumi engine: opens states and resolves stack references."""
 
 from __future__ import annotations
 
@@ -75,9 +75,10 @@ class EmbeddedEngine:
     def recover(
         self, shard: Shard, run: EngineOptions, recall: ValueRecoverer, accept: Callable[[Iterable[Resource]], None]
     ) -> RunOutcome:
-        """Rebuild a shard's state from the resources at its site, pass them to `accept`, then store the state.
+        """Rebuild a stack's state from the resources at its site, pass them to `accept`, then store the state.
 
-        The previous state, if any, is kept if the process is killed, a resource is ambiguous, or nothing is found.
+        Any previous state is kept if the process is killed, if a resource matches several objects, or if nothing is
+        found.
         """
         staged = self._states.with_name(f"{shard.stack}.recovering")
         shutil.rmtree(staged, ignore_errors=True)

@@ -1,4 +1,4 @@
-"""The interface of a stack engine, and the selection of the engine for each stack."""
+"""The interface shared by the embedded Pulumi engine and the Pulumi CLI, and the choice between them per stack."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class Engine(Protocol):
         """Return what `build` would do; changes nothing."""
 
     def build(self, shard: Shard, run: EngineOptions) -> RunOutcome:
-        """Create, update and delete resources until the stack matches its shard."""
+        """Create, update and delete resources until the stack matches its definition in `shard`."""
 
     def resources(self, stack: str) -> list[Mapping[str, Any]]:
         """Return a stack's resources in Pulumi deployment format, secrets encrypted; empty if it has no state."""
@@ -62,7 +62,7 @@ def select_engine(record: BuildRecord | None, requested: str) -> str:
 
 
 def require_same_engine(record: BuildRecord | None, name: str) -> None:
-    """Raise GateRefused if another engine built the stack, because this one would create duplicate resources."""
+    """Raise GateRefused if an engine other than `name` built the stack, because `name` would duplicate resources."""
     if record is None or record.engine == name:
         return
     file = f"{record.stack}.json"
@@ -71,7 +71,7 @@ def require_same_engine(record: BuildRecord | None, name: str) -> None:
         Text(f"this stack was built by the {record.engine} engine", f"该堆栈由 {record.engine} 引擎创建"),
         code="stack-engine-mismatch",
         where=record.stack,
-        fix=Text(f"move its state first: {move}", f"请先迁移状态：{move}"),
+        fix=Text(f"move the stack's state to the requested engine first: {move}", f"请先迁移状态：{move}"),
     )
 
 

@@ -29,7 +29,10 @@ _MAX_FILE_BYTES = 1024 * 1024
 
 @dataclass(frozen=True)
 class JoinedCloud:
-    """A cloud downloaded to this machine. `topology` is None if it has not been deployed since it was first shared."""
+    """A cloud whose shared state was downloaded to this machine.
+
+    `topology` is None if the backend has no topology for the cloud, which is uploaded only by a deploy.
+    """
 
     cloud: str
     stacks: int

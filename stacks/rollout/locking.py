@@ -20,7 +20,10 @@ from stacks.store.sharing import PushState, hold_shared_state
 def lock_workspace(
     workspace: Workspace, command: str, note: Callable[[Text], None], *, needed: bool = True
 ) -> Iterator[Event]:
-    """Lock the cloud for `command` and archive obsolete state. Yields the event that Ctrl-C sets."""
+    """Lock the cloud for `command`, and archive the state of sites whose OpenStack was re-created.
+
+    Yields the event that Ctrl-C sets.
+    """
     warn_unverified_tls(workspace, note)
     with lock_cloud(workspace.home, command, note, needed=needed) as (stop, _):
         archive_obsolete_state(workspace, note)

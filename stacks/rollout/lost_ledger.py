@@ -1,4 +1,4 @@
-"""Checks the address ledger against the deployed subnets, and rebuilds a lost ledger from them."""
+"""Checks the address ledger (the file of assigned subnets) against Neutron, and rebuilds the file if it is lost."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SUBNET_TIMEOUT_S = 30.0
 
 @dataclass(frozen=True)
 class ListedSubnet:
-    """A subnet as Neutron lists it. `mark_text` is its ownership mark or description."""
+    """A subnet as Neutron lists it. `mark_text` is its ownership label (`govcloud <stack>`) or its description."""
 
     name: str
     cidr: str
@@ -35,7 +35,7 @@ class ListedSubnet:
 
 @dataclass(frozen=True)
 class DeployedSubnet:
-    """A deployed subnet of a zone at a site. `department` is None for the zone's own subnet."""
+    """A deployed subnet of a network zone at a site. `department` is None if all departments share the subnet."""
 
     name: str
     zone: str
@@ -58,7 +58,9 @@ def read_subnets(sites: Mapping[str, str]) -> Mapping[str, Sequence[ListedSubnet
 
 
 def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSubnets) -> AddressLedger | None:
-    """Check the address plan against these shards' subnets. If the ledger file is missing, return a rebuilt ledger.
+    """Check the planned subnets of these stacks against the deployed ones.
+
+    If the file of assigned addresses (the ledger) is missing, return a ledger rebuilt from the deployed subnets.
 
     Raises GateRefused if plan and subnets disagree, or if a site does not respond.
     """
@@ -89,7 +91,7 @@ def _require_responses(
 
 
 def deployed_subnets(shards: Iterable[Shard], listed: Mapping[str, Sequence[ListedSubnet]]) -> Iterator[DeployedSubnet]:
-    """Yield the deployed subnets of these shards' tenant zones."""
+    """Yield the subnets in `listed` that belong to the tenant network zones of these stacks."""
     for shard in shards:
         nets = shard.typed.zones if isinstance(shard.typed, FoundationInputs) else shard.typed.nets
         for net in nets:
@@ -99,7 +101,7 @@ def deployed_subnets(shards: Iterable[Shard], listed: Mapping[str, Sequence[List
 
 
 def rebuild_address_plan(cloud: Cloud, found: Sequence[DeployedSubnet]) -> AddressPlan:
-    """Return the address plan that reproduces these subnets. Raises GateRefused if no ledger can produce them."""
+    """Return the address plan that yields exactly these deployed subnets. Raises GateRefused if no plan can."""
     sites: dict[str, int] = {}
     departments: dict[str, int] = {}
     for subnet in found:
@@ -116,14 +118,14 @@ def rebuild_address_plan(cloud: Cloud, found: Sequence[DeployedSubnet]) -> Addre
 
 
 def _block_and_slot(zone: Zone, cidr: IPv4Network) -> tuple[int, int]:
-    """Return the site's block number and the slot within that block for a subnet of a zone."""
+    """Return where a subnet lies in its zone's address range: the index of the site's block, and the index in it."""
     index = int(cidr.network_address) - int(zone.addresses.network_address) >> 32 - zone.subnet_prefix
     bits = zone.subnet_prefix - zone.addresses.prefixlen - SITE_BITS
     return index >> bits, index & (1 << bits) - 1
 
 
 def require_matching_subnets(plan: AddressPlan, found: Iterable[DeployedSubnet]) -> None:
-    """Raise GateRefused if a deployed subnet differs from the plan, which indicates the wrong topology or ledger."""
+    """Raise GateRefused if a deployed subnet differs from the plan: the topology or address ledger file is wrong."""
     for subnet in found:
         planned = (
             plan.subnet(subnet.zone, subnet.site, subnet.department)
@@ -144,5 +146,8 @@ def _mismatch_error(why: Text) -> GateRefused:
         f"the topology and its address ledger do not match the deployed cloud: {why.en}",
         f"拓扑及其地址台账与建设该云时所用的不一致：{why.zh}",
     )
-    fix = Text("restore both files from the same backup", "请从同一份备份恢复这两个文件")
+    fix = Text(
+        "restore the topology file and its address ledger from the same backup",
+        "请从同一份备份恢复拓扑文件及其地址台账",
+    )
     return GateRefused(what, code="ledger-deployment-mismatch", fix=fix)

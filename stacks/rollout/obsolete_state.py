@@ -18,7 +18,7 @@ ARCHIVE_FOLDER = "former"
 
 
 def records_with_generation(records: Iterable[BuildRecord]) -> list[BuildRecord]:
-    """Return the records that name the generation of the OpenStack installation they were built on.
+    """Return the build records that store a generation id, which identifies the OpenStack installation used.
 
     Stacks of the Pulumi CLI are excluded: it keeps its own state and detects lost resources by refreshing.
     """
@@ -26,12 +26,18 @@ def records_with_generation(records: Iterable[BuildRecord]) -> list[BuildRecord]
 
 
 def obsolete_records(known: Iterable[BuildRecord], now: Mapping[str, str]) -> list[BuildRecord]:
-    """Return the records whose generation differs from their site's current generation in `now`."""
+    """Return the build records of stacks whose site's OpenStack was re-created since they were built.
+
+    `now` maps each site to the generation id of its current OpenStack installation.
+    """
     return [record for record in known if now.get(record.site, "") not in {"", record.generation}]
 
 
 def archive_obsolete_state(workspace: Workspace, note: Callable[[Text], None]) -> None:
-    """Move obsolete states, then their records, to one folder per generation. Older archives are deleted."""
+    """Archive the states and build records of stacks whose site's OpenStack was re-created.
+
+    Each former OpenStack installation gets its own archive folder. Older archives are deleted.
+    """
     state_dir, known = workspace.home, records_with_generation(workspace.records.read().values())
     if not known or not (obsolete := obsolete_records(known, workspace.generations)):
         return

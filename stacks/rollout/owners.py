@@ -1,4 +1,4 @@
-"""Determines the owner of an OpenStack object from its mark, `govcloud <stack>`, or from a legacy mark."""
+"""Determines which stack owns an OpenStack object from its ownership mark: `govcloud <stack>`, or an older format."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from stacks.names import owner_mark
 ALWAYS_MARKED = frozenset(
     {"openstack:identity/project:Project", "openstack:identity/groupV3:GroupV3", "openstack:identity/user:User"}
 )
-"""The types that every govcloud version marks. An unmarked object of such a type is not ours."""
+"""The resource types that every govcloud version labels with their owner. An unlabelled one is someone else's."""
 FLOATING_ADDRESS = "openstack:networking/floatingIp:FloatingIp"
 """A floating IP has no name. Its description ends with its server's name; a legacy one holds only that name."""
 
@@ -25,7 +25,7 @@ class Ownership(StrEnum):
 
     OWN = "own"
     LEGACY = "older"
-    """Created by an earlier govcloud version. The next deploy adds the current mark in place."""
+    """Created by an earlier govcloud version. The next deploy updates the object's ownership mark in place."""
     FOREIGN = "others"
     UNOWNED = "nobody's"
 
@@ -36,7 +36,7 @@ class Ownership(StrEnum):
 
 @dataclass(frozen=True)
 class OwnershipQuery:
-    """The input of an ownership check: an object's mark split into words, and the stack resource it may belong to."""
+    """The input of an ownership check: the words of an object's owner label, and the resource it may belong to."""
 
     type: str
     mark_words: Sequence[str]
@@ -50,7 +50,10 @@ class OwnershipQuery:
 
 @dataclass(frozen=True)
 class OwnershipRule:
-    """A rule that determines ownership. The first matching rule applies; `id` and `reason` identify it in tests."""
+    """A rule that decides who owns an OpenStack object. The first matching rule applies.
+
+    `id` and `reason` identify the rule in tests.
+    """
 
     id: str
     reason: str
@@ -86,19 +89,19 @@ OWNERSHIP_RULES = (
 
 
 def determine_ownership(type_: str, mark_text: str, stack: str, name: str = "") -> Ownership:
-    """Return who owns an object with this type and mark, from the point of view of the stack that would create it."""
+    """Return whether an object belongs to `stack` or to someone else, judging by its type and owner label."""
     question = OwnershipQuery(type_, mark_text.split(), stack, name)
     return next(rule.claim for rule in OWNERSHIP_RULES if rule.matches(question))
 
 
 def parse_owner(mark_text: str) -> str:
-    """Return the stack or cloud that a mark names, or "" if the text is not a mark."""
+    """Return the stack or cloud named in an ownership mark (`govcloud <owner>`), or "" for any other text."""
     mark, _, owner_name = mark_text.partition(" ")
     return owner_name.split()[0] if mark == MARK and owner_name.strip() else ""
 
 
 def read_mark(shown: Mapping[str, Any]) -> str:
-    """Return an object's ownership mark from its metadata or description, or from its tags if both were edited."""
+    """Return an object's ownership mark (`govcloud <stack>`) from its metadata or description, else from its tags."""
     description, tags = str(shown.get("description") or ""), shown.get("tags") or ()
     maps = (shown.get(key) for key in ("allMetadata", "metadata", "properties"))
     marks = [str(mapping[MARK]) for mapping in maps if isinstance(mapping, Mapping) and mapping.get(MARK)]
@@ -110,7 +113,8 @@ def read_mark(shown: Mapping[str, Any]) -> str:
 def select_owned_object(stack: str, type_: str, name: str, found: Sequence[CloudObject]) -> CloudObject | None:
     """Return the object in `found` that belongs to the stack's resource, or None if nothing was found.
 
-    A current mark takes precedence over a legacy one. Raises Broken if several match or all belong to other owners.
+    An object with an ownership mark in the current format is preferred to one in an older format. Raises ResourceError
+    if several objects match, or if all of them belong to other owners.
     """
     if type_ == FLOATING_ADDRESS:
         found = [candidate for candidate in found if read_mark(candidate.outputs).split()[-1:] == [name]]

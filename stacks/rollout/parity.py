@@ -57,7 +57,7 @@ class ParityDifference:
 
 
 def expected_summary(shards: tuple[Shard, ...], site: str) -> SiteSummary:
-    """Return what a site must have, from the shards of the topology."""
+    """Return the departments and shared resources that the topology's stacks declare for a site."""
     typed = [shard.typed for shard in shards if shard.site == site]
     departments = [inputs for inputs in typed if isinstance(inputs, DepartmentInputs)]
     foundations = [inputs for inputs in typed if not isinstance(inputs, DepartmentInputs)]
@@ -71,7 +71,10 @@ def expected_summary(shards: tuple[Shard, ...], site: str) -> SiteSummary:
 
 
 def compare_site(site: str, expected: SiteSummary, actual: SiteSummary) -> tuple[ParityDifference, ...]:
-    """Return every difference at a site. Groups, flavors and images that govcloud does not manage are ignored."""
+    """Return every difference between what a site has and what the topology declares for it.
+
+    Groups, flavors and images that govcloud does not manage are ignored.
+    """
     return (
         *_compare_departments(site, expected, actual),
         *_find_missing(site, ParityAspect.GROUP, expected.groups, actual.groups),

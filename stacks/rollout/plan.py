@@ -1,4 +1,4 @@
-"""The plan of a deployment, derived only from shards, build records and previews."""
+"""The plan of a deployment, derived only from stack definitions, records of earlier builds, and Pulumi previews."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ class StackStatus(StrEnum):
 
 @dataclass(frozen=True)
 class PlannedLoss:
-    """A resource that a plan would destroy. `required_option` allows it, and is empty if no option is needed."""
+    """A resource that a plan would destroy.
+
+    `required_option` is the command-line option that the user must add to allow this, or "" if none is needed.
+    """
 
     stack: str
     change: ResourceChange
@@ -116,7 +119,10 @@ class PlanReport:
 
     @property
     def exit_code(self) -> int:
-        """4 for an impossible change, unapproved data loss or missing state; otherwise the highest error code."""
+        """The exit code: 4 for an impossible change, unapproved data loss or missing state.
+
+        Otherwise it is the highest exit code of the errors.
+        """
         if self.impossible_changes or self.unapproved_losses or self.missing_state_error:
             return GateRefused.exit_code
         return max((stack.error.exit_code for stack in self.stacks if stack.error), default=0)
@@ -150,7 +156,7 @@ def _stack_document(stack: StackPlan) -> dict[str, Any]:
 
 
 def change_document(change: ResourceChange) -> dict[str, Any]:
-    """Return a change as JSON values; `keys` are names of inputs, never values."""
+    """Return a resource change as a JSON object. It names the changed inputs but never contains their values."""
     return {"op": str(change.op), "urn": change.urn, "type": change.type, "id": change.id, "keys": list(change.keys)}
 
 
@@ -171,7 +177,10 @@ def is_cloud_resource(type_: str) -> bool:
 
 
 def stack_status(shard: Shard, record: BuildRecord | None, program: str, needs: str) -> StackStatus:
-    """Return the status of a shard's stack. `needs` is the hash of the outputs that it depends on."""
+    """Return how a stack compares with its last build record, such as new, changed or unfinished.
+
+    `needs` is the hash of the other stacks' outputs that this stack depends on.
+    """
     if record is None:
         return StackStatus.NEW
     if record.result is not BuildResult.DONE:
@@ -181,14 +190,17 @@ def stack_status(shard: Shard, record: BuildRecord | None, program: str, needs: 
 
 
 def dependency_hash(shard: Shard, records: Mapping[str, BuildRecord]) -> str:
-    """Return a hash of the recorded outputs of the stacks that a shard depends on."""
+    """Return a hash of the recorded outputs of the stacks that this stack depends on."""
     return "|".join(records[stack].outputs if stack in records else "" for stack in shard.needs)
 
 
 def find_losses(
     stack: StackPlan, stateful: Callable[[str], bool], replace: frozenset[str], delete: frozenset[str]
 ) -> Iterable[PlannedLoss]:
-    """Yield every resource that a stack's plan destroys, with the option still required if it holds data."""
+    """Yield every resource that a stack's plan destroys.
+
+    A resource that holds data and is not yet approved comes with the `--delete` or `--replace` option that allows it.
+    """
     destructive = [c for c in stack.changes if c.op in {Op.DELETE, Op.REPLACE}]
     projects = {c.urn for c in destructive if c.type == PROJECT_TYPE}
     is_removal_allowed = stack.status is StackStatus.REMOVED and (stack.stack in delete or bool(projects & delete))

@@ -13,7 +13,7 @@ from stacks.rollout.effects import AffectedServers, EffectRule, ServerEffect, Se
 
 RULE = "openstack:networking/secGroupRule:SecGroupRule"
 RULE_NAME_PATTERN = re.compile(r"(?P<group>.+)-(?P<protocol>tcp|udp|icmp)-(?P<port>\d+|all)-(?P<source>any|[\d._]+)")
-"""Parses a rule name from stacks/network.py. The name is used because a deleted rule has no inputs in the plan."""
+"""Parses the name of a security group rule (see stacks/network.py); a plan has only the name of a deleted rule."""
 EFFECTS = {
     Op.CREATE: ("open", ServerEffect.OPENS, Text("opened: {} from {}", "开放 {}，来源 {}")),
     Op.DELETE: ("close", ServerEffect.CLOSES, Text("closed: {} from {}", "关闭 {}，来源 {}")),
@@ -21,7 +21,10 @@ EFFECTS = {
 
 
 class GroupMembers(NamedTuple):
-    """The servers in a security group. `service` is empty for an application; `servers` is empty for a whole site."""
+    """The servers in a security group.
+
+    `service` is empty for an application's group. `servers` is empty for the group that covers a whole site.
+    """
 
     owner: str
     service: str
@@ -35,7 +38,10 @@ def is_ingress_rule_change(change: ResourceChange) -> bool:
 def find_port_changes(
     departments: Iterable[StackChanges], foundations: Mapping[str, Sequence[ResourceChange]]
 ) -> Iterator[AffectedServers]:
-    """Yield the opened and closed ports per owner, across sites. `foundations` holds foundation changes by site."""
+    """Yield the firewall ports that a plan opens or closes, grouped across sites by service or application.
+
+    `foundations` holds, by site, the changes to the stack of shared resources.
+    """
     found: dict[tuple[str, str, Op], tuple[dict[StackServer, None], dict[str, dict[str, None]]]] = {}
     for change, rule, members in _rule_changes(departments, foundations):
         servers, sources = found.setdefault((members.owner, members.service, change.op), ({}, {}))

@@ -41,9 +41,9 @@ if TYPE_CHECKING:
 
 EngineFactory = Callable[[BuildRecord | None], Engine]
 InventoryReader = Callable[[Mapping[str, str], str], "Mapping[str, SiteInventory | GovcloudError]"]
-"""Reads a cloud's resources from each site."""
+"""Reads the OpenStack resources of one cloud from each site."""
 RequestCounter = Callable[[], Mapping[str, int]]
-"""Returns the HTTP requests sent to each site so far."""
+"""Returns the number of HTTP requests sent to each site so far."""
 
 
 def _no_request_counts() -> Mapping[str, int]:
@@ -62,7 +62,9 @@ class DeployBackends:
 
 
 def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackends, stop: Event) -> PlanReport:
-    """Return the plan. Unchanged stacks cause no API call or state read unless a refresh is requested.
+    """Return the changes that a deploy would make to each stack.
+
+    Unchanged stacks cause no API call or state read unless a refresh is requested.
 
     A deployed stack that has no local state is planned as an error, never as a new stack.
     """
@@ -124,7 +126,7 @@ def plan_deletions(resources: list[Mapping[str, str]]) -> list[ResourceChange]:
 def _affected_servers(
     stacks: Sequence[StackPlan], workspace: Workspace, read_resources: Callable[[str], Sequence[Mapping[str, Any]]]
 ) -> Iterator[AffectedServers]:
-    """Yield the effects on existing servers. A stack's resources are read only when needed."""
+    """Yield how the plan affects existing servers, such as restarts. A stack's state is read only when needed."""
     disks = cache(lambda stack: flavor_disk_sizes(read_resources(stack)))
     built = [plan for plan in stacks if plan.status not in {StackStatus.NEW, StackStatus.REMOVED}]
 

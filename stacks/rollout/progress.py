@@ -14,7 +14,10 @@ _UNCOUNTED_OPS = {Op.SAME, Op.READ}
 
 @dataclass(frozen=True)
 class SiteProgress:
-    """Operation counts at one site. `total` is 0 if unknown; `stacks` of `all_stacks` stacks have finished."""
+    """The progress of a deploy at one site, as counts of resource operations and of stacks.
+
+    `total` is the expected number of operations, or 0 if unknown. `stacks` out of `all_stacks` have finished.
+    """
 
     total: int = 0
     done: int = 0
@@ -38,12 +41,12 @@ class ProgressBoard:
     """Thread-safe progress counters for all sites."""
 
     def __init__(self, expected: Mapping[str, tuple[int, int]]) -> None:
-        """`expected` gives operations and stacks per site."""
+        """Start all counters at zero. `expected` maps each site to its expected number of operations and stacks."""
         self._tallies = {site: SiteProgress(total=ops, all_stacks=stacks) for site, (ops, stacks) in expected.items()}
         self._lock = Lock()
 
     def listener(self, site: str) -> ProgressListener:
-        """Return a listener that counts for `site`; reads and unchanged resources do not count."""
+        """Return an event listener that counts the resource operations at `site`, except reads and no-ops."""
 
         def listen(event: ProgressEvent) -> None:
             if event.change.op in _UNCOUNTED_OPS or not is_cloud_resource(event.change.type):

@@ -1,4 +1,4 @@
-"""Removes undeclared rules, unused ports, role assignments, routes and addresses from the cloud's own resources."""
+"""Removes what was added outside the topology: security rules, unused ports, role assignments, routes, addresses."""
 
 from __future__ import annotations
 
@@ -38,7 +38,9 @@ def prune(
         raise_if_interrupted(stop)
         for item in found:
             named = f"{item.site}: {item.what} ({item.id})"
-            terminal.note(Text(f"not declared, to be removed: {named}", f"未声明，将被删除：{named}"))
+            terminal.note(
+                Text(f"not declared in the topology, to be removed: {named}", f"拓扑中未声明，将被删除：{named}")
+            )
         if found and confirm:
             with interruptible_prompt():
                 confirm(Text(f"remove {len(found)} undeclared resource(s)", f"删除 {len(found)} 个未声明的资源"))
@@ -64,7 +66,12 @@ def _find_removable(
     for site in workspace.sites:
         inventory = inventories.get(site)
         if inventory is None or isinstance(inventory, GovcloudError):
-            note(Text(f"{site}: skipped the check for undeclared resources", f"{site}：本次未检查未声明的资源"))
+            note(
+                Text(
+                    f"{site}: skipped the check for undeclared resources (site unreadable or not fully deployed)",
+                    f"{site}：本次未检查未声明的资源（该中心无法读取或尚未部署完成）",
+                )
+            )
             continue
         for resource in undeclared_resources(workspace, inventory, managed_ids(site, records, backends)):
             if resource.remove:

@@ -92,7 +92,7 @@ class PulumiCliEngine:
             held.import_stack(automation.Deployment(version=3, deployment=dict(deployment["deployment"])))
 
     def remove_state(self, stack: str) -> None:
-        """Remove the state of a stack that another engine has taken over, without deleting its resources."""
+        """Remove the Pulumi CLI's state of a stack that has moved to another engine. Its resources are kept."""
         with _translate_errors(stack):
             self._stack(stack, _empty_program).workspace.remove_stack(stack, force=True)
 

@@ -1,4 +1,4 @@
-"""Records the last build of each stack, so that an unchanged shard can be skipped without reading its state."""
+"""Records the last build of each stack, so that an unchanged stack can be skipped without reading its state."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from govcloud.files import write_atomically
 class BuildResult(StrEnum):
     DONE = "done"
     IN_PROGRESS = "acting"
-    """Written before the first change. It remains if the process is killed."""
+    """The build result that is recorded before a stack's first change. It remains if the process is killed."""
     FAILED = "failed"
     UNKNOWN = "unknown"
 
@@ -24,9 +24,9 @@ class BuildResult(StrEnum):
 class BuildRecord:
     """The record of one stack's last build.
 
-    `digest` is the shard's hash and `program` the version of the code that built it. `outputs` is a hash of its outputs
-    and `needs` a hash of the outputs it depended on. `at` is an ISO 8601 time. `generation` identifies the OpenStack
-    installation at the site.
+    `digest` is the hash of the stack's inputs, and `program` the version of the code that built it. `outputs` is a hash
+    of its outputs, and `needs` a hash of the other stacks' outputs that it used. `at` is an ISO 8601 time. `generation`
+    identifies the OpenStack installation at the site.
     """
 
     stack: str

@@ -97,7 +97,7 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, inputs: Recov
 
 
 def _shards_without_state(new: UnrecordedStacks) -> list[Shard]:
-    """Return the deployed shards without local state, including the foundation of any site that has one."""
+    """Return the deployed stacks that have no local state, plus the unrecorded foundation stacks of their sites."""
     sites = {shard.site for shard in new.deployed}
     return [s for s in new.shards if s in new.deployed or (s.kind == "foundation" and s.site in sites)]
 
@@ -105,7 +105,7 @@ def _shards_without_state(new: UnrecordedStacks) -> list[Shard]:
 def _shards_without_key(
     workspace: Workspace, records: Mapping[str, BuildRecord], backends: DeployBackends
 ) -> list[Shard]:
-    """Return the shards that have local state but no private key for their servers."""
+    """Return the stacks that have local state but no SSH private key for their servers."""
     recorded = [(shard, records[shard.stack]) for shard in workspace.shards if shard.stack in records]
     ours = [(shard, record) for shard, record in recorded if shard.department and record.engine == EMBEDDED]
     return [shard for shard, record in ours if lacks_private_key(backends.engines(record).resources(shard.stack))]
@@ -114,7 +114,10 @@ def _shards_without_key(
 def _confirm_recovery(
     workspace: Workspace, lost: Sequence[Shard], options: RunOptions, terminal: Terminal, inputs: RecoverInputs
 ) -> Workspace:
-    """Ask for confirmation, restore a missing address ledger, and return the workspace with the deployed addresses."""
+    """Ask the user to confirm the recovery, and return the workspace with the addresses that are really deployed.
+
+    If the file of assigned addresses (the ledger) is missing, it is restored.
+    """
     found = check_addresses(workspace, lost, inputs.subnets)
     accounts = sum(1 for shard in lost if shard.department)
     question = Text(
@@ -178,7 +181,10 @@ class _StateRebuilder:
                 self._given.remember({resource["inputs"]["name"]: resource["id"] for resource in of_services})
 
     def _record(self, shard: Shard, outcome: RunOutcome, planned: RunOutcome) -> None:
-        """Record a rebuilt stack. If it differs from the topology, omit the digest so the next plan previews it."""
+        """Write the build record of a stack whose state was rebuilt.
+
+        If the stack differs from the topology, the hash of its inputs is left out, so that the next plan previews it.
+        """
         same = planned.ok and not any(c.op in MUTATING_OPS and is_cloud_resource(c.type) for c in planned.changes)
         with self._lock:
             record = BuildRecord(
@@ -211,7 +217,7 @@ def _summarize_stack(workspace: Workspace, record: BuildRecord, backends: Deploy
 def _unmanaged_resources(
     workspace: Workspace, known: Mapping[str, BuildRecord], backends: DeployBackends, sites: Collection[str]
 ) -> Iterator[DriftItem]:
-    """Yield the resources at these sites that carry the cloud's mark but belong to no stack."""
+    """Yield the resources at these sites that are labelled as this cloud's but belong to no stack."""
     inventories = backends.inventories(workspace.entries(sites), workspace.cloud.name) if sites else {}
     for site, inventory in inventories.items():
         if isinstance(inventory, GovcloudError):

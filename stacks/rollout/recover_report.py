@@ -17,8 +17,8 @@ from stacks.rollout.states import StackSummary, StatesReport
 class RecoverReport:
     """The result of `govcloud state recover`.
 
-    `rows` are the rebuilt stacks. `unmanaged` are marked resources that belong to no stack; they are left in place.
-    `errors` are failures by site.
+    `rows` are the rebuilt stacks. `unmanaged` are resources that are labelled as this cloud's but belong to no stack;
+    they are left in place. `errors` are failures by site.
     """
 
     cloud: str
@@ -29,7 +29,10 @@ class RecoverReport:
 
     @property
     def exit_code(self) -> int:
-        """130 if interrupted, else the highest error code, else 1 if part of a state is unrecoverable, else 0."""
+        """The exit code: 130 if interrupted, otherwise the highest exit code of the errors.
+
+        Without errors it is 1 if part of a state could not be recovered, and 0 otherwise.
+        """
         if self.interrupted:
             return Interrupted.exit_code
         return max((error.exit_code for _, error in self.errors), default=StatesReport(self.rows).exit_code)

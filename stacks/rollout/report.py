@@ -48,7 +48,7 @@ class RunReport:
 
     @property
     def exit_code(self) -> int:
-        """130 if interrupted, otherwise the highest exit code of any failure, otherwise 0."""
+        """The exit code: 130 if interrupted, otherwise the highest exit code of any failure, otherwise 0."""
         if self.interrupted:
             return Interrupted.exit_code
         return max(

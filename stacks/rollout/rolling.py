@@ -1,4 +1,8 @@
-"""Rolling restarts: at most one service server in the whole cloud, or one per application, is down at a time."""
+"""Restarts servers one at a time, so that services and applications stay available during a deploy.
+
+Across all services (such as databases), at most one server is down at a time. Each application also has at most one
+server down at a time.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ RESUME_HINT = Text(
 
 
 def select_first_server(_: str, servers: Sequence[str], __: Event) -> str:
-    """Return the first server. This is the default order when service health is not available."""
+    """Return the first server as the next to restart. This is the default when service health is not available."""
     return servers[0] if servers else ""
 
 
@@ -54,7 +58,10 @@ class RollingRestart:
         return frozenset[str]().union(*self.held.values())
 
     def run(self, results: Sequence[JobResult], run_stacks: StackRunner, stop: Event) -> list[JobResult]:
-        """Apply the deferred changes in the stacks that built successfully, and return every stack's final result."""
+        """Apply the deferred changes to the waiting servers in turn, and return each stack's final result.
+
+        Only the servers of stacks that were built successfully are restarted.
+        """
         succeeded = {result.plan.stack for result in results if result.verdict is JobVerdict.DONE}
         found = list(results)
         for service, servers in self._services.items():

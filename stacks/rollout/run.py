@@ -1,4 +1,7 @@
-"""Runs stack jobs: sites in parallel and stages in order. A site found unreachable is not tried again."""
+"""Builds or destroys stacks, with the sites in parallel and each site's stacks in dependency order.
+
+A site that is found unreachable is not tried again.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +26,14 @@ from stacks.rollout.plan import StackPlan, StackStatus
 
 
 class JobStage(IntEnum):
-    """The order of work at one site."""
+    """The stages in which the stacks of one site are built or destroyed, in order."""
 
     REMOVED = 0
-    """Stacks of departments removed from the topology. They are deleted before their foundation changes."""
+    """Stacks of departments removed from the topology. They are deleted before the site's shared stack changes."""
     FOUNDATION = 1
     DEPARTMENTS = 2
     DESTROY_FOUNDATION = 3
-    """Foundations that are being destroyed."""
+    """The stacks of a site's shared resources (foundations) that are being destroyed."""
 
 
 class JobVerdict(StrEnum):
@@ -38,7 +41,7 @@ class JobVerdict(StrEnum):
     FAILED = "failed"
     UNKNOWN = "unknown"
     SKIPPED = "skipped"
-    """Not attempted, because the site is unreachable, its foundation failed, or the run was interrupted."""
+    """Not attempted: the site is unreachable, its shared foundation stack failed, or the run was interrupted."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +52,7 @@ class StackJob:
 
 @dataclass(frozen=True)
 class JobResult:
-    """The result of one stack job. `error` says why it did not succeed."""
+    """The result of building or destroying one stack. If that did not succeed, `error` says why."""
 
     plan: StackPlan
     verdict: JobVerdict
@@ -69,7 +72,7 @@ def _assume_reachable(_: str) -> None:
 def run_jobs(
     jobs: Sequence[StackJob], action: StackAction, workers: int, stop: Event, check_site: SiteCheck = _assume_reachable
 ) -> list[JobResult]:
-    """Run all jobs and return their results in job order.
+    """Build or destroy the stack of each job, and return the results in the order of the jobs.
 
     Each site has its own workers, so that a slow or unreachable site does not delay the others.
     """
@@ -87,7 +90,7 @@ def run_jobs(
 
 
 class _SiteRun:
-    """Runs the jobs of one site, stage by stage."""
+    """Builds or destroys the stacks of one site, one `JobStage` after another."""
 
     def __init__(self, action: StackAction, workers: int, stop: Event, check_site: SiteCheck) -> None:
         self._act, self._workers, self._stop, self._alive = action, workers, stop, check_site
@@ -140,7 +143,7 @@ class _SiteRun:
 
 
 def _only_deletions_failed(result: JobResult) -> bool:
-    """Return whether a foundation failed only because obsolete resources could not be deleted.
+    """Return whether a site's shared foundation stack failed only because old resources could not be deleted.
 
     Departments may still use those resources, so the departments are updated first and the foundation is then retried.
     """
@@ -152,7 +155,7 @@ def _only_deletions_failed(result: JobResult) -> bool:
 
 
 def result_from_outcome(plan: StackPlan, outcome: RunOutcome) -> JobResult:
-    """Convert an engine outcome into a job result."""
+    """Return the result of a stack's job from the engine's outcome, with the first failure as its error."""
     if outcome.ok:
         return JobResult(plan, JobVerdict.DONE, outcome)
     unknown = [failed for failed in outcome.failures if failed.unknown]
@@ -180,7 +183,7 @@ def result_from_outcome(plan: StackPlan, outcome: RunOutcome) -> JobResult:
 
 
 def shorten_urn(urn: str) -> str:
-    """Return `Type name` of a URN."""
+    """Shorten a Pulumi URN to the resource's type and name, for use in messages."""
     parts = urn.split("::")
     return f"{parts[-2].rpartition(':')[2]} {parts[-1]}" if len(parts) >= 4 else urn
 

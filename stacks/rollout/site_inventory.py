@@ -1,4 +1,4 @@
-"""Lists the resources at a site through openstacksdk, for the parity check and to find undeclared resources."""
+"""Lists the resources at a site through openstacksdk, to compare them with the topology and find undeclared ones."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _NETWORK_QUOTA = {
 
 @dataclass(frozen=True)
 class SiteResource:
-    """An OpenStack resource in a department's project, or one with the cloud's mark elsewhere (empty `project`).
+    """An OpenStack resource that is in a department's project, or is labelled as this cloud's (`project` is empty).
 
     `parent_id` is the id of the resource that contains it. `remove` deletes it, and is None if it may hold data or be
     in use. `made` says when and by whom it was created, as far as OpenStack records that.
@@ -46,7 +46,10 @@ class SiteResource:
 
 @dataclass(frozen=True)
 class SiteInventory:
-    """A cloud's resources at one site: `summary` for the parity check, and `resources` to find undeclared ones."""
+    """A cloud's resources at one site.
+
+    `summary` is compared with the topology. `resources` is searched for resources that no stack manages.
+    """
 
     summary: SiteSummary
     resources: tuple[SiteResource, ...]
@@ -77,7 +80,7 @@ def _flavors(connection: Connection) -> Iterator[tuple[str, tuple[int, int, int]
 
 
 def _access(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
-    """Return (group, role) pairs by project id."""
+    """Return the Keystone role assignments as (group, role) pairs, by project id."""
     found: dict[str, set[tuple[str, str]]] = defaultdict(set)
     for assignment in connection.identity.role_assignments(include_names=True):
         project = (assignment.scope or {}).get("project")
@@ -87,7 +90,7 @@ def _access(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
 
 
 def _network_quotas(connection: Connection) -> dict[str, dict[str, int]]:
-    """Return the quotas that differ from the site's default, by project id: one call for all."""
+    """Return the Neutron quotas that differ from the site's default, by project id. Needs only one API call."""
     return {
         quota.project_id: {ours: getattr(quota, theirs) for theirs, ours in _NETWORK_QUOTA.items()}
         for quota in connection.network.quotas()
@@ -133,7 +136,7 @@ def _user_name(connection: Connection, id_: str) -> str:
 
 
 def _images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterator[SiteResource]:
-    """Yield the images with the cloud's mark; departments may have images of their own."""
+    """Yield only the Glance images labelled as this cloud's, because departments may upload their own."""
     for image in connection.image.images():
         if parse_owner(str((image.properties or {}).get(MARK) or "")).partition(".")[0] == cloud:
             yield SiteResource("image", image.id, image.name or "", "")

@@ -84,7 +84,7 @@ def _query_site(site: str, entry: str, query: Callable[[str, Connection], T], se
 
 
 def _convert_unexpected(site: str, result: T | Exception) -> T | GovcloudError:
-    """Return a query's result or GovcloudError unchanged, and any other exception as an unparsable response."""
+    """Return a query's result or GovcloudError unchanged. Turn any other exception into a "cannot parse" error."""
     if isinstance(result, GovcloudError):
         return result
     if isinstance(result, Exception):

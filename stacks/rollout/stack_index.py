@@ -29,7 +29,7 @@ def _state_file_stems(state_dir: StateDirectory) -> Iterator[str]:
 
 
 def stack_site(stack: str) -> str:
-    """Return the site in `<cloud>.<site>.<shard>`."""
+    """Return the site part of a stack name: `donghai` for `quanzhou.donghai.health`."""
     return stack.split(".", 2)[1] if stack.count(".") >= 2 else ""
 
 

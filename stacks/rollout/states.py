@@ -227,7 +227,7 @@ def _verify_stack(state_dir: StateDirectory, record: BuildRecord) -> StackSummar
 
 def _secrets(state_dir: StateDirectory) -> SecretsCipher:
     def ignore_note(_: Text) -> None:
-        """Ignore the note: verification never creates a key."""
+        """Discard the message about a newly created encryption key; verifying a state never creates one."""
 
     return open_secrets(state_dir, os.environ, ignore_note) if (state_dir.folder / "salt").exists() else _NO_PASSPHRASE
 

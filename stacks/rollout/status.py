@@ -54,7 +54,7 @@ class CountQuery(NamedTuple):
 
 
 def count_queries(cloud: str) -> tuple[CountQuery, ...]:
-    """Return the count queries to run at every site of a cloud."""
+    """Return the API queries that count a cloud's resources at each site."""
     return (
         CountQuery("identity", "projects", {"tags": f"govcloud,{cloud}"}, "projects"),
         CountQuery("compute", "servers", {"all_tenants": "true"}, "servers"),
@@ -99,7 +99,7 @@ class StatusReport:
 
     @property
     def exit_code(self) -> int:
-        """0 if every site responds, otherwise the highest exit code of the errors."""
+        """The exit code: 0 if every site responds, otherwise the highest exit code of the errors."""
         return max((s.error.exit_code for s in self.sites if s.error), default=0)
 
     @property
@@ -119,7 +119,7 @@ def status(source: Path, run_queries: SiteQueryRunner = query_sites) -> StatusRe
 
 
 def workspace_status(workspace: Workspace, run_queries: SiteQueryRunner = query_sites) -> StatusReport:
-    """Return the status of an open workspace."""
+    """Return the status of every site of a cloud whose topology is already loaded."""
     observations = {site: SiteObservation() for site in workspace.sites}
 
     def observe(site: str, connection: Connection) -> bool:
@@ -147,7 +147,7 @@ def workspace_status(workspace: Workspace, run_queries: SiteQueryRunner = query_
 def _local_status(
     workspace: Workspace, site: str, observation: SiteObservation, records: Mapping[str, BuildRecord]
 ) -> SiteStatus:
-    """Return a site's status from local records. Other threads fill in the observation."""
+    """Return a site's status from local build records. Other threads add what the site's APIs report."""
     shards = [shard for shard in workspace.shards if shard.site == site]
     counts = Counter(
         stack_status(s, records.get(s.stack), workspace.program, dependency_hash(s, records)) for s in shards

@@ -19,7 +19,7 @@ MAX_LISTED_NAMES = 5
 
 @dataclass(frozen=True)
 class UnrecordedStacks:
-    """The stacks that have no local record, with each site's response on whether their names are in use."""
+    """The stacks that have no local build record, and whether their project or network names exist at their sites."""
 
     shards: tuple[Shard, ...]
     answers: Mapping[str, SiteClaims | GovcloudError]
@@ -31,12 +31,12 @@ class UnrecordedStacks:
 
     @property
     def deployed(self) -> tuple[Shard, ...]:
-        """The shards that are already deployed at their sites."""
+        """The stacks that have no local record but are already deployed at their sites."""
         return tuple(shard for shard, holder in self.names_in_use if holder.ours)
 
     @property
     def names_in_use(self) -> tuple[tuple[Shard, ExistingObject], ...]:
-        """The shards whose name is in use, each with the object that uses it."""
+        """The stacks whose project or network name is already in use, each with the object that has the name."""
         responses = ((shard, self.answers[shard.site]) for shard in self.shards)
         return tuple(
             (s, a.holders[s.stack]) for s, a in responses if isinstance(a, SiteClaims) and s.stack in a.holders
@@ -81,10 +81,11 @@ def blocked_stacks(
 
 
 def state_missing_error(workspace: Workspace, what: Text) -> StateMissing:
-    """Return a StateMissing error that explains the two ways to obtain the state."""
+    """Return a StateMissing error whose fix is to use the deploying machine's state, or to rebuild the state."""
     recover = f"govcloud state recover {workspace.source}"
     fix = Text(
-        f"set GOVCLOUD_HOME to the state directory of the machine that deployed it, or rebuild the state: {recover}",
+        "set GOVCLOUD_HOME to the state directory of the machine that deployed the cloud, or rebuild the state:"
+        f" {recover}",
         f"请把 GOVCLOUD_HOME 指向建设它的机器上的状态，或依据现网重建状态：{recover}",
     )
     return StateMissing(what, code="state-missing", where=str(workspace.home.folder), fix=fix)

@@ -1,4 +1,4 @@
-"""Loads a cloud for one command: its topology, addresses, shards, state directory and build records."""
+"""Loads a cloud for one command: its topology, addresses, stack definitions, state directory and build records."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class Workspace:
 
     @cached_property
     def generations(self) -> Mapping[str, str]:
-        """The generation id of each site's OpenStack installation, or "" if the site does not have generations."""
+        """Each site's generation id, which changes when its OpenStack is re-created, or "" if the site has none."""
         return read_generations(self.entries(self.cloud.sites))
 
     @cached_property

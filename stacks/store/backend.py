@@ -10,7 +10,7 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
 CONTENTS_PREFIX = "contents/"
-"""The name prefix of file contents. Unlike versions, contents can safely be uploaded again."""
+"""The name prefix of the backend objects that hold file contents. Unlike state versions, they can be re-uploaded."""
 
 
 class StoreSilent(OutsideFailed):

@@ -26,7 +26,10 @@ _PROBE = "probe"
 
 
 class BackendCipher:
-    """Encrypts contents with AES-GCM, each bound to its name. Content ids are keyed hashes that reveal nothing."""
+    """Encrypts the objects in the state backend with AES-GCM, authenticating each object's name with its data.
+
+    File contents are named by a keyed hash, so the names reveal nothing about the contents.
+    """
 
     def __init__(self, key: bytes) -> None:
         self._cipher, self._id_key = AESGCM(key[:_KEY_BYTES]), key[_KEY_BYTES:]
@@ -50,7 +53,7 @@ class BackendCipher:
 def open_backend_cipher(
     backend: StateBackend, state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> BackendCipher:
-    """Return the cipher of a cloud. The first machine that shares the cloud generates its key.
+    """Return the cipher for a cloud's data in the state backend. The first machine to upload generates the key.
 
     Raises InputInvalid if the passphrase is wrong, and GateRefused if there is none.
     """
@@ -72,7 +75,7 @@ def open_backend_cipher(
 
 
 def _require_conditional_writes(backend: StateBackend) -> None:
-    """Raise InputInvalid if the backend lets a name be created twice, because it then cannot provide locking."""
+    """Raise InputInvalid if the backend lets an existing object be created again, which makes locking impossible."""
     if backend.create(_PROBE, b"1") and backend.create(_PROBE, b"2"):
         raise InputInvalid(
             Text(
@@ -82,7 +85,7 @@ def _require_conditional_writes(backend: StateBackend) -> None:
             code="backend-locking-unsupported",
             where=_PROBE,
             fix=Text(
-                "upgrade it to a version that honours If-None-Match, or use a folder or PostgreSQL as the backend",
+                "upgrade the backend to a version that honours If-None-Match, or use a folder or PostgreSQL instead",
                 "它须支持 If-None-Match：请升级，或改用目录或 PostgreSQL 共享",
             ),
         )

@@ -36,7 +36,10 @@ class MergeResult:
 
 
 def consistency_group(path: str) -> tuple[str, ...]:
-    """Return the group of files that must stay consistent with this one, including itself."""
+    """Return the files that must be synced together with `path`, including `path` itself.
+
+    For example, a stack's state snapshot, journal and build record form one group.
+    """
     folder, _, name = path.partition("/")
     if path in _SECRET_FILES:
         return _SECRET_FILES
@@ -61,7 +64,7 @@ def merge_files(base: FileIndex, local: FileIndex, remote: FileIndex) -> MergeRe
 
 
 class SharedFolder:
-    """The shared files of a state directory. A file is read again only if it has changed."""
+    """The files of a state directory that are synced with the backend. A file is read again only if it has changed."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -86,7 +89,7 @@ class SharedFolder:
         return {path: name for path, (stamp, name) in sorted(known.items()) if stamp}
 
     def invalidate_missing(self, stored: Container[str]) -> None:
-        """Drop the cache entries of files whose contents are not in `stored`, so that they are read again."""
+        """Forget the cached ids of files whose contents the backend lacks (not in `stored`), to read them again."""
         self._known = {path: known for path, known in self._known.items() if known[1] in stored}
 
     def _paths(self) -> Iterator[str]:
@@ -133,7 +136,7 @@ class SharedFolder:
             write_atomically(backup_folder / path, (self.root / path).read_bytes())
 
     def apply_changes(self, changes: Mapping[str, bytes | None]) -> None:
-        """Apply remote changes and deletions. A stack's checkpoint is written first and its record last.
+        """Write downloaded changes and deletions to disk: a stack's state snapshot first, its build record last.
 
         If this is interrupted, the stack is then detected as incomplete rather than mistaken for an older version.
         """

@@ -1,4 +1,4 @@
-"""The numbered versions of a cloud's shared state. Only one writer can create the next number; the others fail."""
+"""The numbered versions of a cloud's shared state. If two writers create the same version number, one fails."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class StateHistory:
         return StateVersion(**json.loads(self._cipher.decrypt(name, encrypted))) if encrypted else None
 
     def add(self, version: StateVersion) -> bool:
-        """Add the next version. Return False if another writer has already added that number."""
+        """Store the next version of the shared state. Return False if another writer already stored that number."""
         name = self._name(version.number)
         encrypted = self._cipher.encrypt(name, json.dumps(asdict(version)).encode())
         # If a response is lost, the client library retries and finds our own write.
@@ -71,11 +71,11 @@ class StateHistory:
         return is_ours and max(self.numbers(), default=0) <= version.number
 
     def age(self, version: StateVersion) -> float:
-        """Return the age of a version in seconds, or 0 if it has just been pruned."""
+        """Return the seconds since a state version was written, or 0 if the version has just been deleted."""
         return self._backend.age(self._name(version.number)) or 0.0
 
     def content_id(self, data: bytes) -> str:
-        """Return the id under which this content is stored."""
+        """Return the id (a keyed hash) under which a file's content is stored in the backend."""
         return self._cipher.content_id(data)
 
     def stored_content_ids(self) -> frozenset[str]:
@@ -86,7 +86,7 @@ class StateHistory:
         self._backend.create(self._contents + name, self._cipher.encrypt(name, data))
 
     def download(self, names: Iterable[str]) -> dict[str, bytes]:
-        """Download contents by id. Contents that have been pruned are omitted."""
+        """Download file contents from the backend by id. Contents that have since been deleted are omitted."""
         wanted = sorted(set(names))
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             found = pool.map(lambda name: self._backend.read(self._contents + name), wanted)
@@ -97,7 +97,7 @@ class StateHistory:
             }
 
     def prune(self, numbers: Iterable[int]) -> None:
-        """Delete these versions and the contents that no other version uses."""
+        """Delete these state versions, and the file contents that no remaining version uses."""
         pruned = set(numbers)
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             versions = [version for version in pool.map(self.read, self.numbers()) if version]

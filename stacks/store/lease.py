@@ -1,4 +1,7 @@
-"""The lease that gives one machine exclusive use of a shared cloud, and the upload of its changes while it is held."""
+"""The lease (an expiring lock) that lets one machine at a time change a cloud's shared state.
+
+While a machine holds the lease, its local changes are uploaded to the state backend.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ LEASE_TTL_S = 30.0
 PUSH_INTERVAL_S = 2.0
 """Seconds between checks of the state directory for changes."""
 RETAINED_VERSIONS = 20
-"""The number of versions that the backend retains, one per lease."""
+"""How many versions of the shared state the backend keeps. Each command that takes the lease leaves one."""
 _PRUNE_BATCH = 10
 
 Note = Callable[[Text], None]
@@ -31,14 +34,14 @@ Note = Callable[[Text], None]
 
 @dataclass(frozen=True)
 class RemoteChanges:
-    """Downloaded remote changes by path, with None for a deletion. `conflicts` also changed locally."""
+    """State files downloaded from the backend, by path (None if deleted). `conflicts` also changed locally."""
 
     changes: Mapping[str, bytes | None]
     conflicts: tuple[str, ...]
 
 
 class WorkingCopy:
-    """A cloud's local state directory, together with its remote history and its sync record."""
+    """A cloud's local state directory, with its versions in the state backend and the record of the last sync."""
 
     def __init__(self, history: StateHistory, folder: Path, sync_record: SyncRecord, note: Note) -> None:
         self.history, self.sync_record, self.note = history, sync_record, note
@@ -46,7 +49,7 @@ class WorkingCopy:
         self._stored: set[str] = set()
 
     def fetch_changes(self, latest: StateVersion) -> RemoteChanges:
-        """Fetch what others changed up to the `latest` version."""
+        """Download the state files that other operators changed, up to the `latest` version."""
         self._stored = set(self.history.stored_content_ids())
         base = self._base(latest)
         if latest.number < base.number:
@@ -71,7 +74,7 @@ class WorkingCopy:
         self._folder.apply_changes(changes.changes)
 
     def _base(self, latest: StateVersion) -> StateVersion:
-        """Return the last synced version. An upload that was interrupted counts if it reached the backend."""
+        """Return the state version last synced with the backend, counting an interrupted upload if it arrived."""
         uploading = self.sync_record.next
         if uploading.number > self.sync_record.shared.number and uploading.number <= latest.number:
             remote = latest if latest.number == uploading.number else self.history.read(uploading.number)
@@ -169,7 +172,7 @@ class StateLease:
             self.push()
 
     def _publish(self, files: Mapping[str, str], holder: str) -> None:
-        """Add a version. It is recorded locally first, so that the next command recognizes it after a crash."""
+        """Upload a new state version. It is noted locally first, so the next command recognizes it after a crash."""
         sync_record = self._copy.sync_record
         self._copy.save_sync_record(
             replace(sync_record, next=replace(self._own_lease, number=self._last.number + 1, files=files))
@@ -186,7 +189,10 @@ class StateLease:
             del self._own_versions[:_PRUNE_BATCH]
 
     def _add_version(self, files: Mapping[str, str], holder: str) -> bool:
-        """Add the next version, skipping our own writes whose response was lost. Return False on a conflict."""
+        """Store the next state version, and return False if another machine stored it first.
+
+        Versions that this machine wrote earlier without getting a response are skipped.
+        """
         started_at = time.monotonic()
         new = replace(self._own_lease, number=self._last.number + 1, files=files, holder=holder)
         while not self._copy.history.add(new):
@@ -219,7 +225,7 @@ def _lease_held_error(latest: StateVersion, remaining_s: float) -> GateRefused:
         code="backend-lease-held",
         where=latest.seat.partition("@")[2],
         fix=Text(
-            f"wait for it to finish and try again; if it crashed, its lease expires in {remaining_s:.0f} s",
+            f"wait for that command to finish and try again; if it crashed, its lease expires in {remaining_s:.0f} s",
             f"请等待其结束后重试；若其已中断，{remaining_s:.0f} 秒后即可接手",
         ),
     )

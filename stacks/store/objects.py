@@ -123,7 +123,7 @@ def open_bucket_backend(where: str, url: SplitResult, environ: Mapping[str, str]
     }
     if params.get("checksum", CHECKSUM) != CHECKSUM:
         raise InputInvalid(
-            Text(f"the only supported checksum is {CHECKSUM}", f"校验算法只能是 {CHECKSUM}"),
+            Text(f"the only supported checksum algorithm is {CHECKSUM}", f"校验算法只能是 {CHECKSUM}"),
             code="backend-checksum-unsupported",
             where=where,
         )

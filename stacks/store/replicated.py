@@ -35,7 +35,7 @@ class ReplicatedBackend:
         created = self._query_replicas(create_on_replica, self._quorum)
         if len(created) < self._quorum:
             for index in (index for index, is_ours in created.items() if is_ours):
-                with suppress(StoreSilent):  # the leftover then looks like the last write of a crashed command
+                with suppress(StoreSilent):  # a leftover object looks like the last write of a crashed command
                     self._replicas[index]().delete(name)
             raise backend_unavailable(
                 self._where, f"{len(created)} of {len(self._replicas)} replicas responded, {self._quorum} are needed"
@@ -55,7 +55,10 @@ class ReplicatedBackend:
         return data
 
     def names(self, prefix: str) -> Sequence[str]:
-        """Return the names on any replica. For contents, return only those on all, so the rest are uploaded again."""
+        """Return the object names under `prefix` that exist on any replica.
+
+        File contents are listed only if all replicas have them, so that the others are uploaded again.
+        """
         results = [set(names) for names in self._query_replicas(lambda replica: replica.names(prefix), 1).values()]
         return sorted(set.intersection(*results) if prefix.startswith(CONTENTS_PREFIX) else set.union(*results))
 

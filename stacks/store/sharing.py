@@ -1,4 +1,4 @@
-"""Synchronizes a cloud's state directory with the state backend around a command. Without one, state stays local."""
+"""Syncs a cloud's state directory with the state backend around a command. With no backend, state stays local."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from stacks.store.sync_record import read_sync_record
 PULL_TIMEOUT_S = 3.0
 """How long a read-only command waits for the state backend."""
 PULL_INTERVAL_S, PULL_BACKOFF_S = 4.0, 60.0
-"""How long to wait before polling the backend again: after any attempt, and additionally after a failure."""
+"""Seconds before a read-only command polls the backend again, and the extra seconds to wait after a failure."""
 _NEXT_PULL_AT: dict[Path, float] = {}
 
 PushState = Callable[[], None]

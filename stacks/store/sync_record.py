@@ -23,9 +23,10 @@ def _new_directory_id() -> str:
 
 @dataclass(frozen=True)
 class SyncRecord:
-    """The local sync record of a cloud. `shared` is the last synced version; `next` is the one being uploaded.
+    """This machine's record of its last sync of a cloud's state with the backend.
 
-    `seat` is a random id of this state directory. `machine_id` adds the host name, so a copy on another host differs.
+    `shared` is the last synced version, and `next` the version being uploaded. `seat` is a random id of this state
+    directory. `machine_id` adds the host name, so that a copy of the directory on another host has a different id.
     """
 
     store: str = ""
@@ -59,7 +60,7 @@ def read_sync_record(folder: Path) -> SyncRecord:
             code="sync-record-corrupt",
             where=str(path),
             fix=Text(
-                "move the file away; local files that differ from the backend are then backed up and replaced",
+                "move the record file away; local files that differ from the backend are then backed up and replaced",
                 "请移走该文件：与状态后端不同的本机文件将先备份再替换",
             ),
         ) from error

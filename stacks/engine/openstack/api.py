@@ -1,4 +1,4 @@
-"""API calls of one resource operation, bounded by a shared deadline."""
+"""Sends the OpenStack API calls of one resource operation, such as a create. All these calls share one deadline."""
 
 from __future__ import annotations
 
@@ -37,12 +37,14 @@ class OpenStackApi:
 
     @property
     def project_id(self) -> str:
-        """The project that the token is scoped to."""
+        """The ID of the project that the Keystone token is scoped to."""
         return self._client.get_token(self._deadline).project_id
 
     @property
     def domain_id(self) -> str:
-        """The domain Keystone uses when a request names none: a domain-scoped token's, otherwise the default domain.
+        """The ID of the domain that Keystone uses when a request names none.
+
+        This is the token's domain if the token is domain-scoped, and the default domain otherwise.
 
         The project of a project-scoped token may be in a different domain.
         """
@@ -61,7 +63,7 @@ class OpenStackApi:
         return self._client.get_token(self._deadline).user_id
 
     def clock_ahead(self, service: str) -> float | None:
-        """Return the seconds that the service's clock is ahead of ours, or None before a response with a Date."""
+        """Return how many seconds an OpenStack service's clock is ahead of this machine's, or None if not yet known."""
         return self._client.clocks.get(service)
 
     def has_service(self, service: str) -> bool:
@@ -69,7 +71,7 @@ class OpenStackApi:
         return service in self._client.get_token(self._deadline).endpoints
 
     def with_min_timeout(self, seconds: float) -> OpenStackApi:
-        """Return a copy with at least `seconds` left, for cleaning up after the deadline has passed."""
+        """Return a copy of this client whose deadline is at least `seconds` away, to clean up after a timeout."""
         return OpenStackApi(self._client, max(seconds, self._deadline - time.monotonic()))
 
     def get(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
@@ -87,7 +89,10 @@ class OpenStackApi:
         upload: str = "",
         content_type: str = "",
     ) -> Any:
-        """Return the decoded response body, or {} if it is empty. Upload time does not count against the deadline."""
+        """Send an API request and return the decoded response body, or {} if the body is empty.
+
+        Time spent uploading a file does not count against the deadline.
+        """
         headers = {"Content-Type": content_type} if content_type else {}
         if version:
             headers["OpenStack-API-Version"] = f"{'volume' if service == 'block-storage' else service} {version}"
@@ -110,7 +115,7 @@ class OpenStackApi:
         return explain_quota_error(self.site, request, str(refused), self.project_id, read) if refused.status else None
 
     def get_or_none(self, service: str, path: str, query: Mapping[str, Any] | None = None, version: str = "") -> Any:
-        """Return the decoded response body, or None for a 404."""
+        """Send a GET request and return the decoded response body, or None for a 404."""
         try:
             return self.get(service, path, query, version)
         except ApiRejected as refused:

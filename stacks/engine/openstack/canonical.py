@@ -9,7 +9,7 @@ from typing import Any
 
 
 def normalize_value(value: Any) -> Any:
-    """Return the value without internal `__` keys and empty entries, or None if the value itself is empty."""
+    """Return a property value in comparable form: without internal `__` keys and empty entries, or None if empty."""
     if isinstance(value, Mapping):
         kept = {key: normalize_value(item) for key, item in value.items() if not key.startswith("__")}
         return {key: item for key, item in kept.items() if item is not None} or None
@@ -25,7 +25,7 @@ def normalize_set(value: Any) -> Any:
 
 
 def normalize_address(value: Any) -> Any:
-    """Return an IP address in its shortest form. Other values get the default normalization."""
+    """Return an IP address in its shortest form. Any other value is passed to `normalize_value`."""
     try:
         return str(ipaddress.ip_address(value))
     except ValueError:
@@ -33,7 +33,7 @@ def normalize_address(value: Any) -> Any:
 
 
 def normalize_cidr(value: Any) -> Any:
-    """Return a CIDR with its host bits cleared. Other values get the default normalization."""
+    """Return a CIDR with its host bits cleared. Any other value is passed to `normalize_value`."""
     try:
         return str(ipaddress.ip_network(value, strict=False))
     except (ValueError, TypeError):

@@ -56,7 +56,7 @@ class CallFailure:
         """The requested URL, taken from the exceptions or else from the caller."""
         requests_ = (getattr(error, "request", None) for error in self.errors)
         urls = [getattr(error, "url", None) for error in self.errors] + [getattr(r, "url", None) for r in requests_]
-        # urllib3 reports only the path.
+        # urllib3's exceptions report only the path of the URL.
         url = next((url for url in urls if isinstance(url, str) and "://" in url), self.requested_url)
         return redact_url(url).removesuffix(LOGIN_PATH)
 
@@ -67,7 +67,10 @@ class CallFailure:
 
     @property
     def is_connect_timeout(self) -> bool:
-        """Whether connecting timed out. Compares exact classes: urllib3's error for a refusal is a subclass."""
+        """Whether the TCP connect timed out.
+
+        Exact classes are compared, because urllib3's "connection refused" error is a subclass of its timeout error.
+        """
         return any(type(error) is urllib3.exceptions.ConnectTimeoutError for error in self.errors)
 
     @cached_property
@@ -84,7 +87,7 @@ class CallFailure:
 
     @cached_property
     def placeholders(self) -> dict[str, str]:
-        """Values for the placeholders in the message templates."""
+        """The details of this failure, such as host and reason, to fill into the error message templates."""
         innermost, parts = self.errors[-1], urlsplit(self.url)
         reason = str(getattr(innermost, "verify_message", "") or getattr(innermost, "strerror", "") or innermost)
         lines = [line for line in reason.splitlines() if line] or [type(innermost).__name__]
@@ -100,7 +103,10 @@ class CallFailure:
 
 @dataclass(frozen=True)
 class FailureCause:
-    """A known cause of failure; the first match wins. Its texts may use the keys of `CallFailure.placeholders`."""
+    """A known cause of a failed API call, with the error message and the fix to show for it.
+
+    The first cause that matches a failure is used. The texts may contain the keys of `CallFailure.placeholders`.
+    """
 
     id: str
     matches: Callable[[CallFailure], object]
@@ -169,7 +175,7 @@ CAUSES = (
         lambda failure: failure.verify_code == _NOT_YET,
         OutsideFailed,
         Text("the certificate of {host} is not valid yet", "{host} 的证书尚未生效"),
-        Text("correct this machine's clock, or wait until it is valid", "请校正本机时钟，或等待其生效"),
+        Text("correct this machine's clock, or wait until the certificate is valid", "请校正本机时钟，或等待其生效"),
         code="api-certificate-premature",
     ),
     FailureCause(
@@ -265,7 +271,7 @@ CAUSES = (
         OutsideFailed,
         Text("the account is not authorized for this operation: {message}", "该账户无权执行此操作：{message}"),
         Text(
-            "grant it the role that the site requires (usually `admin`), or use another account in clouds.yaml",
+            "grant the account the role the site requires (usually `admin`), or use another account in clouds.yaml",
             "请授予其该中心要求的角色（通常为 `admin`），或在 clouds.yaml 中改用其他账户",
         ),
         code="api-permission-denied",

@@ -1,4 +1,4 @@
-"""HTTP client for one site and scope, with keep-alive connections, a shared token and bounded retries."""
+"""HTTP client for one site and Keystone scope, with keep-alive connections, a shared token and bounded retries."""
 
 from __future__ import annotations
 
@@ -52,13 +52,13 @@ _LONGEST_PAUSE = 5.0
 _NOT_SENT = (exceptions.NewConnectionError, exceptions.ConnectTimeoutError, exceptions.SSLError, exceptions.ProxyError)
 
 RequestCallback = Callable[[str], None]
-"""Callback that receives the site's name once per request."""
+"""Callback that is called with the site's name for each HTTP request, so that requests can be counted."""
 
 
 class SiteLimiter:
-    """Limits concurrent requests per Keystone endpoint, across all scopes of a site.
+    """Limits the concurrent requests to each site, across all accounts and projects that use the site's Keystone.
 
-    `wait_times` holds the recent wait durations, which the scopes of a site also share.
+    `wait_times` holds how long recent operations took to finish; it is shared in the same way.
     """
 
     def __init__(self, limits: Mapping[str, int]) -> None:
@@ -69,7 +69,10 @@ class SiteLimiter:
     def get_site_semaphore(
         self, identity: KeystoneTokenCache, inputs: Mapping[str, Any]
     ) -> tuple[str, threading.Semaphore]:
-        """Return the site's name and semaphore. An account given by URL uses those of the entry with the same URL."""
+        """Return the site's name and the semaphore that limits concurrent requests to the site.
+
+        An account configured by Keystone URL shares both with the clouds.yaml entry that has the same URL.
+        """
         url = identity.login.auth_url
         with self._lock:
             if self._by_url is None:
@@ -79,7 +82,7 @@ class SiteLimiter:
     def _create_semaphores(self) -> dict[str, tuple[str, threading.Semaphore]]:
         found = {}
         for entry, limit in self._limits.items():
-            # A missing entry is reported when its site is used; it must not affect the other sites.
+            # A missing clouds.yaml entry is reported when its site is used; it must not affect the other sites.
             with suppress(RequestNotSent):
                 found[KeystoneTokenCache({"cloud": entry}).login.auth_url] = (entry, threading.Semaphore(limit))
         return found
@@ -101,7 +104,7 @@ class OpenStackClient:
 
     @property
     def calls(self) -> int:
-        """Requests sent so far, logins included."""
+        """The number of HTTP requests sent so far, including logins."""
         return self._calls
 
     @property
@@ -127,7 +130,7 @@ class OpenStackClient:
         return self.send_with_retries(request, deadline).json()
 
     def send_with_retries(self, request: ApiRequest, deadline: float) -> ApiResponse:
-        """Return the response, after bounded retries where repeating is safe."""
+        """Send a request and return the response. Retries a limited number of times, and only when that is safe."""
         access = self.get_token(deadline)
         renewed = False
         for attempt in range(_BUSY_TRIES):
@@ -206,7 +209,7 @@ class OpenStackClient:
 
     @contextmanager
     def _request_slot(self, deadline: float) -> Iterator[None]:
-        """Hold one of the site's concurrency slots and count the request."""
+        """Wait until the site's concurrency limit allows another request, and count that request."""
         site, semaphore = self._site_and_semaphore
         if not semaphore.acquire(timeout=max(0.0, deadline - time.monotonic())):
             raise RequestNotSent(f"site {site}: timed out waiting to send a request: too many are in progress")
@@ -243,7 +246,8 @@ def _send_http(login: LoginSettings, request: ApiRequest, url: str, token: str, 
 def _max_attempts(request: ApiRequest, answer: ApiResponse) -> int:
     """Return the maximum number of attempts for a request that got this response.
 
-    A write for which Neutron itself returns 503 may be partly done, so only a caller that looks it up may retry it.
+    If Neutron itself answers a write with 503, the write may be partly done. It is not retried here: the caller must
+    first check whether the object exists.
     """
     kind = get_neutron_error_type(answer)
     if kind in EXHAUSTED_ERROR_TYPES or (kind and not request.is_repeatable):

@@ -1,4 +1,4 @@
-"""Compares API timestamps with local time, allowing for clock skew, to decide who created an object."""
+"""Decides whether an object's creation time matches an interrupted create, allowing for clock skew."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from stacks.engine.provider import CreationWindow
 SKEW_MARGIN_S = 60.0
 """Tolerance in seconds for skew between a service's hosts and for later adjustments of its clock."""
 UNKNOWN_SKEW_MARGIN_S = 300.0
-"""Tolerance if no response revealed the service's time. With more skew, its own tokens would fail."""
+"""Clock skew tolerance in seconds if the service's time is unknown. A larger skew would break Keystone tokens."""
 SLOW_RESPONSE_S = 15.0
 """A response that takes more seconds than this is too slow to measure clock skew from its Date header."""
 
@@ -30,7 +30,10 @@ def measure_clock_skew(headers: Mapping[str, str], sent: float, received: float)
 
 
 def is_outside_window(window: CreationWindow, timestamp: str, clock_ahead: float | None) -> bool:
-    """Return whether an API timestamp is certainly outside the window. A missing or invalid one never is."""
+    """Return whether an object's creation timestamp is certainly outside the period of an interrupted create.
+
+    Returns False if the timestamp is missing or invalid.
+    """
     try:
         at = datetime.fromisoformat(timestamp)
     except ValueError:

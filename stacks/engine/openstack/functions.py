@@ -18,7 +18,7 @@ Args = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class LookupFunction:
-    """Definition of a lookup in the collection of a resource type.
+    """The definition of a Pulumi lookup function, such as `getNetwork`, that finds one object of a resource type.
 
     `query_keys` maps arguments to API query parameters; `filters` are applied client-side. `results` lists all outputs,
     and `extra_outputs` supplies those that the resource type lacks. `select` narrows down multiple matches.

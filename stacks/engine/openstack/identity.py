@@ -65,7 +65,10 @@ class KeystoneTokenCache:
     def get_token(
         self, deadline: float, slot: Callable[[], AbstractContextManager[None]], stale: ScopedToken | None
     ) -> ScopedToken:
-        """Return the cached token, or log in while holding `slot` if there is none or it is the `stale` one."""
+        """Return the cached Keystone token. Log in first if there is none, or if it is the rejected token `stale`.
+
+        The login runs inside `slot`, which enforces the site's limit on concurrent requests.
+        """
         found, requested_at = self._access, time.monotonic()
         if found is not None and found is not stale:
             return found

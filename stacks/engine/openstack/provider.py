@@ -28,7 +28,7 @@ class OpenStackProvider:
 
     @property
     def calls(self) -> int:
-        """Requests sent so far, logins included."""
+        """The number of HTTP requests sent so far, including logins."""
         return self._client.calls
 
     def check(self, type_: str, inputs: Mapping[str, Any], old: Mapping[str, Any] | None, urn: str) -> Properties:
@@ -82,7 +82,7 @@ class OpenStackProvider:
 
 
 class OpenStackProviderFactory:
-    """A ProviderFactory whose providers share the per-site concurrency limits."""
+    """Creates OpenStack providers that share one limit on concurrent requests per site."""
 
     def __init__(self, limits: Mapping[str, int], counted: RequestCallback) -> None:
         self._gates, self._counted = SiteLimiter(limits), counted

@@ -41,7 +41,7 @@ class ExceededQuota:
 
 @dataclass(frozen=True)
 class UsageEndpoint:
-    """A service's quota usage endpoint: the path template, the response's top-level key and the key of the usage."""
+    """Where an OpenStack service reports quota usage: the URL path template, and the JSON keys to read."""
 
     path: str
     key: str

@@ -42,7 +42,7 @@ def read(spec: ResourceTypeSpec, api: OpenStackApi, id_: str, inputs: Inputs) ->
 def update(
     spec: ResourceTypeSpec, api: OpenStackApi, id_: str, old: Inputs, new: Inputs, changed: Sequence[str]
 ) -> Properties:
-    """Change in place; return outputs."""
+    """Update an OpenStack object in place and return its new outputs."""
     names = frozenset(changed)
     change = ObjectUpdate(id_, old, new, names, build_request_body(spec, new, names))
     raw = spec.hooks.update(api, change) if spec.hooks.update else send_update(spec, api, change)
@@ -80,7 +80,10 @@ def _explain_in_use(spec: ResourceTypeSpec, api: OpenStackApi, id_: str) -> Outs
         "`govcloud deploy PATH --refresh` removes unused ports; for ports in use, delete their servers first",
         "`govcloud deploy PATH --refresh` 会删除闲置端口；其余端口请先删除其服务器",
     )
-    what = Text(f"it still has ports: {named}", f"其中仍有端口：{named}")
+    what = Text(
+        f"the network or subnet cannot be deleted because it still has ports: {named}",
+        f"无法删除该网络或子网，其中仍有端口：{named}",
+    )
     return OutsideFailed(what, code="network-has-ports", where=api.site, fix=fix) if named else None
 
 
@@ -91,7 +94,10 @@ def find(
     known: frozenset[str],
     window: CreationWindow | None = None,
 ) -> list[CloudObject]:
-    """Return the objects that match `inputs`, except IDs in `known`. Marks those created outside `window`."""
+    """Return the objects that an interrupted create with these `inputs` may have made, except IDs in `known`.
+
+    Objects created outside the time `window` are marked as created by someone else.
+    """
     hooks = spec.hooks
     seen = hooks.find(api, inputs) if hooks.find else _search(spec, api, inputs)
     mine = [raw for raw in seen if hooks.identify(raw) not in known]
@@ -101,7 +107,10 @@ def find(
 def find_existing(
     spec: ResourceTypeSpec, api: OpenStackApi, inputs: Inputs, known: frozenset[str]
 ) -> list[CloudObject]:
-    """Return the existing objects for `inputs`, except IDs in `known`. Empty if the natural key is unknown."""
+    """Return the existing objects that match `inputs`, except IDs in `known`.
+
+    Returns nothing if an input that identifies the object (its natural key, such as the name) is not known yet.
+    """
     hooks = spec.hooks
     if any(has_unknown(inputs.get(name)) for name in spec.natural_key):
         return []
@@ -150,7 +159,7 @@ def build_request_body(spec: ResourceTypeSpec, inputs: Inputs, names: Iterable[s
 
 
 def send_update(spec: ResourceTypeSpec, api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
-    """Send the changed properties, or only read the object if the request body is empty."""
+    """Send the changed properties to the API and return the object. If there is nothing to send, only read it."""
     path = object_path(spec, change.id)
     if not change.body:
         return dict(api.get(spec.service, path, version=spec.version)[spec.key])
@@ -179,7 +188,7 @@ def _get(spec: ResourceTypeSpec, api: OpenStackApi, id_: str, inputs: Inputs) ->
 
 
 def _search(spec: ResourceTypeSpec, api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
-    """Return the objects that match the natural key exactly, including its unset values."""
+    """Return the objects whose identifying properties (natural key) equal `inputs`, including unset ones."""
     wanted = {
         name: inputs.get(name) or (spec.token_defaults[name](api) if name in spec.token_defaults else None)
         for name in spec.natural_key

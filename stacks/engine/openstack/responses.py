@@ -13,7 +13,7 @@ from stacks.engine.openstack.causes import HttpStatusError, explain_failure
 from stacks.engine.provider import ApiRejected, ResponseLost
 
 BUSY_STATUSES = frozenset({429, 503})
-"""Statuses meaning that the API did not process the request, so any method may be retried unless it says otherwise."""
+"""HTTP statuses of an overloaded API. The request was normally not processed, so even a write may be retried."""
 EXHAUSTED_ERROR_TYPES = frozenset({"NoNetworkAvailable", "NoNetworkFoundInMaximumAllowedAttempts"})
 """Neutron error types with status 503 that retrying cannot fix."""
 

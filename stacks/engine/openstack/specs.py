@@ -14,7 +14,7 @@ from stacks.engine.openstack.canonical import normalize_value
 ApiObject = dict[str, Any]
 """An object as returned by its API."""
 Inputs = Mapping[str, Any]
-"""Checked inputs of a resource, camelCase."""
+"""The validated input properties of a resource, with camelCase keys as in Pulumi."""
 Outputs = dict[str, Any]
 
 TIMEOUTS_META_KEY = "e2bfb730-ecaa-11e6-8f88-34363bc7c4c0"
@@ -78,7 +78,10 @@ def _rename_keys(value: Any, names: Mapping[str, str]) -> Any:
 
 
 def make_managed_keys_reader(key: str) -> Callable[[ApiObject, Inputs], Any]:
-    """Return a reader for a map property that keeps only the keys the program sets, or all if it sets none."""
+    """Return a function that reads a map property, such as metadata, from an API object.
+
+    The function keeps only the keys that the Pulumi program sets. If the program sets none, it keeps all keys.
+    """
 
     def read(raw: ApiObject, inputs: Inputs) -> Any:
         there, wanted = raw.get(key) or {}, inputs.get(key)
@@ -129,7 +132,10 @@ def created_at(raw: ApiObject, _inputs: Inputs) -> str:
 
 
 def no_creation_time(_raw: ApiObject, _inputs: Inputs) -> str:
-    """Return "" for types whose API reports no creation time; recovery then relies on the natural key alone."""
+    """Return "" as the creation time, for types whose API reports none.
+
+    Crash recovery then matches such objects only by their identifying properties, such as the name.
+    """
     return ""
 
 
@@ -169,12 +175,12 @@ class ResourceTypeSpec:
 
     @cached_property
     def plural(self) -> str:
-        """The key of list responses: the last segment of the collection path, in snake case."""
+        """The JSON key under which the API lists objects of this type, such as `security_groups`."""
         return self.path.rsplit("/", 1)[-1].replace("-", "_")
 
     @cached_property
     def meta(self) -> str:
-        """The timeouts in the bridged provider's state format, or "" if the type has none."""
+        """The type's timeouts as the upstream pulumi-openstack provider stores them in the state, or "" if none."""
         if not self.timeout_minutes:
             return ""
         timeouts = ",".join(

@@ -1,17 +1,17 @@
-"""Remembers how long recent waits took at each site, to avoid polling long before an object can be ready."""
+"""Remembers how long objects recently took to become ready at each site, to avoid polling them too early."""
 
 from __future__ import annotations
 
 import threading
 
 FIRST_POLL_FRACTION = 0.7
-"""Fraction of the previous wait to sleep before the first poll. Below 1, so a faster operation loses little time."""
+"""The first poll is delayed by this fraction of the previous wait. Below 1, so that a faster run loses little time."""
 MAX_FIRST_POLL_S = 6.0
-"""Upper limit in seconds for that sleep, so that one slow operation does not delay later ones."""
+"""The longest delay in seconds before the first poll, so that one slow operation does not delay later ones."""
 
 
 class WaitTimes:
-    """Durations of the last wait of each kind at each site, in seconds. Thread-safe."""
+    """How many seconds each kind of operation last took to finish at each site. Thread-safe."""
 
     def __init__(self) -> None:
         self._lock, self._last = threading.Lock(), dict[tuple[str, str], float]()

@@ -79,7 +79,10 @@ def _delete_keypair(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
 
 
 def _keypair_outputs(raw: ApiObject, _inputs: Inputs) -> Outputs:
-    """Include the private key only if present: the API returns it only once, so a read must not clear it."""
+    """Return a key pair's extra outputs. The private key is included only if Nova returned it.
+
+    Nova returns the private key only at creation, so a later read must not clear the stored key.
+    """
     shown = {"fingerprint": raw["fingerprint"]}
     return {**shown, "privateKey": raw["private_key"]} if raw.get("private_key") else shown
 
@@ -123,7 +126,7 @@ def _attach(api: OpenStackApi, inputs: Inputs) -> ApiObject:
     body |= {name: inputs[name] for name in ("device", "tag") if inputs.get(name)}
     version = _MULTIATTACH_VERSION if inputs.get("multiattach") else _ATTACH_TAG_VERSION if "tag" in body else ""
     path = f"/servers/{inputs['instanceId']}/os-volume_attachments"
-    # Nova rejects this while the server has another task in progress, such as another attachment.
+    # Nova rejects the attachment while the server has another task in progress, such as another attachment.
     made = api.retry_on_status(
         lambda: api.send("POST", "compute", path, {"volumeAttachment": body}, version=version), CONFLICT_SECONDS
     )
@@ -141,7 +144,7 @@ def _read_attachment(api: OpenStackApi, id_: str, _inputs: Inputs) -> ApiObject 
 
 
 def _detach(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
-    """Detach, and wait until the volume can be attached elsewhere or deleted."""
+    """Detach a volume from its server, and wait until the volume can be attached elsewhere or deleted."""
     api.retry_on_status(lambda: api.delete("compute", _attachment_path(id_)), CONFLICT_SECONDS)
     api.poll(lambda: True if _read_attachment(api, id_, inputs) is None else None, f"detachment of {id_}")
     try:

@@ -76,7 +76,10 @@ def _membership_path(membership: Inputs) -> str:
 
 
 def _make_association_hooks(names: tuple[str, ...], path: Callable[[Inputs], str]) -> TypeHooks:
-    """Return the hooks for an association between objects. It has no body, and its ID joins the objects' IDs."""
+    """Return the API hooks for a link between Keystone objects, such as a role assignment or a group membership.
+
+    Such a link has no request body. Its ID is made by joining the IDs of the linked objects.
+    """
 
     def named(id_: str) -> ApiObject:
         return dict(zip(names, id_.split("/"), strict=True))
@@ -106,7 +109,10 @@ def _make_association_spec(
     path: Callable[[Inputs], str],
     exclusive: tuple[tuple[str, str], ...] = (),
 ) -> ResourceTypeSpec:
-    """Return the type spec for an association between the objects whose IDs are in the inputs `names`."""
+    """Return the type spec for a link between Keystone objects, such as a role assignment.
+
+    `names` are the inputs that hold the IDs of the linked objects.
+    """
     return ResourceTypeSpec(
         type_,
         "identity",

@@ -125,7 +125,7 @@ IMAGE = ResourceTypeSpec(
         PropertySpec("diskFormat", force_new=True),
         PropertySpec("imageId", api="id", force_new=True, computed=True),
         PropertySpec("localFilePath", api="", force_new=True, echo=True),
-        # The bridged provider stores this default in every state and would report a change if it were missing.
+        # The upstream pulumi-openstack provider always stores this default, and reports a change if it is missing.
         PropertySpec("imageCachePath", api="", echo=True, default=_CACHE, normalize=lambda _: None),
         PropertySpec("minDiskGb", int, api="min_disk"),
         PropertySpec("minRamMb", int, api="min_ram"),

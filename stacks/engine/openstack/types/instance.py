@@ -1,4 +1,4 @@
-"""Nova: servers."""
+"""The Nova server (instance) resource type: its properties and API calls."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def _read_managed_tags(raw: ApiObject, inputs: Inputs) -> Any:
 
 
 def _read_user_data_hash(_raw: ApiObject, inputs: Inputs) -> str:
-    """Return the hash of the user data, which is how the bridged provider stores it in the state."""
+    """Return the hash of a server's user data, which the upstream pulumi-openstack provider stores in the state."""
     return _hash(inputs.get("userData") or "")
 
 
@@ -120,7 +120,7 @@ def _read_power_state(raw: ApiObject, _inputs: Inputs) -> str:
 
 
 def _normalize_zone(value: Any) -> Any:
-    """Return the zone of `zone:host`. The API does not return the requested host."""
+    """Return only the availability zone of a `zone:host` value, because Nova does not report the requested host."""
     return normalize_value(value.split(":")[0] if isinstance(value, str) else value)
 
 

@@ -68,7 +68,10 @@ def _read_segments(raw: ApiObject, _inputs: Inputs) -> list[ApiObject]:
 
 
 def _network_body(_api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
-    """Add the segments to the body. A single one is set inline, as not every driver has the multi-segment extension."""
+    """Add a network's provider segments to its create request.
+
+    A single segment is sent as top-level fields, because not every Neutron driver has the multi-segment extension.
+    """
     segments = [
         {api: segment[name] for name, api in _SEGMENT.items() if segment.get(name) not in {None, ""}}
         for segment in inputs.get("segments") or []

@@ -99,7 +99,7 @@ def _list_nics(server: ApiObject) -> list[ApiObject]:
 
 
 def access_addresses(server: ApiObject, nics: list[ApiObject]) -> Outputs:
-    """Return the server's access IPs, from the NIC on the access network or else from the first NIC."""
+    """Return the server's access IPs: those of the NIC marked as the access network, or else of the first NIC."""
     preferred = sorted(nics, key=lambda nic: not nic["accessNetwork"])
     return {
         output: next((nic[key] for nic in preferred if nic[key]), server.get(own) or "")

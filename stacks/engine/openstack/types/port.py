@@ -97,7 +97,7 @@ def _read_security_groups(raw: ApiObject, inputs: Inputs) -> Any:
 
 
 def _read_fixed_ips(raw: ApiObject, inputs: Inputs) -> Any:
-    """Return the fixed IPs as the program declares them if they match, otherwise the actual ones in full."""
+    """Return a port's fixed IPs: in the program's notation if they match the declaration, else as Neutron has them."""
     wanted = inputs.get("fixedIps")
     shown = [{name: ip.get(api) for name, api in FIXED_ADDRESS.items()} for ip in raw.get("fixed_ips") or []]
     if wanted is None or len(shown) != len(wanted):
@@ -143,7 +143,7 @@ def _pool_id(api: OpenStackApi, pool: str) -> str:
 
 
 def _floating_body(api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
-    """Add the pool's network ID to the request body. If several subnets are given, the first is used."""
+    """Add the external network's ID to a floating IP create request. Of several subnets, the first is used."""
     subnet = {"subnet_id": inputs["subnetIds"][0]} if inputs.get("subnetIds") else {}
     return body | subnet | {"floating_network_id": _pool_id(api, inputs["pool"])}
 

@@ -115,7 +115,7 @@ def _find_interface(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
 
 
 def _interface_created_at(raw: ApiObject, inputs: Inputs) -> str:
-    """Return the interface's creation time, or "" if it uses an existing port, whose timestamp is older."""
+    """Return when a router interface was created, or "" if it uses an existing port, whose timestamp is older."""
     return "" if inputs.get("portId") else created_at(raw, inputs)
 
 

@@ -89,7 +89,7 @@ def _default_networks(inputs: Inputs) -> str:
 
 
 def _choose_microversion(inputs: Inputs) -> str:
-    """Return the lowest microversion that supports all the inputs."""
+    """Return the lowest Nova API microversion that supports all inputs of the server."""
     if any(device.get("volumeType") for device in inputs.get("blockDevices") or []):
         return _VOLUME_TYPE_VERSION
     if inputs.get("tags"):

@@ -22,7 +22,7 @@ _RUNNING = ("ACTIVE", "SHUTOFF")
 
 
 def update_server(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
-    """Apply the changes in a fixed order and return the server."""
+    """Apply each changed property to an existing Nova server, in a fixed order, and return the updated server."""
     for names, step in _STEPS.items():
         if change.changed & set(names):
             step(api, change)
