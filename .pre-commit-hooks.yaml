@@ -7,7 +7,7 @@
   pass_filenames: false
 - id: govcloud-assess
   name: govcloud assess
-  description: Say which failures a topology, named in args, survives no more after this commit.
+  description: Report the failures that the topology named in args no longer survives after this commit.
   entry: govcloud assess --base HEAD
   language: python
   files: \.(ya?ml|YA?ML)$

@@ -125,7 +125,7 @@ class ClusterObserver:
         }
         if self._without_quorum:
             target = partial(read_from_all_members, self._client, self._without_quorum, self.seconds, self._members)
-            calls["records"] = partial(target, alone=True)
+            calls["records"] = partial(target, serializable=True)
         if self.fencer:
             calls["fences"] = self.fencer.read_fences
         return call_parallel(calls, self.seconds + TIMEOUT_MARGIN_S)
