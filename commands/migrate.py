@@ -9,12 +9,12 @@ from commands.plays import create_play_terminal
 from govcloud.console import Console, Table
 from govcloud.errors import WrongUsage
 from govcloud.text import Text
-from operations.deploy import Maintenance
 
 COLUMNS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两端一致）"))
 
 
 def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, cancel: bool, yes: bool) -> None:
+    from operations.deploy import Maintenance
     from operations.maintenance import migrate as steps
 
     if cut_over and cancel:

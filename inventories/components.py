@@ -117,7 +117,7 @@ class _Variable(Generic[T]):
         self._name, self._convert, self._optional = name, convert, optional
 
     def __get__(self, view: ComponentView, owner: type | None = None) -> T:
-        variables = view._variables  # noqa: SLF001
+        variables = view._variables  # noqa: SLF001 - this descriptor is part of the view
         return self._convert(variables.get(self._name) if self._optional else variables[self._name])
 
 

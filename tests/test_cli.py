@@ -145,7 +145,7 @@ def test_help_in_a_chinese_locale_is_chinese() -> None:
     shown = subprocess.run(
         [EXECUTABLE, "deploy", "--help"], env=environ, capture_output=True, text=True, timeout=30, check=True
     )
-    assert "建设整个云" in shown.stdout
+    assert "部署整个云" in shown.stdout
 
 
 @pytest.mark.parametrize(

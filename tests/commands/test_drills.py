@@ -201,7 +201,9 @@ def test_drill_heal_without_faults_succeeds(topology: Path) -> None:
 def test_etcd_without_quorum_leaves_run_state_unknown(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A run of another controller may exist, so it is reported as neither finished nor healed."""
     unavailable = EtcdUnavailable("quorum", ("run-7",))
-    opened = SimpleNamespace(home=get_state_directory(NAME, {"GOVCLOUD_HOME": str(topology.parent / "home")}))
+    opened = SimpleNamespace(
+        state_directory=get_state_directory(NAME, {"GOVCLOUD_HOME": str(topology.parent / "home")})
+    )
     monkeypatch.setattr("dr_drills.drills.drill.fetch_open_runs", lambda *_: unavailable)
     monkeypatch.setattr("dr_drills.drills.drill.get_journal_replicas", lambda _: NO_REPLICATION)
     monkeypatch.setattr("dr_drills.drills.drill.connect_to_cloud", lambda *_: opened)

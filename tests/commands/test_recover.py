@@ -46,7 +46,7 @@ class FakeInspector:
         self.orders: list[Failure] = []
         self.checks: tuple[CheckResult, ...] = ()
         self.served: Tristate | None = None
-        self.opened = SimpleNamespace(home=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
+        self.opened = SimpleNamespace(state_directory=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
         self.hosts = self.nova = self
         monkeypatch.setattr(observe, "CloudInspector", lambda *_: self)
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))

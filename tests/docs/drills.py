@@ -140,7 +140,7 @@ def render_sections(page: Path) -> str:
 
 
 def _describe_problem(rule: DiagnosisRule, page: Path) -> str:
-    return _capitalize(_translate(rule.problem, page).format(leader="A", forced="A", dr="DR", dark="B"))
+    return _capitalize(_translate(rule.problem, page).format(leader="A", forced="A", dr="DR", sites="B"))
 
 
 def _translate(text: Text, page: Path) -> str:

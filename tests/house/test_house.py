@@ -39,7 +39,7 @@ def test_rule_given_its_sample_catches_it(rule: Rule) -> None:
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.id)
 def test_rule_given_plain_code_stays_quiet(rule: Rule) -> None:
     """The rule finds nothing in a small module that breaks no rule."""
-    plain = Source("topology/model.py", '"""One fact."""\n\nfrom failures import Text\n\nNAME = Text("a", "b")\n')
+    plain = Source("topology/model.py", '"""One fact."""\n\nfrom govcloud.text import Text\n\nNAME = Text("a", "b")\n')
 
     assert not list(rule.breaches(plain))
 

@@ -34,7 +34,7 @@ def connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     (tmp_path / "city.yaml").write_text(city.QUANZHOU.read_text(encoding="utf-8"), encoding="utf-8")
     (tmp_path / "city.approvers").write_text("".join(lines), encoding="utf-8")
     home = get_state_directory("quanzhou", {"GOVCLOUD_HOME": str(tmp_path / "home")})
-    return SimpleNamespace(path=tmp_path / "city.yaml", cloud=city.cloud(), home=home)
+    return SimpleNamespace(path=tmp_path / "city.yaml", cloud=city.cloud(), state_directory=home)
 
 
 def attest(connection: Any, who: str = "chen.jing", site: str = "donghai") -> Path:

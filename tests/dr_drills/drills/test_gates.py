@@ -53,7 +53,7 @@ class FakeConnection:
     path: Path
     cloud: Cloud
     digest: str
-    home: StateDirectory
+    state_directory: StateDirectory
     lab: LabAccess | None = None
 
 
@@ -98,7 +98,7 @@ def write_approval(connection: FakeConnection, plan: str, who: str = "chen.jing"
 
 def begin_run(connection: FakeConnection, resolved: ResolvedScenario = CITY_LOST, **approval: Any) -> RecordedRun:
     """Return a run that was interrupted after its start, and after its approval if one is given."""
-    drill, folder = plan_drill(connection, resolved), get_drills_directory(connection.home)
+    drill, folder = plan_drill(connection, resolved), get_drills_directory(connection.state_directory)
     steps = [one.document() for one in drill.steps]
     facts = {
         "script": resolved.document(),
@@ -219,15 +219,17 @@ def test_break_glass_counts_distinct_signers_and_refuses_operator(
         return approve_plan(connection.path, "d" * 64, who, keys(lines[who]), to, lambda _: None)[0]
 
     honest = [write_approval(connection, "d" * 64), signed("li.na")]
-    authorize_break_glass(city, get_drills_directory(connection.home), "run-1", honest)
+    authorize_break_glass(city, get_drills_directory(connection.state_directory), "run-1", honest)
     assert [one.who for one in broken.signed] == ["chen.jing", "li.na"]
     assert [one["who"] for one in broken.facts["signatures"]] == ["chen.jing", "li.na"]
     authorize_break_glass(
-        city, get_drills_directory(connection.home), "run-1", [signed("li.na"), signed("li.na@office")]
+        city, get_drills_directory(connection.state_directory), "run-1", [signed("li.na"), signed("li.na@office")]
     )
     assert [one.who for one in broken.signed] == ["li.na"]
     with raises_code(GateRefused, "approval-rejected", "signer") as refused:
-        authorize_break_glass(city, get_drills_directory(connection.home), "run-1", [*honest, signed("lin.wei")])
+        authorize_break_glass(
+            city, get_drills_directory(connection.state_directory), "run-1", [*honest, signed("lin.wei")]
+        )
     assert refused.value.where == "lin.wei"
 
 

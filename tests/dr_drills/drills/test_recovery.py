@@ -18,7 +18,7 @@ def test_slow_primary_is_not_considered_lost():
     well = SimulatedCloud().observe(OPERATOR)
     slow = well.with_nodes({well.holder: NodeRole.UNKNOWN})
     worlds = iter({"db": state} for state in (slow, slow, well, well))
-    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), borders=None)
+    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), fencer=None)
 
     assert diagnose_service(slow).situation == "nobody-leads"
     assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).is_healthy
@@ -36,6 +36,6 @@ def test_unreachable_host_does_not_indicate_fence(hosts, situation):
     """A fence that only some hosts report still counts."""
     state = SimulatedCloud().observe(OPERATOR).with_site("a", fenced=Tristate.UNKNOWN)
     borders = SimpleNamespace(read_fences=lambda: {"a": hosts})
-    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": state}), borders=borders)
+    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": state}), fencer=borders)
 
     assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).situation == situation

@@ -24,7 +24,7 @@ WHY = Text("it failed", "失败")
 def patch_standbys(after, error=None, *, interrupt=False):
     """Patch two standbys, and return the rollout and the commands sent to the hosts."""
     coordinator, verbs, stop = ScriptedCoordinator(build_restart_state(well()), build_restart_state(after)), [], Event()
-    coordinator.cloud.inventory = SimpleNamespace(register=quanzhou())
+    coordinator.cloud.inventory = SimpleNamespace(registry=quanzhou())
 
     def run(host, argv, _):
         verbs.append((host, argv[1]))

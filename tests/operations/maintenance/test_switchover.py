@@ -45,7 +45,9 @@ def build_cloud(**variables):
     hosts = {name: {**host_vars, **variables} for name, host_vars in city.variables().items()}
     configured = SimpleNamespace(read=lambda: dict.fromkeys((*hosts, REMOVED)))
     fleet = Fleet.from_variables(hosts)
-    return SimpleNamespace(keys=KEYS, fleet=fleet, variables=hosts, configured=configured, opened=None, note=Mock())
+    return SimpleNamespace(
+        credentials=KEYS, fleet=fleet, variables=hosts, configured=configured, inventory=None, note=Mock()
+    )
 
 
 @pytest.fixture(autouse=True)

@@ -41,7 +41,7 @@ class FakeService:
         register = clouds.hosts()
         self.cloud, self.path, self.done, self.requests = register.cloud, folder / "city.yaml", [], []
         self.home = get_state_directory(self.cloud.name, {"GOVCLOUD_HOME": str(folder)})
-        self.inventory = SimpleNamespace(register=register, inventory=derive_inventory(register))
+        self.inventory = SimpleNamespace(registry=register, inventory=derive_inventory(register))
         self.fleet = Fleet.from_variables(self.inventory.inventory.variables)
         self.stanzas = {"files-far-1": ["citizen-db"], "files-east-1": ["citizen-db"]}
         self.answers = {

@@ -26,7 +26,7 @@ def service(tmp_path, monkeypatch):
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     (tmp_path / "office").mkdir()
     duties = {"supervise": {"office": {"evidence": f"file://{tmp_path}/office"}}}
-    hosts = SimpleNamespace(register=clouds.hosts(clouds.topology() | {"duties": duties}))
+    hosts = SimpleNamespace(registry=clouds.hosts(clouds.topology() | {"duties": duties}))
     cloud = hosts.register.cloud
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
     return SimpleNamespace(

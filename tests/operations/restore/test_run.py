@@ -25,7 +25,7 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print)
     service.find_primary, service.build_tool_command = lambda: "primary", lambda *args: args
     service.run_tool = lambda host, *_, **__: survey(checksum=host)
-    service.inventory = SimpleNamespace(register=clouds.hosts())
+    service.inventory = SimpleNamespace(registry=clouds.hosts())
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
     monkeypatch.setattr(run, "_flush_wal", lambda *_: None)
