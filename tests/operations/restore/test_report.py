@@ -27,7 +27,7 @@ def service(tmp_path, monkeypatch):
     (tmp_path / "office").mkdir()
     duties = {"supervise": {"office": {"evidence": f"file://{tmp_path}/office"}}}
     hosts = SimpleNamespace(registry=clouds.hosts(clouds.topology() | {"duties": duties}))
-    cloud = hosts.register.cloud
+    cloud = hosts.registry.cloud
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
     return SimpleNamespace(
         name="db", path=tmp_path, cloud=cloud, inventory=hosts, digest="0" * 64, home=home, note=print

@@ -133,12 +133,12 @@ def test_audit_with_the_head_only_elsewhere_compares_all(tmp_path: Path) -> None
 
 
 @pytest.mark.slow
-def test_audit_of_a_report_by_another_version_is_unknown(tmp_path: Path) -> None:
-    """Other code may say the same in other words: no accusation, but no proof either."""
+def test_report_of_another_version_with_other_facts_is_unknown(tmp_path: Path) -> None:
+    """A rule may have been corrected since, so the difference is neither a failure nor a pass."""
     folder = good_run(tmp_path / "run")
     document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
     (folder / REPORT_JSON).write_text(json.dumps({**document, "made_by": "0" * 64}), encoding="utf-8")
-    assert verify_run(folder, kept(folder)) == ()  # the very same words are proof enough
+    assert verify_run(folder, kept(folder)) == ()
 
     (folder / REPORT_JSON).write_text(json.dumps({**document, "made_by": "0" * 64, "reasons": []}), encoding="utf-8")
     assert [(finding.rule, finding.verdict) for finding in verify_run(folder, kept(folder))] == [("V11", "unknown")]
