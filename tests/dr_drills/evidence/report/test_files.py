@@ -1,4 +1,4 @@
-"""What lies beside a journal is checked against it."""
+"""A run's report files are verified against its journal."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ def replaced(name: str, old: str, new: str) -> Callable[[Path], None]:
 
 
 def kept(folder: Path) -> Path:
-    """Return a copy of a run's head as somebody else keeps it."""
+    """Return a copy of a run's head as another site would store it."""
     return Path(shutil.copy(folder / HEAD, folder.with_name("kept.json")))
 
 
 @pytest.mark.slow
 def test_audit_of_an_untouched_run_finds_nothing(tmp_path: Path) -> None:
-    """Journal, attempts, document and page agree; the document passes and says who keeps its head."""
+    """The journal, attempt log and both reports agree, and the report names the site that stores its head."""
     folder = good_run(tmp_path / "run")
     head = kept(folder)
     document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
@@ -68,7 +68,7 @@ def test_audit_of_an_untouched_run_finds_nothing(tmp_path: Path) -> None:
     ],
 )
 def test_audit_of_a_changed_file_names_it(change: Callable[[Path], None], rule: str, tmp_path: Path) -> None:
-    """Whatever of the folder was changed is told by its own rule."""
+    """Each changed file is reported under its own rule."""
     folder = good_run(tmp_path / "run")
     head = kept(folder)
     change(folder)
@@ -81,7 +81,7 @@ def test_audit_of_a_changed_file_names_it(change: Callable[[Path], None], rule: 
 
 @pytest.mark.slow
 def test_audit_of_a_shortened_run_with_its_head_is_found_elsewhere(tmp_path: Path) -> None:
-    """Who drops the end and writes the head beside it anew is betrayed by the head that another site keeps."""
+    """A truncated journal with a rewritten local head does not match the head stored at another site."""
     folder = good_run(tmp_path / "run")
     head = kept(folder)
     lines = (folder / JOURNAL).read_bytes().splitlines(keepends=True)[:-1]
@@ -93,8 +93,8 @@ def test_audit_of_a_shortened_run_with_its_head_is_found_elsewhere(tmp_path: Pat
 
 
 @pytest.mark.slow
-def test_audit_of_a_run_written_anew_is_found_elsewhere(tmp_path: Path) -> None:
-    """A forged run, whole in itself, does not have the digest that another site keeps."""
+def test_audit_of_a_rewritten_run_is_found_elsewhere(tmp_path: Path) -> None:
+    """A forged but consistent journal does not match the digest stored at another site."""
     folder = good_run(tmp_path / "run")
     head = folder.joinpath(HEAD).rename(tmp_path / "kept.json")
     forged = [build_next_event(None, "2026-11-22T02:00:00.000Z", 1.0, EventKind.RUN_BEGAN, "", {"run": "x"})]
@@ -107,8 +107,8 @@ def test_audit_of_a_run_written_anew_is_found_elsewhere(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_forged_report_that_nobody_else_vouches_for_is_unknown(tmp_path: Path) -> None:
-    """A failed run whose whole folder was written anew as a pass is no proof, and a lie beside a head kept elsewhere."""
+def test_forged_report_without_an_external_head_is_unknown(tmp_path: Path) -> None:
+    """A failed run that was rewritten as a pass is unknown without an external head, and fails with one."""
     folder = good_run(tmp_path / "run", ledger={**measured()["ledger"], "lost": 1234})
     head = kept(folder)
     assert json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))["verdict"] == "fail"
@@ -124,7 +124,7 @@ def test_forged_report_that_nobody_else_vouches_for_is_unknown(tmp_path: Path) -
 
 @pytest.mark.slow
 def test_audit_with_the_head_only_elsewhere_compares_all(tmp_path: Path) -> None:
-    """The copy stands in for the head that is gone; with neither, the end is unknown."""
+    """An external head replaces a missing local one. With neither, completeness is unknown."""
     folder = good_run(tmp_path / "run")
     head = folder.joinpath(HEAD).rename(tmp_path / "kept.json")
 
@@ -145,7 +145,7 @@ def test_report_of_another_version_with_other_facts_is_unknown(tmp_path: Path) -
 
 
 def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
-    """What the journal itself writes, by its own clocks, is what the audit accepts."""
+    """A journal written by the real Journal class with real clocks verifies."""
     elsewhere = ReplicationTargets(copies=(FolderDestination(tmp_path / "anxi"),))
     with Journal.begin(tmp_path / "run", "run", {**FACTS, "run": "run"}, targets=elsewhere) as journal:
         for event in site_lost()[1:]:
@@ -159,16 +159,16 @@ def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_audit_of_nothing_is_invalid(tmp_path: Path) -> None:
-    """A folder without a journal and a head that is not there are told, not passed."""
-    with pytest.raises(InputInvalid, match="no run"):
+    """A missing journal and a missing head file are errors."""
+    with pytest.raises(InputInvalid, check=lambda error: error.code == "journal-missing"):
         verify_run(tmp_path)
-    with pytest.raises(InputInvalid, match="no such file"):
+    with pytest.raises(InputInvalid, check=lambda error: error.code == "journal-head-missing"):
         verify_run(good_run(tmp_path / "run"), tmp_path / "none.json")
 
 
 @pytest.mark.slow
 def test_document_of_a_run_without_attempts_is_no_pass(tmp_path: Path) -> None:
-    """What clients tried is part of the evidence."""
+    """The clients' attempt log is part of the evidence."""
     folder = good_run(tmp_path / "run")
     (folder / ATTEMPTS_FILE).unlink()
 
