@@ -15,6 +15,11 @@
   become_user: postgres
   loop: "{{ backup_unknown }}"
   throttle: 1
+  register: backup_created
+  # The database already archives. Its attempts hold the stanza's lock for a moment, and pgBackRest then exits with 50.
+  until: backup_created.rc | default(0) != 50
+  retries: 20
+  delay: 1
   changed_when: true
 - name: Verify that WAL is archived
   govcloud_run:
