@@ -22,6 +22,8 @@ class Component(Enum):
     """
 
     APP = "app_database"
+    APPLICATION = "application_name"
+    """A department's managed application, with its agent."""
     BACKUP = "backup_address"
     """pgBackRest, on database hosts and on backup repository hosts."""
     BACKUP_REPOSITORY = "backup_stanzas"
@@ -174,6 +176,17 @@ class AppInstanceView(ComponentView):
             ProxyEndpoint(proxy["name"], proxy["site"], proxy["address"], int(proxy["port"]))
             for proxy in self._variables["app_entrances"]
         )
+
+
+class ManagedInstanceView(ComponentView):
+    """The settings of an instance of a department's managed application. `units` are the program's own units."""
+
+    name = _Variable("application_name", str)
+    is_single_instance = _Variable("application_single_instance", bool)
+
+    @property
+    def units(self) -> tuple[str, ...]:
+        return tuple(self._variables["application_program"]["units"])
 
 
 class DnsServerView(ComponentView):

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Self
 
 from inventories import components
+from inventories.applications import APPLICATIONS_VARIABLE, DeployedApplication, ProxiedDatabase
 from inventories.components import Component
 
 HostVariables = Mapping[str, Mapping[str, Any]]
@@ -36,6 +37,21 @@ class Host:
     @property
     def app(self) -> components.AppInstanceView:
         return components.AppInstanceView(self._variables)
+
+    @property
+    def application(self) -> components.ManagedInstanceView:
+        return components.ManagedInstanceView(self._variables)
+
+    @property
+    def named_applications(self) -> tuple[DeployedApplication, ...]:
+        """The departments' applications that this DNS host serves; empty for other hosts."""
+        return tuple(map(DeployedApplication.from_variable, self._variables.get(APPLICATIONS_VARIABLE, ())))
+
+    @property
+    def probe_database(self) -> ProxiedDatabase | None:
+        """The database of the built-in SQL probe in this database host's cluster, if it has one."""
+        entry = self._variables.get("govcloud_probe_database")
+        return ProxiedDatabase.from_variable(entry) if entry else None
 
     @property
     def backup(self) -> components.BackupSettingsView:
@@ -115,6 +131,18 @@ class Fleet:
     @property
     def sites(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(host.site for host in self.hosts))
+
+    def list_applications(self) -> tuple[DeployedApplication, ...]:
+        """Return the departments' applications with a DNS name or a probe, except managed ones outside this fleet."""
+        services = {host.service for host in self.hosts}
+        dns_hosts = {host.service: host for host in self.running(Component.DNS)}.values()
+        found = (application for host in dns_hosts for application in host.named_applications)
+        return tuple(one for one in found if not one.is_managed or one.name in services)
+
+    def list_probe_databases(self) -> tuple[ProxiedDatabase, ...]:
+        """Return the database of the built-in SQL probe for each cluster that has one."""
+        found = (host.probe_database for host in self.running(Component.PATRONI))
+        return tuple({database.service: database for database in found if database}.values())
 
     def patroni_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the database servers of each Patroni scope."""

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from ipaddress import IPv4Network, collapse_addresses
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, Self
 
-from pydantic import Field, StringConstraints
+from pydantic import Field, StringConstraints, model_validator
 
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
+from topology.language.model_applications import Application
 from topology.language.model_sites import (
     Access,
     Capacity,
@@ -41,6 +42,7 @@ from topology.language.values import (
     Port,
     Positive,
     PublicKey,
+    Schedule,
     Size,
     Strict,
     TimeServer,
@@ -60,7 +62,7 @@ __all__ = [
 ]  # fmt: skip
 
 # Callers may import these under the names that the first release used.
-NAMES = SERVICE_KIND_NAMES
+NAMES = DECLARABLE_KIND_NAMES
 EvidencePlace = EvidenceUrl
 ForeignName = OpenStackName
 Jump = JumpHostAddress
@@ -70,7 +72,7 @@ DutyName = Literal["supervise", "operate", "use"]
 if TYPE_CHECKING:
     ServiceKind = str
 else:
-    ServiceKind = Literal[SERVICE_KIND_NAMES]
+    ServiceKind = Literal[DECLARABLE_KIND_NAMES]
 
 
 class Zone(Strict):
@@ -131,19 +133,6 @@ class Template(Strict):
     volume_gb: Size = 0
     floating: Annotated[bool, Field(strict=True)] = False
     title: Titles = Titles()
-
-
-class Application(Strict):
-    """An application that a department runs, on servers built from a template.
-
-    `count` (servers per active site) and `dr_count` (servers per DR site) override the template's values if set.
-    """
-
-    template: Name
-    tier: Name
-    title: Titles = Titles()
-    count: Count | None = None
-    dr_count: Count | None = None
 
 
 class Service(Strict):
@@ -250,7 +239,7 @@ class Drill(Strict):
     site: Name | None = None
     carrier: Name | None = None
     service: Name | None = None
-    schedule: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9 *:,./~-]{1,80}$")] | None = None
+    schedule: Schedule | None = None
     window: Duration = 7200
     level: Literal["tabletop", "functional", "full"] = "functional"
 
@@ -293,6 +282,37 @@ class Cloud(Strict):
     accepted: tuple[Accepted, ...] = ()
     accepted_drift: tuple[AcceptedDrift, ...] = ()
 
+    @model_validator(mode="after")
+    def _add_managed_applications(self) -> Self:
+        """Add a service for each managed application, so that its hosts are built and maintained like all others."""
+        derived = {
+            f"{department}-{key}": self._derive_service(department, application)
+            for department, owner in self.departments.items()
+            for key, application in owner.applications.items()
+            if application.program and application.template in self.templates
+        }
+        # The model is frozen for its users. A declared service of the same name wins, and validation reports it.
+        self.__dict__["services"] = {**self.services, **{k: v for k, v in derived.items() if k not in self.services}}
+        return self
+
+    def _derive_service(self, department: str, application: Application) -> Service:
+        template = self.templates[application.template]
+        holders = (need.database or need.bucket or need.store for need in application.needs.values())
+        counts = {site: self.count_instances(application, site) for site in self.sites_of(department)}
+        return Service.model_construct(
+            kind=MANAGED_APPLICATION,
+            department=department,
+            placement={site: count for site, count in counts.items() if count},
+            tier=application.tier,
+            uses=tuple(name for name in dict.fromkeys((*holders, application.dns)) if name in self.services),
+            zone=template.zone,
+            flavor=template.flavor,
+            image=template.image,
+            volume_gb=template.volume_gb,
+            openings=template.openings,
+            title=application.title,
+        )
+
     @property
     def name(self) -> str:
         return self.cloud
@@ -328,7 +348,11 @@ class Cloud(Strict):
         return tuple(dict.fromkeys(net for net in (own, *given) if net is not None))
 
     def servers_of(self, application: Application, site: str) -> int:
-        """Return how many servers an application has at a site."""
+        """Return how many servers an application has at a site, or 0 if its service in `services` counts them."""
+        return 0 if application.program else self.count_instances(application, site)
+
+    def count_instances(self, application: Application, site: str) -> int:
+        """Return how many servers run an application at a site, whether it is managed or not."""
         template = self.templates[application.template]
         if self.sites[site].role is SiteRole.ACTIVE:
             return template.count if application.count is None else application.count

@@ -23,6 +23,7 @@ class DatabaseLogin:
     """The address, database and user of a PostgreSQL connection.
 
     If `proxied`, the host name is not verified, because the certificate is that of whichever server the proxy chose.
+    `secret_name` is the name of the password among the cloud's passwords, if that is not the user's name.
     """
 
     address: str
@@ -31,6 +32,7 @@ class DatabaseLogin:
     port: int = PORT
     proxied: bool = False
     pooled: bool = False
+    secret_name: str = ""
 
 
 def query_row(
@@ -74,7 +76,7 @@ def log_in(login: DatabaseLogin, keys: ProbeCredentials, connect: Callable[[str]
 
     During a password rotation the account has a second password, which is tried if the first is refused.
     """
-    password, *other = keys.passwords_of(login.user)
+    password, *other = keys.passwords_of(login.secret_name or login.user)
     try:
         return connect(password)
     except (psycopg.Error, NoAnswer) as error:

@@ -156,6 +156,8 @@ ParameterValue = Annotated[
 Login = Annotated[str, StringConstraints(pattern=r"^[a-z_][a-z0-9_-]{0,31}$")]
 Argument = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,255}$")]
 CommandLine = Annotated[tuple[Argument, ...], Field(min_length=1, max_length=32)]
+Schedule = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9 *:,./~-]{1,80}$")]
+"""A systemd calendar expression."""
 TimeZone = Annotated[
     str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9/_+-]{0,63}$"), Field(examples=["Asia/Shanghai"])
 ]

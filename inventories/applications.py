@@ -1,0 +1,83 @@
+"""Typed, read-only descriptions of the deployed applications and of the databases that probes may use."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Self
+
+from govcloud.text import Text
+from inventories.components import ProxyEndpoint
+from topology.language.model_applications import Probe
+
+APPLICATIONS_VARIABLE = "govcloud_applications"
+"""The variable of a DNS host that describes the applications that it names or proxies for."""
+
+
+@dataclass(frozen=True)
+class ApplicationInstance:
+    """A server of an application. Only the servers of a managed application are also hosts of the fleet."""
+
+    name: str
+    site: str
+    address: str
+    active: bool
+
+
+@dataclass(frozen=True)
+class ProxiedDatabase:
+    """A database in the cluster `service`, with its role and the write ports of the proxies in front of it.
+
+    `secret_name` is the name of the role's password among the cloud's passwords.
+    """
+
+    service: str
+    name: str
+    user: str
+    secret_name: str
+    proxies: tuple[ProxyEndpoint, ...]
+
+    @classmethod
+    def from_variable(cls, entry: Mapping[str, Any]) -> Self:
+        proxies = tuple(ProxyEndpoint(**proxy) for proxy in entry["proxies"])
+        return cls(entry["service"], entry["name"], entry["user"], entry["secret_name"], proxies)
+
+
+@dataclass(frozen=True)
+class DeployedApplication:
+    """A department's application that has a DNS name or a probe.
+
+    Clients connect to `port` of an instance, with TLS if `tls` is set; `port` is None and `dns_name` is empty for an
+    application without a DNS name. `user` runs command probes, and is empty for a self-managed application.
+    `databases` and `secret_names` are keyed by the name of the need. `services` are the database and object store
+    services that hold its data.
+    """
+
+    name: str
+    title: Text
+    tier: str
+    is_managed: bool
+    is_single_instance: bool
+    dns_service: str
+    dns_name: str
+    port: int | None
+    tls: bool
+    user: str
+    instances: tuple[ApplicationInstance, ...]
+    databases: Mapping[str, ProxiedDatabase]
+    secret_names: Mapping[str, str]
+    services: tuple[str, ...]
+    probe: Probe | None
+
+    @classmethod
+    def from_variable(cls, entry: Mapping[str, Any]) -> Self:
+        return cls(
+            **{
+                **entry,
+                "title": Text(entry["title"]["en"], entry["title"]["zh"]),
+                "instances": tuple(ApplicationInstance(**instance) for instance in entry["instances"]),
+                "databases": {key: ProxiedDatabase.from_variable(one) for key, one in entry["databases"].items()},
+                "services": tuple(entry["services"]),
+                "probe": None if entry["probe"] is None else Probe.model_validate(entry["probe"]),
+            }
+        )

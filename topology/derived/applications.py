@@ -1,0 +1,121 @@
+"""The departments' applications, with the names under which they and their data are known throughout the cloud."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from hashlib import sha256
+from typing import Literal
+
+from govcloud.text import Text
+from topology.language.model_applications import Application, Need
+from topology.model import Cloud
+
+NeedKind = Literal["database", "bucket", "folder", "secret", "application"]
+NEED_KINDS: tuple[NeedKind, ...] = ("database", "bucket", "folder", "secret", "application")
+STORAGE_NAME_LIMIT = 63
+"""PostgreSQL truncates longer names."""
+
+HTTPS_PORT = 443
+HEALTH_PORT = 7080
+"""The port on which the agent of a managed application answers `GET /health`."""
+PROBE_DATABASE = "govcloud_probe"
+"""The database and role of the built-in SQL probe."""
+
+
+@dataclass(frozen=True)
+class ResolvedNeed:
+    """One need of an application. `key` is its name in the topology, in templates and in probes."""
+
+    application: str
+    key: str
+    spec: Need
+
+    @property
+    def kind(self) -> NeedKind | None:
+        """The kind of the need, or None if the topology gives none (a validation error)."""
+        return next((kind for kind in NEED_KINDS if getattr(self.spec, kind)), None)
+
+    @property
+    def service(self) -> str | None:
+        """The database or object store service that holds the need's data."""
+        return self.spec.database or self.spec.bucket or self.spec.store
+
+    @property
+    def storage_name(self) -> str:
+        """The name of the database and its role, or of the S3 account."""
+        name = self.spec.name or f"{self.application}_{self.key}".replace("-", "_")
+        if len(name) <= STORAGE_NAME_LIMIT:
+            return name
+        return f"{name[: STORAGE_NAME_LIMIT - 9]}_{sha256(name.encode()).hexdigest()[:8]}"
+
+    @property
+    def secret_name(self) -> str:
+        """The name of the need's password, S3 secret key or secret value among the cloud's passwords."""
+        return f"application/{self.storage_name}"
+
+
+@dataclass(frozen=True)
+class DeclaredApplication:
+    """An application of a department. `key` is its name within the department."""
+
+    department: str
+    key: str
+    spec: Application
+
+    @property
+    def name(self) -> str:
+        """The name that is unique in the cloud. A managed application is also a service of this name."""
+        return f"{self.department}-{self.key}"
+
+    @property
+    def path(self) -> tuple[str, ...]:
+        return ("departments", self.department, "applications", self.key)
+
+    @property
+    def title(self) -> Text:
+        return Text(self.spec.title.say("en", self.name), self.spec.title.say("zh", self.name))
+
+    @property
+    def is_managed(self) -> bool:
+        return self.spec.program is not None
+
+    @property
+    def is_routed(self) -> bool:
+        """Whether the application has a DNS name. Its servers then have fixed IP addresses."""
+        return self.spec.port is not None
+
+    @property
+    def certificate_secret_name(self) -> str:
+        """The name, among the cloud's passwords, of the PEM certificate chain and key for `spec.domain`."""
+        return f"application-certificate/{self.spec.domain}"
+
+    def list_needs(self, *kinds: NeedKind) -> tuple[ResolvedNeed, ...]:
+        """Return the needs of the given kinds, or all needs, in file order."""
+        needs = (ResolvedNeed(self.name, key, need) for key, need in self.spec.needs.items())
+        return tuple(need for need in needs if not kinds or need.kind in kinds)
+
+    def build_dns_name(self, cloud: Cloud) -> str:
+        return f"{self.key}.{self.department}.{cloud.name}.internal"
+
+
+def list_applications(cloud: Cloud) -> Iterator[DeclaredApplication]:
+    """Yield the applications of all departments, in file order."""
+    for department, owner in cloud.departments.items():
+        for key, spec in owner.applications.items():
+            yield DeclaredApplication(department, key, spec)
+
+
+def find_application(cloud: Cloud, name: str) -> DeclaredApplication | None:
+    """Return the application with this cloud-wide name, such as `petitions-hotline`."""
+    return next((application for application in list_applications(cloud) if application.name == name), None)
+
+
+def list_needs_of_service(cloud: Cloud, service: str) -> tuple[ResolvedNeed, ...]:
+    """Return the databases, or the buckets and folders, that a service holds for applications."""
+    return tuple(need for one in list_applications(cloud) for need in one.list_needs() if need.service == service)
+
+
+def find_dns_service(cloud: Cloud, application: DeclaredApplication) -> str | None:
+    """Return the `dns` service that names an application and proxies its databases: its `dns` key, or the first."""
+    return application.spec.dns or next(iter(cloud.of_kind("dns")), None)

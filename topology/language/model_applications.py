@@ -1,0 +1,155 @@
+"""The part of the topology model that describes a department's application: its needs, program and probe."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Annotated, Literal
+
+from pydantic import Field, JsonValue, StringConstraints
+
+from topology.language.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
+
+_PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"
+
+ValueName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,30}$")]
+"""The name under which templates and probes refer to a value. It has no hyphens, so that Jinja accepts it."""
+ApplicationName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{2,62}$")]
+StorageName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{2,62}$")]
+AbsolutePath = Annotated[str, StringConstraints(pattern=rf"^(/{_PATH_PART}){{2,12}}$")]
+RelativePath = Annotated[str, StringConstraints(pattern=rf"^{_PATH_PART}(/{_PATH_PART}){{0,11}}$")]
+PackageName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9+.-]{1,79}$")]
+UnitName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.@-]{0,79}\.service$")]
+DomainName = Annotated[str, StringConstraints(pattern=r"^([a-z0-9][a-z0-9-]{0,62}\.){1,8}[a-z][a-z0-9-]{1,62}$")]
+UrlPath = Annotated[str, StringConstraints(pattern=r"^/[!-~]{0,999}$")]
+ReadinessPath = Annotated[str, StringConstraints(pattern=r"^/[A-Za-z0-9._~/?=&%-]{0,199}$")]
+HeaderName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9-]{0,63}$")]
+SingleLine = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,1000}$")]
+ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
+ProbeSteps = Annotated[tuple["ProbeStep", ...], Field(max_length=16)]
+
+
+class Need(Strict):
+    """Something that the cloud supplies to an application.
+
+    Exactly one of `database`, `bucket`, `folder`, `secret` and `application` is set. `database`, `bucket` and `store`
+    name the service that holds the data. `name` replaces the derived name of the database or S3 account, which lets a
+    renamed application keep its data.
+    """
+
+    database: Name | None = None
+    bucket: Name | None = None
+    folder: AbsolutePath | None = None
+    secret: Literal["generated", "given"] | None = None
+    application: ApplicationName | None = None
+    store: Name | None = None
+    connections: Annotated[int, Field(ge=1, le=10_000, strict=True)] = 20
+    size_gb: Positive | None = None
+    name: StorageName | None = None
+
+
+class Artifact(Strict):
+    """A file that is not a Debian package. An archive is unpacked into the folder `to`; any other file becomes `to`.
+
+    The offline bundle takes it from `url`, or from `file` (relative to the topology).
+    """
+
+    url: Annotated[str, StringConstraints(pattern=r"^https?://[!-~]{1,500}$")] | None = None
+    file: RelativePath | None = None
+    sha256: Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
+    to: AbsolutePath
+    unpack: Annotated[bool, Field(strict=True)] = False
+
+
+class Hook(Strict):
+    """A command that runs on an application's host, and is stopped after `timeout`."""
+
+    command: CommandLine
+    timeout: Duration = 600
+
+
+class Hooks(Strict):
+    """The hooks of a program. `install` runs as root on every host; `migrate` runs once in the whole cloud."""
+
+    install: Hook | None = None
+    migrate: Hook | None = None
+
+
+class Job(Hook):
+    """A command that runs on one of an application's hosts at each time of `schedule`."""
+
+    schedule: Schedule
+
+
+class Program(Strict):
+    """What govcloud installs and runs on the hosts of a managed application.
+
+    `files` is a folder (relative to the topology) that mirrors the host's root directory.
+    """
+
+    packages: Annotated[tuple[PackageName, ...], Field(max_length=100)] = ()
+    debconf: Annotated[tuple[SingleLine, ...], Field(max_length=50)] = ()
+    artifacts: Annotated[tuple[Artifact, ...], Field(max_length=20)] = ()
+    files: RelativePath | None = None
+    user: Login = "application"
+    units: Annotated[tuple[UnitName, ...], Field(min_length=1, max_length=16)]
+    start_timeout: Duration = 180
+    hooks: Hooks = Hooks()
+    jobs: Annotated[Mapping[Name, Job], Field(max_length=32)] = {}
+
+
+class ProbeStep(Strict):
+    """One HTTP request, SQL statement or command of a probe. `{name}` in its texts stands for a value.
+
+    Exactly one of `get`, `post`, `put`, `patch`, `delete`, `sql` and `command` is set. `keep` maps a new value's name
+    to its place in the response.
+    """
+
+    get: UrlPath | None = None
+    post: UrlPath | None = None
+    put: UrlPath | None = None
+    patch: UrlPath | None = None
+    delete: UrlPath | None = None
+    sql: ProbeText | None = None
+    command: CommandLine | None = None
+    headers: Mapping[HeaderName, SingleLine] = {}
+    body: ProbeText | None = None
+    json_body: JsonValue = None
+    form: Mapping[SingleLine, SingleLine] = {}
+    keep: Mapping[ValueName, SingleLine] = {}
+    contains: SingleLine | None = None
+    counts: Literal["record", "file"] = "record"
+
+
+class Probe(Strict):
+    """How to tell that an application works: a readiness path, and steps that write a record and read it back."""
+
+    ready: ReadinessPath | None = None
+    headers: Mapping[HeaderName, SingleLine] = {}
+    login: ProbeSteps = ()
+    write: ProbeSteps = ()
+    read: ProbeSteps = ()
+    cleanup: ProbeSteps = ()
+    timeout: Duration = 5
+
+
+class Application(Strict):
+    """An application that a department runs, on servers built from a template.
+
+    `count` (servers per active site) and `dr_count` (servers per DR site) override the template's values if set.
+    With a `program` the application is managed: govcloud installs and runs it. Without one it is self-managed.
+    """
+
+    template: Name
+    tier: Name
+    title: Titles = Titles()
+    count: Count | None = None
+    dr_count: Count | None = None
+    data: Literal["needs", "none", "own-replication"] | None = None
+    needs: Annotated[Mapping[ValueName, Need], Field(max_length=32)] = {}
+    run: Literal["everywhere", "one"] = "everywhere"
+    port: Port | None = None
+    tls: Annotated[bool, Field(strict=True)] = False
+    domain: DomainName | None = None
+    dns: Name | None = None
+    program: Program | None = None
+    probe: Probe | None = None
