@@ -1,0 +1,66 @@
+"""The addresses at which applications reach their databases, and at which clients reach the applications."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from inventories.hosts import HostRegistry
+from stacks.fixed_ips import fixed_addresses
+from topology.derived.applications import DeclaredApplication
+from topology.derived.hostnames import server_name
+from topology.kinds.dns import get_write_port, list_proxied_databases
+from topology.model import SiteRole
+
+
+def list_database_proxies(
+    registry: HostRegistry, dns_service: str | None, database_service: str, site: str | None = None
+) -> list[dict[str, Any]]:
+    """Return the name, site, address and write port of each proxy in front of a database, those at `site` first.
+
+    The list is empty if there is no `dns` service, or if it does not proxy this database.
+    """
+    if dns_service is None or database_service not in list_proxied_databases(registry.cloud, dns_service):
+        return []
+    port = get_write_port(registry.cloud, dns_service, database_service)
+    proxies = sorted(registry.of_service(dns_service), key=lambda proxy: proxy.site != site)
+    return [{"name": proxy.name, "site": proxy.site, "address": proxy.address, "port": port} for proxy in proxies]
+
+
+def describe_database(
+    registry: HostRegistry, dns_service: str | None, database_service: str, name: str, secret_name: str
+) -> dict[str, Any]:
+    """Return the input of `ProxiedDatabase.from_variable` for a database whose role has the same name."""
+    return {
+        "service": database_service,
+        "name": name,
+        "user": name,
+        "secret_name": secret_name,
+        "proxies": list_database_proxies(registry, dns_service, database_service),
+    }
+
+
+def list_instances(registry: HostRegistry, application: DeclaredApplication) -> list[dict[str, Any]]:
+    """Return the input of `ApplicationInstance` for each server of an application that has a fixed IP address.
+
+    A self-managed application has such servers only if it is routed. Its servers have the same names at every site,
+    so an instance is named `SERVER.SITE`.
+    """
+    cloud = registry.cloud
+    servers = [(host.name, host.site, host.address) for host in registry.of_service(application.name)]
+    if not application.is_managed:
+        servers = _list_self_managed_servers(registry, application) if application.is_routed else []
+    return [
+        {"name": name, "site": site, "address": address, "active": cloud.sites[site].role is SiteRole.ACTIVE}
+        for name, site, address in servers
+    ]
+
+
+def _list_self_managed_servers(registry: HostRegistry, application: DeclaredApplication) -> list[tuple[str, str, str]]:
+    cloud = registry.cloud
+    zone = cloud.templates[application.spec.template].zone
+    servers = []
+    for site in cloud.sites_of(application.department):
+        planned = fixed_addresses(cloud, registry.addresses, application.department, zone, site)
+        for number in range(1, cloud.count_instances(application.spec, site) + 1):
+            servers.append((f"{server_name(application.name, number)}.{site}", site, planned[application.name, number]))
+    return servers
