@@ -1,0 +1,204 @@
+"""Whether the data of each department's application is replicated, and whether a probe can verify that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cached_property
+from typing import Any
+
+from govcloud.text import NOTHING, Text
+from topology.derived.applications import DeclaredApplication, ResolvedNeed, list_applications
+from topology.model import Cloud
+
+
+class ProtectionState(StrEnum):
+    """How well an application is protected, best first."""
+
+    PROTECTED = "protected"
+    UNVERIFIED = "unverified"
+    CLAIMED = "claimed"
+    UNPROTECTED = "unprotected"
+
+    @property
+    def label(self) -> Text:
+        return _LABELS[self]
+
+    @property
+    def rank(self) -> int:
+        """The position in the order from best (0) to worst."""
+        return _RANKS[self]
+
+
+class ProtectionCause(StrEnum):
+    """Why an application has its protection state."""
+
+    REPLICATED = "replicated"
+    STATELESS = "stateless"
+    NO_PROBE = "no-probe"
+    OWN_REPLICATION = "own-replication"
+    VOLUME = "volume"
+    UNDECLARED = "undeclared"
+    SINGLE_SITE = "single-site"
+    DEPENDENCY = "dependency"
+
+
+_RANKS = {state: rank for rank, state in enumerate(ProtectionState)}
+_LABELS = {
+    ProtectionState.PROTECTED: Text("protected", "已保护"),
+    ProtectionState.UNVERIFIED: Text("unverified", "未验证"),
+    ProtectionState.CLAIMED: Text("department's claim", "部门自行声明"),
+    ProtectionState.UNPROTECTED: Text("unprotected", "未保护"),
+}
+_DECLARE_DATA = Text(
+    "keep its data in a replicated service (needs: {db: {database: SERVICE}}, with data: needs); or write data: none "
+    "if it keeps no data, or data: own-replication if the department replicates the data itself",
+    "请将数据存入有副本的服务（needs: {db: {database: 服务名}}，并写 data: needs）；不保存数据则写 data: none，"
+    "由部门自行复制则写 data: own-replication",
+)
+_ADD_TRANSACTION = Text(
+    "add probe: {write: [...], read: [...]} (docs/application-probes.md)",
+    "请添加 probe: {write: [...], read: [...]}（见 docs/application-probes.md）",
+)
+_ADD_READINESS = Text(
+    "add port: PORT and probe: {ready: /PATH} (docs/application-probes.md)",
+    "请添加 port: 端口 和 probe: {ready: /路径}（见 docs/application-probes.md）",
+)
+
+
+@dataclass(frozen=True)
+class Protection:
+    """The protection state of an application. `reason` explains it, and `fix` says how to improve it."""
+
+    application: DeclaredApplication
+    state: ProtectionState
+    cause: ProtectionCause
+    reason: Text
+    fix: Text = NOTHING
+
+    @property
+    def is_pass(self) -> bool:
+        return self.state is ProtectionState.PROTECTED
+
+    def document(self) -> dict[str, Any]:
+        """Return the protection state as JSON values, with texts in both languages."""
+        return {
+            "name": self.application.name,
+            "title": self.application.title._asdict(),
+            "tier": self.application.spec.tier,
+            "managed": self.application.is_managed,
+            "protection": str(self.state),
+            "cause": str(self.cause),
+            "reason": self.reason._asdict(),
+            "fix": self.fix._asdict(),
+        }
+
+
+def assess_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
+    """Return the protection of an application. It is no better than that of any application that it needs."""
+    return _ProtectionResolver(cloud).resolve(application)
+
+
+def list_protection(cloud: Cloud) -> tuple[Protection, ...]:
+    """Return the protection of every application, in file order."""
+    resolver = _ProtectionResolver(cloud)
+    return tuple(resolver.resolve(application) for application in list_applications(cloud))
+
+
+def list_data_needs(application: DeclaredApplication) -> tuple[ResolvedNeed, ...]:
+    """Return the needs in which an application keeps data: its databases, buckets and folders."""
+    return application.list_needs("database", "bucket", "folder")
+
+
+def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
+    """Return the protection of an application without regard to the applications that it needs."""
+    spec, data_needs = application.spec, list_data_needs(application)
+    template = cloud.templates.get(spec.template)
+    if spec.data is None and template and template.volume_gb:
+        reason = Text(
+            f"nothing replicates its {template.volume_gb} GB volume to another site",
+            f"其 {template.volume_gb} GB 数据卷在其他中心没有副本",
+        )
+        return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.VOLUME, reason, _DECLARE_DATA)
+    if spec.data in {None, "needs"} and not data_needs:
+        reason = Text(
+            "it does not declare where it keeps its data, so nothing replicates it",
+            "未声明数据保存在何处，因此没有副本",
+        )
+        return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.UNDECLARED, reason, _DECLARE_DATA)
+    for service in (need.service for need in data_needs if need.service):
+        if service not in cloud.services or sum(map(bool, cloud.services[service].placement.values())) < 2:
+            reason = Text(f"its data is in {service}, which has no second site", f"其数据所在的 {service} 只有一个中心")
+            fix = Text(
+                f"add a second site to services.{service}.placement",
+                f"请在 services.{service}.placement 中添加第二个中心",
+            )
+            return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.SINGLE_SITE, reason, fix)
+    if spec.data == "own-replication":
+        reason = Text(
+            "the department claims to replicate its data by its own means; govcloud cannot check this",
+            "部门声明自行复制其数据，govcloud 无法核实",
+        )
+        return Protection(application, ProtectionState.CLAIMED, ProtectionCause.OWN_REPLICATION, reason)
+    return _assess_probe(application)
+
+
+def _assess_probe(application: DeclaredApplication) -> Protection:
+    """Return the protection of an application that has no data outside replicated services."""
+    probe = application.spec.probe
+    has_transaction = bool(probe and probe.write and probe.read)
+    if application.spec.data == "none":
+        if has_transaction or (probe and probe.ready):
+            reason = Text("it keeps no data, and a probe checks that it works", "不保存数据，且有探测检查其是否正常")
+            return Protection(application, ProtectionState.PROTECTED, ProtectionCause.STATELESS, reason)
+        reason = Text("it keeps no data, but no probe checks that it works", "不保存数据，但没有探测检查其是否正常")
+        return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.NO_PROBE, reason, _ADD_READINESS)
+    if has_transaction:
+        reason = Text(
+            "its data is replicated, and a probe writes a record and reads it back",
+            "数据有副本，且有探测写入记录并读回",
+        )
+        return Protection(application, ProtectionState.PROTECTED, ProtectionCause.REPLICATED, reason)
+    reason = Text(
+        "its data is replicated, but no probe writes a record and reads it back", "数据有副本，但没有探测写入记录并读回"
+    )
+    return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.NO_PROBE, reason, _ADD_TRANSACTION)
+
+
+class _ProtectionResolver:
+    """Combines the protection of applications with that of the applications that they need, directly or not."""
+
+    def __init__(self, cloud: Cloud) -> None:
+        self._cloud = cloud
+        self._own: dict[str, Protection] = {}
+
+    def resolve(self, application: DeclaredApplication) -> Protection:
+        own = self._assess_own(application)
+        worst = max((own, *map(self._assess_own, self._list_needed(application))), key=lambda one: one.state.rank)
+        if worst is own:
+            return own
+        title = worst.application.title
+        reason = Text(f"it needs {title.en}: {worst.reason.en}", f"依赖{title.zh}：{worst.reason.zh}")
+        fix = Text(f"protect {worst.application.name} first", f"请先保护 {worst.application.name}")
+        return Protection(application, worst.state, ProtectionCause.DEPENDENCY, reason, fix)
+
+    def _assess_own(self, application: DeclaredApplication) -> Protection:
+        if application.name not in self._own:
+            self._own[application.name] = assess_own_protection(self._cloud, application)
+        return self._own[application.name]
+
+    def _list_needed(self, application: DeclaredApplication) -> Iterator[DeclaredApplication]:
+        """Yield each needed application once, so that a cycle (a validation error) does not loop."""
+        seen, pending = {application.name}, [application]
+        while pending:
+            for need in pending.pop().list_needs("application"):
+                needed = self._by_name.get(need.spec.application or "")
+                if needed and needed.name not in seen:
+                    seen.add(needed.name)
+                    pending.append(needed)
+                    yield needed
+
+    @cached_property
+    def _by_name(self) -> dict[str, DeclaredApplication]:
+        return {application.name: application for application in list_applications(self._cloud)}
