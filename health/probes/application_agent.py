@@ -1,0 +1,70 @@
+"""Reads the state of a managed application's instance from its agent."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import dataclass
+from enum import StrEnum
+
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from health.probes.http_client import RequestTimeouts
+from health.probes.step_http import HttpRequest, HttpTarget, send_request
+from topology.derived.applications import HEALTH_PORT
+
+MAX_REASON_CHARACTERS = 200
+JOB_NAME = re.compile(r"[a-z][a-z0-9-]{0,62}")
+
+
+class InstanceState(StrEnum):
+    """The state of an application's instance. A standby is a healthy instance of `run: one` without the lease."""
+
+    READY = "ready"
+    STANDBY = "standby"
+    STARTING = "starting"
+    FAILED = "failed"
+
+
+@dataclass(frozen=True)
+class JobRun:
+    """The last run of a scheduled job. `started` is an ISO 8601 time."""
+
+    name: str
+    started: str
+    has_succeeded: bool
+
+
+@dataclass(frozen=True)
+class InstanceReading:
+    """The state of one instance, the reason for it, and the last finished run of each job."""
+
+    state: InstanceState
+    reason: str = ""
+    jobs: tuple[JobRun, ...] = ()
+
+
+def read_agent(address: str, timeouts: RequestTimeouts, port: int = HEALTH_PORT) -> InstanceReading:
+    """Return what the agent at an address reports. Raises NoAnswer."""
+    response = send_request(HttpTarget(address, port, address), HttpRequest("GET", "/health"), timeouts)
+    try:
+        document = json.loads(response.text)
+        jobs = tuple(
+            JobRun(name, _make_printable(job["last_run"]), job["ok"] is True)
+            for name, job in (document.get("jobs") or {}).items()
+            if JOB_NAME.fullmatch(name) and job["ok"] is not None
+        )
+        return InstanceReading(InstanceState(document["state"]), _make_printable(document.get("reason")), jobs)
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        raise NoAnswer(
+            Text(
+                f"the agent's response (HTTP {response.status}) is not a health report",
+                f"代理程序的响应（HTTP {response.status}）不是健康报告",
+            ),
+            code="probe-response-not-json",
+        ) from None
+
+
+def _make_printable(value: object) -> str:
+    """Shorten a text and remove its control characters: a department's host must not control the terminal."""
+    return "".join(c if c.isprintable() else " " for c in str(value or "")[:MAX_REASON_CHARACTERS])

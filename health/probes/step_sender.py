@@ -1,0 +1,122 @@
+"""Sends one step of an application's probe to an instance: an HTTP request, an SQL statement or a command."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from urllib.parse import urlencode
+
+from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
+from health.probes.http_client import RequestTimeouts
+from health.probes.step_http import HttpRequest, HttpTarget, create_application_tls_context, send_request
+from health.probes.step_sql import list_proxy_logins, run_statement
+from health.probes.step_values import PLACEHOLDER, StepResponse, StepValues
+from inventories.applications import ApplicationInstance, DeployedApplication
+from topology.language.model_applications import Probe, ProbeStep
+
+RunOnHost = Callable[[str, Sequence[str], str, float], str]
+"""Takes a host name, argv, stdin and a timeout in seconds; runs the command as root and returns its stdout.
+
+It raises NoAnswer if the command fails, or NotReached if the command was certainly not started.
+"""
+EXEC_COMMAND = ("/usr/local/sbin/govcloud-application", "exec")
+SSH_ALLOWANCE_S = 10.0
+"""Time to log in to a host, in addition to the timeout of the command itself."""
+HTTP_METHODS = ("get", "post", "put", "patch", "delete")
+
+
+class CommandFailed(NoAnswer):
+    """A command on a host failed. The message has no output of the command, so it is safe to show."""
+
+    code = "probe-command-failed"
+
+
+class StepSender:
+    """Sends the steps of one application's probe. It has no mutable state."""
+
+    def __init__(
+        self, application: DeployedApplication, credentials: ProbeCredentials, run_on_host: RunOnHost | None
+    ) -> None:
+        self._application, self._credentials, self._run_on_host = application, credentials, run_on_host
+        self._probe = application.probe or Probe()
+        self._tls = create_application_tls_context(credentials.ca_certificate) if application.tls else None
+
+    def find_target(self, instance: ApplicationInstance) -> HttpTarget:
+        """Return where HTTP requests for an instance go. Raises NotReached if the application has no port."""
+        application = self._application
+        if application.port is None or not instance.address:
+            raise _unsupported_error(Text("the application has no port", "该应用没有端口"))
+        return HttpTarget(instance.address, application.port, application.dns_name, self._tls)
+
+    def send_step(
+        self,
+        instance: ApplicationInstance,
+        step: ProbeStep,
+        values: StepValues,
+        cookies: Mapping[str, str],
+        timeouts: RequestTimeouts,
+        *,
+        writes: bool,
+    ) -> StepResponse:
+        """Send a step and return its response. Raises NotReached if it was not sent, and otherwise NoAnswer."""
+        if step.sql is not None:
+            database = next(iter(self._application.databases.values()), None)
+            if database is None:
+                raise _unsupported_error(Text("the application has no database", "该应用没有数据库"))
+            logins = list_proxy_logins(database, instance.site)
+            return run_statement(logins, self._credentials, values.bind_sql(step.sql), timeouts, writes=writes)
+        if step.command is not None:
+            return self._run_command(instance, [values.fill_text(word) for word in step.command], timeouts.total_s)
+        return send_request(self.find_target(instance), self._build_request(step, values, cookies), timeouts)
+
+    def _build_request(self, step: ProbeStep, values: StepValues, cookies: Mapping[str, str]) -> HttpRequest:
+        method = next(method for method in HTTP_METHODS if getattr(step, method) is not None)
+        body, content_type = _encode_body(step, values)
+        headers = {"User-Agent": "govcloud-probe", "Accept": "*/*"}
+        if body is not None:
+            headers["Content-Type"] = content_type
+        if cookies:
+            headers["Cookie"] = "; ".join(f"{name}={value}" for name, value in cookies.items())
+        # A header for all steps, such as `Authorization: Bearer {token}`, is left out until its value has been kept.
+        pending = values.declared.difference(values.known, self._application.secret_names)
+        shared = {
+            name: text for name, text in self._probe.headers.items() if pending.isdisjoint(PLACEHOLDER.findall(text))
+        }
+        for name, text in (*shared.items(), *step.headers.items()):
+            headers = {other: value for other, value in headers.items() if other.lower() != name.lower()}
+            headers[name] = values.fill_header(text)
+        return HttpRequest(method.upper(), values.fill_path(getattr(step, method)), headers, body)
+
+    def _run_command(self, instance: ApplicationInstance, argv: Sequence[str], seconds: float) -> StepResponse:
+        if not self._application.is_managed:
+            raise _unsupported_error(Text("the application is self-managed", "该应用由部门自行管理"))
+        if self._run_on_host is None:
+            raise _unsupported_error(Text("this command has no SSH access to the hosts", "本命令无法通过 SSH 访问主机"))
+        # The arguments can hold secrets, so they travel on stdin and not on the command lines of ssh and sudo.
+        request = json.dumps({"argv": argv, "timeout": round(seconds)})
+        try:
+            output = self._run_on_host(instance.name, EXEC_COMMAND, request, seconds + SSH_ALLOWANCE_S)
+        except (NotReached, CommandFailed):
+            raise
+        except NoAnswer:  # its message may quote the command's output
+            raise CommandFailed(
+                Text("the command failed, or its host did not answer", "命令执行失败，或其主机没有应答")
+            ) from None
+        return StepResponse(200, output, output)
+
+
+def _encode_body(step: ProbeStep, values: StepValues) -> tuple[bytes | None, str]:
+    if step.json_body is not None:
+        return json.dumps(values.fill_json(step.json_body)).encode(), "application/json"
+    if step.form:
+        fields = {name: values.fill_text(text) for name, text in step.form.items()}
+        return urlencode(fields).encode(), "application/x-www-form-urlencoded"
+    return None if step.body is None else values.fill_text(step.body).encode(), "application/octet-stream"
+
+
+def _unsupported_error(reason: Text) -> NotReached:
+    return NotReached(
+        Text(f"the step cannot run, because {reason.en}", f"无法执行该步骤：{reason.zh}"), code="probe-step-unsupported"
+    )

@@ -1,0 +1,189 @@
+"""Substitutes values into the steps of an application's probe, and extracts the values that a step keeps.
+
+A kept value comes from the application, so it is only ever data: it is quoted in paths and bound in SQL.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from urllib.parse import quote, urlsplit
+
+from pydantic import JsonValue
+
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from topology.language.model_applications import ProbeStep
+
+PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
+SQL_PLACEHOLDER = re.compile(r"(?P<quote>')?\{(?P<name>[a-z][a-z0-9_]*)\}(?(quote)')")
+"""Also matches `'{name}'`, because PostgreSQL does not bind a parameter inside a string literal."""
+CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f]")
+MAX_KEPT_CHARACTERS = 8192
+
+
+@dataclass(frozen=True)
+class StepResponse:
+    """The response to one step. A successful SQL statement or command has the status 200.
+
+    `text` is what `contains` searches, and `body` is what `keep` reads. They differ only for SQL, where `text` has all
+    cells and `body` the first one, or None if there is no row.
+    """
+
+    status: int
+    text: str = field(repr=False)
+    body: str | None = field(repr=False)
+    headers: tuple[tuple[str, str], ...] = field(default=(), repr=False)
+
+    def list_headers(self, name: str) -> list[str]:
+        return [value for key, value in self.headers if key.lower() == name.lower()]
+
+
+@dataclass(frozen=True)
+class StepValues:
+    """The values that a step can use. Braces around anything that is not in `declared` are literal text."""
+
+    declared: frozenset[str]
+    known: Mapping[str, JsonValue] = field(repr=False)
+
+    def fill_text(self, template: str) -> str:
+        """Replace each placeholder once; a placeholder inside a value is not replaced. Raises NoAnswer."""
+        return PLACEHOLDER.sub(
+            lambda found: self._format(found[1]) if found[1] in self.declared else found[0], template
+        )
+
+    def fill_path(self, template: str) -> str:
+        """Return a request path with its values URL-quoted. Raises NoAnswer."""
+        return PLACEHOLDER.sub(lambda found: self._quote(found[1]) if found[1] in self.declared else found[0], template)
+
+    def fill_header(self, template: str) -> str:
+        """Return a header's value. Raises NoAnswer if a value would end the header's line."""
+        for name in self.declared.intersection(PLACEHOLDER.findall(template)):
+            if CONTROL_CHARACTERS.search(self._format(name)):
+                raise _unsafe_value_error(name)
+        return self.fill_text(template)
+
+    def fill_json(self, template: JsonValue) -> JsonValue:
+        """Fill in the strings of a JSON document. A string that is only a placeholder takes the value's type."""
+        if isinstance(template, dict):
+            return {key: self.fill_json(item) for key, item in template.items()}
+        if isinstance(template, list):
+            return [self.fill_json(item) for item in template]
+        if not isinstance(template, str):
+            return template
+        whole = PLACEHOLDER.fullmatch(template)
+        return self._look_up(whole[1]) if whole and whole[1] in self.declared else self.fill_text(template)
+
+    def bind_sql(self, template: str) -> tuple[str, list[str]]:
+        """Return a statement with `$1`, `$2` and so on in place of its placeholders, and the parameters."""
+        parameters: list[str] = []
+
+        def bind(found: re.Match[str]) -> str:
+            if found["name"] not in self.declared:
+                return found[0]
+            parameters.append(self._format(found["name"]))
+            return f"${len(parameters)}"
+
+        return SQL_PLACEHOLDER.sub(bind, template), parameters
+
+    def _look_up(self, name: str) -> JsonValue:
+        if name not in self.known:
+            raise NoAnswer(
+                Text(
+                    f"the value {{{name}}} is unavailable: it is a secret that is not set, or no earlier step kept it",
+                    f"值 {{{name}}} 不可用：该密钥尚未设置，或之前的步骤没有保留它",
+                ),
+                code="probe-value-unavailable",
+            )
+        return self.known[name]
+
+    def _format(self, name: str) -> str:
+        text = format_value(self._look_up(name))
+        if "\0" in text:
+            raise _unsafe_value_error(name)
+        return text
+
+    def _quote(self, name: str) -> str:
+        text = self._format(name)
+        if text in {"", ".", ".."}:  # quoting leaves these as they are, and they would address another resource
+            raise _unsafe_value_error(name)
+        return quote(text, safe="")
+
+
+def format_value(value: JsonValue) -> str:
+    """Return a value as it appears in a text: a string as it is, and anything else as JSON."""
+    return value.encode(errors="replace").decode() if isinstance(value, str) else json.dumps(value)
+
+
+def list_placeholders(step: ProbeStep) -> frozenset[str]:
+    """Return the names in braces anywhere in a step."""
+    return frozenset(name for text in _walk_strings(step.model_dump()) for name in PLACEHOLDER.findall(text))
+
+
+def extract_value(response: StepResponse, place: str) -> JsonValue:
+    """Return the value at a place that `keep` names, or None if the response has none there. Raises NoAnswer."""
+    value: JsonValue
+    if place.startswith("header:"):
+        name, _, part = place.removeprefix("header:").partition(":")
+        value = next(iter(response.list_headers(name)), "")
+        if part == "last":
+            value = _find_last_segment(value)
+    elif response.body is None:
+        return None
+    else:
+        value = response.body.strip() if place == "body" else _follow_path(_parse_json(response.body), place)
+    if len(format_value(value)) > MAX_KEPT_CHARACTERS:
+        raise NoAnswer(
+            Text(
+                f"the value at {place} is longer than {MAX_KEPT_CHARACTERS} characters",
+                f"{place} 处的值超过 {MAX_KEPT_CHARACTERS} 个字符",
+            ),
+            code="probe-response-too-large",
+        )
+    return None if value == "" else value
+
+
+def _find_last_segment(url: str) -> str:
+    try:
+        return urlsplit(url).path.rstrip("/").rpartition("/")[2]
+    except ValueError:
+        return ""
+
+
+def _parse_json(body: str) -> JsonValue:
+    try:
+        document: JsonValue = json.loads(body, parse_constant=str)
+    except (ValueError, RecursionError):
+        raise NoAnswer(Text("the response is not JSON", "响应不是 JSON"), code="probe-response-not-json") from None
+    return document
+
+
+def _follow_path(document: JsonValue, path: str) -> JsonValue:
+    for part in path.split("."):
+        if isinstance(document, dict):
+            document = document.get(part)
+        elif isinstance(document, list) and part.isdecimal() and int(part) < len(document):
+            document = document[int(part)]
+        else:
+            return None
+    return document
+
+
+def _walk_strings(value: object) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping | list | tuple):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _walk_strings(item)
+
+
+def _unsafe_value_error(name: str) -> NoAnswer:
+    return NoAnswer(
+        Text(
+            f"the value {{{name}}} cannot be sent, because it has a control character or would change the path",
+            f"值 {{{name}}} 含有控制字符或会改变请求路径，不能发送",
+        ),
+        code="probe-value-unsafe",
+    )
