@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from ipaddress import IPv4Network, collapse_addresses
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
-from pydantic import Field, StringConstraints, model_validator
+from pydantic import Field, SerializerFunctionWrapHandler, StringConstraints, field_serializer, model_validator
 
 from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
-from topology.language.model_applications import Application
+from topology.language.model_applications import Application, order_by_needs
 from topology.language.model_sites import (
     Access,
     Capacity,
@@ -284,16 +284,29 @@ class Cloud(Strict):
 
     @model_validator(mode="after")
     def _add_managed_applications(self) -> Self:
-        """Add a service for each managed application, so that its hosts are built and maintained like all others."""
-        derived = {
-            f"{department}-{key}": self._derive_service(department, application)
+        """Add a service for each managed application, so that its hosts are built and maintained like all others.
+
+        These services follow the declared ones, each after the applications that it needs.
+        """
+        owned = {
+            f"{department}-{key}": (department, application)
             for department, owner in self.departments.items()
             for key, application in owner.applications.items()
-            if application.program and application.template in self.templates
+            if application.program or application.needs
         }
-        # The model is frozen for its users. A declared service of the same name wins, and validation reports it.
-        self.__dict__["services"] = {**self.services, **{k: v for k, v in derived.items() if k not in self.services}}
+        services = self.declared_services
+        for name in order_by_needs({name: application for name, (_, application) in owned.items()}):
+            department, application = owned[name]
+            # A declared service of the same name wins. Validation reports that, and also an unknown template.
+            if application.program and application.template in self.templates and name not in services:
+                services[name] = self._derive_service(department, application)
+        self.__dict__["services"] = services  # the model is frozen for its users
         return self
+
+    @field_serializer("services", mode="wrap")
+    def _serialize_declared_services(self, _services: object, serialize: SerializerFunctionWrapHandler) -> Any:
+        """Leave out the derived services, which a topology cannot declare."""
+        return serialize(self.declared_services)
 
     def _derive_service(self, department: str, application: Application) -> Service:
         template = self.templates[application.template]
@@ -316,6 +329,11 @@ class Cloud(Strict):
     @property
     def name(self) -> str:
         return self.cloud
+
+    @property
+    def declared_services(self) -> dict[str, Service]:
+        """The services that the topology lists under `services`, without those of managed applications."""
+        return {name: service for name, service in self.services.items() if service.kind != MANAGED_APPLICATION}
 
     @property
     def releases(self) -> tuple[Suite, ...]:

@@ -43,5 +43,5 @@ def run_checks(cloud: Cloud | None, data: dict[str, Any], places: Places, *, who
     if cloud is not None:
         applicable = [check for check in CHECKS if whole or not check.needs_all]
         problems = ((check.rule, problem) for check in applicable for problem in islice(check.run(cloud), MAX_FINDINGS))
-        findings += [rule.make_finding(places.value(f.path), f.path, f.message, f.fix) for rule, f in problems]
+        findings += places.make_findings(problems)
     return findings

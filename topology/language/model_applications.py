@@ -153,3 +153,28 @@ class Application(Strict):
     dns: Name | None = None
     program: Program | None = None
     probe: Probe | None = None
+
+    @property
+    def needed_applications(self) -> tuple[str, ...]:
+        """The cloud-wide names of the applications that this one needs."""
+        return tuple(need.application for need in self.needs.values() if need.application)
+
+
+def order_by_needs(applications: Mapping[str, Application]) -> list[str]:
+    """Return the names of the applications in the given order, but each after those that it needs.
+
+    Unknown names are ignored. In a cycle, one application necessarily comes before an application that it needs.
+    """
+    ordered: list[str] = []
+    visited: set[str] = set()
+    # An explicit stack, because a long chain of needs would exceed the recursion limit.
+    pending = [(name, False) for name in reversed(list(applications))]
+    while pending:
+        name, are_needs_listed = pending.pop()
+        if are_needs_listed:
+            ordered.append(name)
+        elif name in applications and name not in visited:
+            visited.add(name)
+            pending.append((name, True))
+            pending += ((other, False) for other in reversed(applications[name].needed_applications))
+    return ordered

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any, NamedTuple
 
-from topology.diagnostics.findings import Place
-from topology.diagnostics.rules import Path
+from govcloud.text import NOTHING, Text
+from topology.diagnostics.findings import Finding, Place
+from topology.diagnostics.rules import Path, Problem, ValidationRule
+
+_TEMPLATE_KEYS = frozenset({"zone", "flavor", "image", "volume_gb", "openings"})
+"""The keys that the service of a managed application takes from the application's template."""
+_APPLICATION_KEYS = frozenset({"tier", "title"})
 
 
 class Mark(NamedTuple):
@@ -51,12 +57,64 @@ class Places:
             return Place(self.file, 1, 1)
         return found.key if isinstance(node, (dict, list)) else found.value
 
+    def resolve_path(self, path: Path) -> Path:
+        """Return the path at which a value is written in the topology.
+
+        That is `path` itself, except below `services.NAME` of a managed application, which no file contains. Such a
+        path leads to the application or to its template.
+        """
+        if len(path) < 2 or path[0] != "services" or path[1] not in self._managed_applications:
+            return path
+        (application, template), rest = self._managed_applications[path[1]], path[2:]
+        key = rest[0] if rest else None
+        if key in _TEMPLATE_KEYS:
+            return ("templates", template, *rest)
+        if key in _APPLICATION_KEYS:
+            return (*application, *rest)
+        return (*application, "needs") if key == "uses" else application
+
+    def make_key_finding(self, rule: ValidationRule, path: Path, message: Text, fix: Text = NOTHING) -> Finding:
+        """Return a finding that points at the key of `path`."""
+        return rule.make_finding(self.key(path), self.resolve_path(path), message, fix)
+
+    def make_findings(self, problems: Iterable[tuple[ValidationRule, Problem]]) -> list[Finding]:
+        """Return a finding for each problem, which points at its value.
+
+        A problem of a managed application's service is dropped if the same rule also reports the place that it leads
+        to, such as the application's template.
+        """
+        listed = list(problems)
+        reported = {(rule.id, problem.path) for rule, problem in listed}
+        findings = []
+        for rule, (given, message, fix) in listed:
+            path = self.resolve_path(given)
+            if path == given or (rule.id, path) not in reported:
+                findings.append(rule.make_finding(self.value(path), path, message, fix))
+        return list(dict.fromkeys(findings)) if self._managed_applications else findings
+
+    @cached_property
+    def _managed_applications(self) -> dict[str | int, tuple[Path, str]]:
+        """The path and the template of each application with a program, by the name of its derived service."""
+        declared = _get_section(self.data, "services")
+        return {
+            f"{department}-{key}": (("departments", department, "applications", key), str(entry.get("template")))
+            for department, owner in _get_section(self.data, "departments").items()
+            for key, entry in _get_section(owner, "applications").items()
+            if _get_section(entry, "program") and f"{department}-{key}" not in declared
+        }
+
     def _find(self, path: Path) -> tuple[Mark | None, Any]:
         node, found = self.data, None
-        for part in path:
+        for part in self.resolve_path(path):
             mark = self.marks.get(id(node), {}).get(part)
             if mark is None:
                 # A missing entry is reported at its parent's key.
                 return found, {}
             node, found = node[part], mark
         return found, node
+
+
+def _get_section(node: Any, key: str) -> dict[str, Any]:
+    """Return the mapping under a key of unvalidated data, or an empty one."""
+    section = node.get(key) if isinstance(node, dict) else None
+    return section if isinstance(section, dict) else {}
