@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -14,6 +14,7 @@ from stacks.fixed_ips import fixed_addresses
 from stacks.shard_inputs import service_zone
 from topology.addressing.addresses import AddressPlan
 from topology.derived.hostnames import server_name
+from topology.derived.program_files import ProgramFile
 from topology.model import Cloud, Service, SiteRole
 
 MIB_PER_GIB = 1024
@@ -38,16 +39,26 @@ class PlannedHost:
 
 
 @dataclass(frozen=True)
+class ProgramFolder:
+    """The files of a managed application's program or, in `error`, why they could not be read."""
+
+    files: tuple[ProgramFile, ...] = ()
+    error: str = ""
+
+
+@dataclass(frozen=True)
 class HostRegistry:
     """All planned hosts of a cloud, in topology order: by service, site and number.
 
-    `bundle` is the package directory on the Ansible controller, or None if there is none yet.
+    `bundle` is the package directory on the Ansible controller, or None if there is none yet. `programs` has the
+    files of the managed applications by application name, once they are loaded.
     """
 
     cloud: Cloud
     addresses: AddressPlan
     hosts: tuple[PlannedHost, ...]
     bundle: Path | None = None
+    programs: Mapping[str, ProgramFolder] = field(default_factory=dict)
 
     @cached_property
     def by_name(self) -> dict[str, PlannedHost]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,8 @@ from govcloud.text import Text
 from inventories.ansible import SshTarget
 from inventories.connections import HostRoute, set_routes
 from inventories.derive import Inventory, derive_inventory
-from inventories.hosts import HostRegistry, build_host_registry
+from inventories.endpoints import list_instances
+from inventories.hosts import HostRegistry, ProgramFolder, build_host_registry
 from inventories.jumps import JumpChain, write_jump_config
 from inventories.outputs import DeployedResources, ReadStackOutputs, read_deployed_resources
 from inventories.process_dirs import own_process_dir, process_dir_of
@@ -26,6 +27,8 @@ from stacks.rollout.engines import PULUMI
 from stacks.rollout.stack_index import known_stacks
 from stacks.store.sharing import try_pull_state
 from topology.addressing.ledger import load_address_plan
+from topology.derived.applications import list_applications
+from topology.derived.program_files import read_program_files
 from topology.load import load_cloud
 from topology.model import Cloud
 
@@ -92,11 +95,28 @@ def open_inventory_for_hosts(
     topology_dir = source if source.is_dir() else source.parent
     state_dir = get_state_directory(hosts.cloud.name, environ)
     deployed = read_deployed_resources(hosts, stack_output_reader(state_dir, topology_dir, environ, note))
+    hosts = replace(hosts, programs=load_program_folders(hosts.cloud, topology_dir))
     inventory = derive_inventory(hosts, find_bundle(hosts.cloud, topology_dir), deployed.volumes)
     folder = create_runtime_dir(runtime_name(state_dir), environ)
     keys = own_process_dir(folder) if owner is None else process_dir_of(folder, owner)
     targets = _build_ssh_targets(hosts, deployed, state_dir, keys, _write_renewed_key(state_dir, keys, environ, note))
     return LoadedInventory(hosts, inventory, deployed, targets, state_dir, folder)
+
+
+def load_program_folders(cloud: Cloud, topology_dir: Path) -> dict[str, ProgramFolder]:
+    """Read the files of every managed application, by application name.
+
+    A folder that cannot be read is no error here, because recovery must work on a machine that lacks it. The
+    configuration of that application's hosts fails instead, before it changes the program.
+    """
+    folders = {}
+    for application in list_applications(cloud):
+        if application.spec.program:
+            try:
+                folders[application.name] = ProgramFolder(read_program_files(topology_dir, application.spec.program))
+            except InputInvalid as error:
+                folders[application.name] = ProgramFolder(error=f"{error.where}: {error.what.en}")
+    return folders
 
 
 def _write_renewed_key(
@@ -121,6 +141,7 @@ def use_inventory_routes(inventory: LoadedInventory) -> None:
         for host in inventory.registry.hosts
         if (target := inventory.ssh_targets[host.name]).route
     }
+    routes |= _self_managed_routes(inventory.registry, inventory.folder.parent)
     set_routes(routes, own_process_dir(inventory.folder))
 
 
@@ -143,14 +164,31 @@ def use_topology_routes(
         return
     folder = create_runtime_dir(runtime_name(state_dir), environ)
     routes = _host_routes(hosts, floating_ips, folder.parent)
-    set_routes({hosts.by_name[host].address: route for host, route in routes.items()}, own_process_dir(folder))
+    by_address = {hosts.by_name[host].address: route for host, route in routes.items()}
+    set_routes(by_address | _self_managed_routes(hosts, folder.parent), own_process_dir(folder))
+
+
+def _self_managed_routes(hosts: HostRegistry, config_dir: Path) -> dict[str, HostRoute]:
+    """Return the routes, by address, of the self-managed applications' servers that are behind jump hosts."""
+    jumps = _build_jump_chains(hosts.cloud, config_dir)
+    return {
+        instance["address"]: HostRoute(instance["address"], jumps[instance["site"]])
+        for application in list_applications(hosts.cloud)
+        if jumps and not application.is_managed
+        for instance in list_instances(hosts, application)
+        if instance["site"] in jumps
+    }
+
+
+def _build_jump_chains(cloud: Cloud, config_dir: Path) -> dict[str, JumpChain]:
+    """Return the jump hosts of each site that has any."""
+    config = write_jump_config(config_dir) if any(site.access.jump for site in cloud.sites.values()) else config_dir
+    return {name: JumpChain(site.access.jump, config) for name, site in cloud.sites.items() if site.access.jump}
 
 
 def _host_routes(hosts: HostRegistry, floating_ips: Mapping[str, str], config_dir: Path) -> dict[str, HostRoute]:
     """Return the routes, by host name, of the hosts that are reached by floating IP or through jump hosts."""
-    sites = hosts.cloud.sites
-    config = write_jump_config(config_dir) if any(site.access.jump for site in sites.values()) else config_dir
-    jumps = {name: JumpChain(site.access.jump, config) for name, site in sites.items() if site.access.jump}
+    jumps = _build_jump_chains(hosts.cloud, config_dir)
     return {
         host.name: HostRoute(floating_ips.get(host.name, host.address), jumps.get(host.site))
         for host in hosts.hosts
