@@ -8,6 +8,7 @@ from pathlib import Path
 
 from govcloud.errors import TopologyInvalid
 from topology.checks import run_checks
+from topology.checks.program_sources import check_program_sources, find_misplaced_files
 from topology.diagnostics.findings import Finding, Severity
 from topology.language.fragments import (
     REQUIRED_SECTIONS,
@@ -52,13 +53,20 @@ def cloud_of(reading: Reading) -> Cloud:
     return reading.cloud
 
 
-def read(path: Path) -> Reading:
+def read(path: Path, *, with_programs: bool = False) -> Reading:
     """Read a topology file or folder; return the cloud, if it is valid, and all findings in file order.
+
+    `with_programs` also checks the files, templates and job schedules of managed applications. It is off by default,
+    so that one department's missing folder cannot stop the recovery of the whole cloud.
 
     Raises:
         InputInvalid: the file or folder cannot be read at all.
     """
-    found = read_sources(path)
+    return parse_sources(path, read_sources(path), with_programs=with_programs)
+
+
+def parse_sources(path: Path, found: Sequence[TopologyFile], *, with_programs: bool = False) -> Reading:
+    """Do what `read` does, with the given content for the files of the topology at `path`."""
     documents = [parse_yaml(source) for source in found]
     # In a folder, a file that holds only comments is a placeholder, not an error.
     documents = [document for document in documents if not document.is_blank] or documents[:1]
@@ -83,6 +91,10 @@ def read(path: Path) -> Reading:
                 run_checks(parsed.partial, data, places, whole=cloud is not None), findings
             )
             findings = suggest_folder(path, data, findings)
+            if parsed.partial and path.is_dir():
+                findings += find_misplaced_files(parsed.partial, path, [source.path for source in found], places)
+            if parsed.partial and with_programs:
+                findings += check_program_sources(parsed.partial, path if path.is_dir() else path.parent, places)
     return _build_reading(cloud, findings, places, found, path)
 
 

@@ -11,6 +11,7 @@ import yaml
 
 from tests.topology.town import BAD, list_shipped_topologies, write_town
 from topology.addressing.ledger_rules import LEDGER_RULES
+from topology.checks.program_sources import PROGRAM_SOURCE_RULES
 from topology.diagnostics.findings import Severity
 from topology.formats.catalogue import RULES
 from topology.language.schema import json_schema
@@ -21,8 +22,8 @@ from topology.review.run import REVIEW_RULES
 
 FILES = sorted(BAD.glob("*.yaml"))
 EXPECTED_FINDING = re.compile(r"(T\d{3}) (.+?) (\d+:\d+)(?:; |$)")
-# JSON Schema cannot check host bits, and JSON has no NaN.
-BEYOND_SCHEMA = {"network-host-bits", "latency-nan"}
+# JSON Schema cannot check host bits or the value of a duration, and JSON has no NaN.
+BEYOND_SCHEMA = {"network-host-bits", "latency-nan", "application-zero-timeout"}
 
 
 def read_expected_findings(path: Path) -> list[tuple[str, str, str]]:
@@ -57,7 +58,7 @@ def test_bad_topology_is_rejected_with_bilingual_findings(path: Path) -> None:
 
 
 def test_bad_topologies_cover_every_rule() -> None:
-    """Each rule is triggered by a file, except the folder, ledger and review rules, which have their own tests."""
+    """Each rule is triggered by a file, except the folder, ledger, program and review rules, which have their own tests."""
     triggered = {rule_id for path in FILES for rule_id, _, _ in read_expected_findings(path)}
     tested_elsewhere = {
         rule.id
@@ -65,6 +66,7 @@ def test_bad_topologies_cover_every_rule() -> None:
             MULTIPLE_CLOUDS,
             SYMLINKED_FOLDER,
             *LEDGER_RULES,
+            *PROGRAM_SOURCE_RULES,
             *ACCEPTANCE_RULES,
             *(review.rule for review in REVIEW_RULES),
         )

@@ -5,8 +5,13 @@ from __future__ import annotations
 from itertools import islice
 from typing import Any
 
+from topology.checks.application_needs import NEED_CHECKS
+from topology.checks.application_probes import PROBE_CHECKS
+from topology.checks.application_programs import PROGRAM_CHECKS
+from topology.checks.applications import APPLICATION_CHECKS
 from topology.checks.departments import DEPARTMENT_CHECKS
 from topology.checks.drills import DRILL_CHECKS
+from topology.checks.program_sources import PROGRAM_SOURCE_RULES
 from topology.checks.provider import PROVIDER_CHECKS
 from topology.checks.references import REFERENCES, find_dangling_references
 from topology.checks.servers import SERVER_CHECKS
@@ -27,10 +32,14 @@ CHECKS = (
     *SERVER_CHECKS,
     *DEPARTMENT_CHECKS,
     *SERVICE_CHECKS,
+    *APPLICATION_CHECKS,
+    *NEED_CHECKS,
+    *PROGRAM_CHECKS,
+    *PROBE_CHECKS,
     *DRILL_CHECKS,
     *(row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).checks),
 )
-CHECK_RULES = (*(row.rule for row in REFERENCES), *(row.rule for row in CHECKS))
+CHECK_RULES = (*(row.rule for row in REFERENCES), *(row.rule for row in CHECKS), *PROGRAM_SOURCE_RULES)
 
 
 def run_checks(cloud: Cloud | None, data: dict[str, Any], places: Places, *, whole: bool) -> list[Finding]:

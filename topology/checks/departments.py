@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
+from topology.kinds import MANAGED_APPLICATION
 from topology.model import Cloud
 
 # A host name has at most 63 characters, of which a dash and a two-digit server number take three.
@@ -24,11 +25,23 @@ def _find_duplicate_sites(cloud: Cloud) -> Iterator[Problem]:
 
 def _list_server_prefixes(cloud: Cloud) -> Iterator[tuple[str, Path]]:
     """Yield the server name prefix and the topology path of each service and application."""
-    for service, spec in cloud.services.items():
+    for service, spec in cloud.declared_services.items():
         yield from ((f"{service}-{site}", ("services", service)) for site, count in spec.placement.items() if count)
     for name, department in cloud.departments.items():
-        for application in department.applications:
-            yield f"{name}-{application}", ("departments", name, "applications", application)
+        for key, application in department.applications.items():
+            stem, path = f"{name}-{key}", ("departments", name, "applications", key)
+            yield stem, path
+            if application.program and (derived := cloud.services.get(stem)) and derived.kind == MANAGED_APPLICATION:
+                yield from ((f"{stem}-{site}", path) for site in derived.placement)
+
+
+def _keep_first_per_application(problems: Iterator[Problem]) -> Iterator[Problem]:
+    """Drop the repetitions of a problem for the further sites of a managed application."""
+    seen: set[Path] = set()
+    for problem in problems:
+        if problem.path[0] == "services" or problem.path not in seen:
+            seen.add(problem.path)
+            yield problem
 
 
 def _find_long_names(cloud: Cloud) -> Iterator[Problem]:
@@ -38,8 +51,8 @@ def _find_long_names(cloud: Cloud) -> Iterator[Problem]:
                 f"the server name {stem} has {len(stem)} characters", f"服务器名 {stem} 有 {len(stem)} 个字符"
             )
             fix = Text(
-                f"shorten the name's two parts to at most {MAX_PREFIX_LENGTH} characters together, including the dash",
-                f"两个名称连同连字符至多 {MAX_PREFIX_LENGTH} 个字符",
+                f"shorten its parts to at most {MAX_PREFIX_LENGTH} characters together, including the dashes",
+                f"各名称连同连字符至多 {MAX_PREFIX_LENGTH} 个字符",
             )
             yield Problem(path, message, fix)
 
@@ -70,9 +83,10 @@ DEPARTMENT_CHECKS = (
                 "服务器命名为 部门-应用-序号 或 服务-中心-序号；主机名至多 63 个字符。",
             ),
         ),
-        _find_long_names,
+        lambda cloud: _keep_first_per_application(_find_long_names(cloud)),
     ),
     TopologyCheck(
-        ValidationRule("T333", Text("Server names are unique.", "服务器名称各不相同。")), _find_duplicate_names
+        ValidationRule("T333", Text("Server names are unique.", "服务器名称各不相同。")),
+        lambda cloud: _keep_first_per_application(_find_duplicate_names(cloud)),
     ),
 )

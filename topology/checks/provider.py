@@ -117,7 +117,7 @@ def _find_unknown_sources(cloud: Cloud) -> Iterator[Problem]:
     edges = [network for network in list_external_networks(cloud) if cloud.zones[network[1]].kind == "edge"]
     unknown = {zone: path for path, zone, external in edges if external.network and not external.cidr}
     owners = [(("templates", name), one.openings) for name, one in cloud.templates.items()]
-    owners += [(("services", name), one.openings) for name, one in cloud.services.items()]
+    owners += [(("services", name), one.openings) for name, one in cloud.declared_services.items()]
     for path, openings in owners:
         for index, opening in enumerate(openings):
             if where := unknown.get(opening.source):

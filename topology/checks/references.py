@@ -71,6 +71,10 @@ REFERENCES = (
     _build_reference_rule("T216", "services.*.uses.*", "services"),
     _build_reference_rule("T217", "sites.*.external.*", "zones", keys=True),
     _build_reference_rule("T218", "sites.*.images.*", "images", keys=True),
+    _build_reference_rule("T219", "departments.*.applications.*.needs.*.database", "services"),
+    _build_reference_rule("T220", "departments.*.applications.*.needs.*.bucket", "services"),
+    _build_reference_rule("T221", "departments.*.applications.*.needs.*.store", "services"),
+    _build_reference_rule("T222", "departments.*.applications.*.dns", "services"),
 )
 
 
@@ -88,7 +92,10 @@ def find_dangling_references(data: dict[str, Any], places: Places) -> list[Findi
 def _find_undefined_names(reference: ReferenceRule, data: dict[str, Any], places: Places) -> Iterator[Finding]:
     known = [*data.get(reference.to, {}), *reference.also]
     seen = frozenset(known)
-    for path, value in _iter_matching_values(data, tuple(reference.at.split("."))):
+    pattern = tuple(reference.at.split("."))
+    owner = object_at(pattern[:-1])
+    default = owner.model_fields[pattern[-1]].default if owner else None
+    for path, value in _iter_matching_values(data, pattern, default):
         name = path[-1] if reference.keys else value
         if isinstance(name, str) and name not in seen:
             yield _build_finding(reference, path, name, known, places)
@@ -113,10 +120,12 @@ def _is_section_readable(data: dict[str, Any], section: str) -> bool:
     return not Cloud.model_fields[section].is_required() and find_closest(section, unknown_keys) is None
 
 
-def _iter_matching_values(node: Any, pattern: tuple[str, ...], path: Path = ()) -> Iterator[tuple[Path, Any]]:
+def _iter_matching_values(
+    node: Any, pattern: tuple[str, ...], default: object, path: Path = ()
+) -> Iterator[tuple[Path, Any]]:
     """Yield (path, value) for each topology entry that matches a pattern such as `services.*.zone`.
 
-    If the pattern's last key is omitted in the topology, its default value is yielded.
+    If the pattern's last key is omitted in the topology, `default` is yielded if it is a name.
     """
     if not pattern:
         yield path, node
@@ -125,11 +134,8 @@ def _iter_matching_values(node: Any, pattern: tuple[str, ...], path: Path = ()) 
     if head == "*":
         entries = node.items() if isinstance(node, dict) else enumerate(node) if isinstance(node, list) else ()
         for key, value in entries:
-            yield from _iter_matching_values(value, rest, (*path, key))
+            yield from _iter_matching_values(value, rest, default, (*path, key))
     elif isinstance(node, dict) and head in node:
-        yield from _iter_matching_values(node[head], rest, (*path, head))
-    elif isinstance(node, dict) and not rest:
-        owner = object_at(path)
-        default = owner.model_fields[head].default if owner else None
-        if isinstance(default, str):
-            yield (*path, head), default
+        yield from _iter_matching_values(node[head], rest, default, (*path, head))
+    elif isinstance(node, dict) and not rest and isinstance(default, str):
+        yield (*path, head), default

@@ -14,7 +14,7 @@ def _list_server_specs(cloud: Cloud) -> Iterator[tuple[Path, FlavorSize, str]]:
     """Yield the path, flavor and image name of each template and service."""
     for name, template in cloud.templates.items():
         yield ("templates", name), template.flavor, template.image
-    for name, service in cloud.services.items():
+    for name, service in cloud.declared_services.items():
         yield ("services", name), service.flavor, service.image
 
 
@@ -60,7 +60,7 @@ def _find_external_image_paths(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_unplaced_services(cloud: Cloud) -> Iterator[Problem]:
-    for name, service in cloud.services.items():
+    for name, service in cloud.declared_services.items():
         if not any(service.placement.values()):
             message = Text(f"service {name} has no server at any site", f"服务 {name} 在任何中心都没有服务器")
             fix = Text("write placement: {SITE: 1}", "请写 placement: {中心: 1}")

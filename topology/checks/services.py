@@ -45,7 +45,7 @@ def _find_ambiguous_dependencies(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_self_dependencies(cloud: Cloud) -> Iterator[Problem]:
-    for name, service in cloud.services.items():
+    for name, service in cloud.declared_services.items():
         for index, other in enumerate(service.uses):
             if other == name:
                 message = Text(f"{name} depends on itself", f"{name} 依赖自身")
@@ -57,8 +57,8 @@ def _find_self_dependencies(cloud: Cloud) -> Iterator[Problem]:
 
 
 _MISSING_DEPENDENCY = Text(
-    "A database needs etcd, an app needs a database and a dns service, and a dns service needs an app.",
-    "数据库需要 etcd，应用需要数据库与 dns 服务，dns 服务需要应用。",
+    "A database needs etcd, and a service of kind app needs a database and a dns service.",
+    "数据库需要 etcd；app 类型的服务需要数据库与 dns 服务。",
 )
 _AMBIGUOUS_DEPENDENCY = Text(
     "If several services could provide a dependency, `uses` names one.", "服务的依赖须唯一，或在 uses 中写明。"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 from hashlib import sha256
@@ -15,6 +16,9 @@ NeedKind = Literal["database", "bucket", "folder", "secret", "application"]
 NEED_KINDS: tuple[NeedKind, ...] = ("database", "bucket", "folder", "secret", "application")
 STORAGE_NAME_LIMIT = 63
 """PostgreSQL truncates longer names."""
+
+AGENT_CONNECTIONS = 2
+"""The connections that the agent on each host of a managed application may open, in addition to the program's."""
 
 HTTPS_PORT = 443
 HEALTH_PORT = 7080
@@ -108,7 +112,12 @@ def list_applications(cloud: Cloud) -> Iterator[DeclaredApplication]:
 
 def find_application(cloud: Cloud, name: str) -> DeclaredApplication | None:
     """Return the application with this cloud-wide name, such as `petitions-hotline`."""
-    return next((application for application in list_applications(cloud) if application.name == name), None)
+    # Either part may contain hyphens. Trying each split is faster than searching thousands of departments.
+    for index in (index for index, character in enumerate(name) if character == "-"):
+        department, key = name[:index], name[index + 1 :]
+        if (owner := cloud.departments.get(department)) and key in owner.applications:
+            return DeclaredApplication(department, key, owner.applications[key])
+    return None
 
 
 def list_needs_of_service(cloud: Cloud, service: str) -> tuple[ResolvedNeed, ...]:
@@ -116,6 +125,18 @@ def list_needs_of_service(cloud: Cloud, service: str) -> tuple[ResolvedNeed, ...
     return tuple(need for one in list_applications(cloud) for need in one.list_needs() if need.service == service)
 
 
+def count_reserved_connections(cloud: Cloud) -> Counter[str]:
+    """Return how many connections the applications' roles may open in total, by database service."""
+    totals = Counter[str]()
+    for application in list_applications(cloud):
+        for need in application.spec.needs.values():
+            if need.database:
+                service = cloud.services.get(application.name) if application.is_managed else None
+                hosts = sum(service.placement.values()) if service else 0
+                totals[need.database] += need.connections + AGENT_CONNECTIONS * hosts
+    return totals
+
+
 def find_dns_service(cloud: Cloud, application: DeclaredApplication) -> str | None:
     """Return the `dns` service that names an application and proxies its databases: its `dns` key, or the first."""
-    return application.spec.dns or next(iter(cloud.of_kind("dns")), None)
+    return application.spec.dns or next((name for name, one in cloud.services.items() if one.kind == "dns"), None)

@@ -29,6 +29,13 @@ RESERVED_PATHS = (
     "*/systemd/system/prometheus-node-exporter.service*", "*/systemd/system/ssh.service*",
 )  # fmt: skip
 """Patterns of the paths that govcloud or the operating system maintains. Everything below them is reserved too."""
+SYSTEM_DIRECTORIES = (
+    "/etc/default", "/etc/ssl", "/etc/systemd", "/etc/systemd/system", "/lib/systemd", "/lib/systemd/system",
+    "/usr/bin", "/usr/include", "/usr/lib", "/usr/lib/systemd", "/usr/lib/systemd/system", "/usr/lib64",
+    "/usr/libexec", "/usr/local", "/usr/local/bin", "/usr/local/lib", "/usr/local/sbin", "/usr/local/share",
+    "/usr/sbin", "/usr/share", "/var/cache", "/var/lib", "/var/lib/prometheus", "/var/lib/systemd", "/var/log",
+    "/var/lib/application", "/var/spool", "/var/tmp",  # noqa: S108 - only compared
+)  # fmt: skip
 _FILE_NAME = re.compile(r"[A-Za-z0-9_.@+][A-Za-z0-9_.@+-]{0,99}")
 
 
@@ -50,6 +57,11 @@ class ProgramFile:
 def is_reserved_path(path: str) -> bool:
     """Return whether an absolute path on a host is, or lies below, a path that an application must not write."""
     return any(fnmatchcase(path, pattern) or fnmatchcase(path, f"{pattern}/*") for pattern in RESERVED_PATHS)
+
+
+def is_system_directory(path: str) -> bool:
+    """Return whether a path is a directory that an application may add files to, but must not replace or cover."""
+    return path in SYSTEM_DIRECTORIES or PurePosixPath(path).parent == PurePosixPath("/home")
 
 
 def read_program_files(topology_folder: Path, program: Program) -> tuple[ProgramFile, ...]:

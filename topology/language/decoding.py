@@ -32,10 +32,15 @@ _SPACES = re.compile("[\u00a0\u2000-\u200a\u202f\u205f]|(?<=[:,{\\[])\u3000")
 _CHINESE = re.compile("[\u4e00-\u9fff]")
 
 
+def detect_encoding(content: bytes) -> tuple[bytes, str]:
+    """Return a file's byte order mark, which may be empty, and the encoding of the bytes after it."""
+    unmarked = next((name for start, name in _UTF16_WITHOUT_BOM if start.match(content)), "utf-8")
+    return next(((mark, name) for mark, name in _BOMS if content.startswith(mark)), (b"", unmarked))
+
+
 def decode(file: str, content: bytes) -> tuple[str, tuple[Finding, ...]]:
     """Return a file's text and any findings: the first undecodable byte, invisible characters or a merge conflict."""
-    unmarked = next((name for start, name in _UTF16_WITHOUT_BOM if start.match(content)), "utf-8")
-    mark, encoding = next(((mark, name) for mark, name in _BOMS if content.startswith(mark)), (b"", unmarked))
+    mark, encoding = detect_encoding(content)
     body = content[len(mark) :]
     try:
         text = body.decode(encoding)
@@ -54,7 +59,12 @@ def decode(file: str, content: bytes) -> tuple[str, tuple[Finding, ...]]:
         what = Text("unresolved merge conflict", "此处残留有合并冲突标记")
         fix = Text("keep one of the two versions and delete the conflict markers", "请保留其中一个版本并删除标记")
         found = (text_rules.SYNTAX.make_finding(_place_after(file, text[: conflict.start()]), (), what, fix),)
-    return _SPACES.sub(" ", text), found
+    return replace_special_spaces(text), found
+
+
+def replace_special_spaces(text: str) -> str:
+    """Return the text as the YAML parser sees it. Every character keeps its offset."""
+    return _SPACES.sub(" ", text)
 
 
 def describe_invisible(character: str) -> tuple[Text, Text]:

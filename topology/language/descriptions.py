@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from govcloud.text import Text
+from topology.language.application_descriptions import APPLICATION_KEY_DESCRIPTIONS, APPLICATION_OBJECT_DESCRIPTIONS
 
 OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Cloud": Text("The whole cloud; the top level of the topology.", "整个政务云：拓扑文件的顶层。"),
@@ -33,7 +34,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
         "An ingress rule: a port that a server accepts connections on.", "入站规则：服务器开放的一个端口。"
     ),
     "Template": Text("A server template for applications.", "应用所依据的模板。"),
-    "Application": Text("An application of a department.", "部门运行的一个应用。"),
+    **APPLICATION_OBJECT_DESCRIPTIONS,
     "Service": Text("A replicated shared service, such as a database.", "有副本的公共服务，如数据库。"),
     "Quota": Text("A department's resource quota at each site.", "一个部门在每个中心可用的配额。"),
     "Department": Text(
@@ -266,13 +267,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "title": _TITLE,
     },
-    "Application": {
-        "template": Text("The server template, one of `templates`.", "所用模板，取自 `templates`。"),
-        "tier": Text("The service tier, one of `tiers`.", "服务等级，取自 `tiers`。"),
-        "title": _TITLE,
-        "count": Text("Servers at each active site; overrides the template.", "每个生产中心的台数，替代模板的值。"),
-        "dr_count": Text("Servers at each DR site; overrides the template.", "每个灾备中心的台数，替代模板的值。"),
-    },
+    **APPLICATION_KEY_DESCRIPTIONS,
     "Service": {
         "kind": Text("The type of service.", "服务类型。"),
         "department": Text("The department that owns it, one of `departments`.", "所属部门，取自 `departments`。"),

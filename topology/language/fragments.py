@@ -10,13 +10,13 @@ from pathlib import Path
 from govcloud.text import Text
 from topology.checks.references import REFERENCES
 from topology.diagnostics.findings import Finding, Place
-from topology.language.source import printable_path
+from topology.language.source import printable_path, read_head
 from topology.language.text_rules import FRAGMENT, MULTIPLE_CLOUDS
 from topology.language.yaml_parser import YamlDocument
 from topology.model import Cloud
 
 REQUIRED_SECTIONS = frozenset(name for name, info in Cloud.model_fields.items() if info.is_required())
-MAX_PARENT_FOLDERS, MAX_SCANNED_FILES, HEAD_BYTES = 3, 100, 65_536
+MAX_PARENT_FOLDERS, MAX_SCANNED_FILES = 3, 100
 _CLOUD_KEY = re.compile(rb"^cloud\s*:", re.MULTILINE)
 
 
@@ -67,7 +67,7 @@ def suggest_folder(path: Path, data: Collection[str], findings: Sequence[Finding
     holds = re.compile(rb"^%b\s*:" % section.encode(), re.MULTILINE)
     near = islice(chain(folder.glob("*.yaml"), folder.glob("*/*.yaml")), MAX_SCANNED_FILES)
     rest = next(
-        (file for file in near if (head := _read_head(file)) and holds.search(head) and not _CLOUD_KEY.search(head)),
+        (file for file in near if (head := read_head(file)) and holds.search(head) and not _CLOUD_KEY.search(head)),
         None,
     )
     if rest is None:
@@ -83,15 +83,4 @@ def suggest_folder(path: Path, data: Collection[str], findings: Sequence[Finding
 
 def _has_cloud(folder: Path) -> bool:
     """Return whether a file directly in `folder` has a top-level `cloud` key."""
-    return any(_CLOUD_KEY.search(_read_head(file)) for file in islice(folder.glob("*.yaml"), MAX_SCANNED_FILES))
-
-
-def _read_head(file: Path) -> bytes:
-    """Return the first bytes of a file, or nothing if it cannot be read."""
-    try:
-        if not file.is_file():  # reading a named pipe would block
-            return b""
-        with file.open("rb") as stream:
-            return stream.read(HEAD_BYTES)
-    except OSError:
-        return b""
+    return any(_CLOUD_KEY.search(read_head(file)) for file in islice(folder.glob("*.yaml"), MAX_SCANNED_FILES))

@@ -9,6 +9,7 @@ from pydantic import Field, JsonValue, StringConstraints
 
 from topology.language.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
 
+MAX_NEEDS = 32
 _PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"
 
 ValueName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,30}$")]
@@ -24,8 +25,9 @@ UrlPath = Annotated[str, StringConstraints(pattern=r"^/[!-~]{0,999}$")]
 ReadinessPath = Annotated[str, StringConstraints(pattern=r"^/[A-Za-z0-9._~/?=&%-]{0,199}$")]
 HeaderName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9-]{0,63}$")]
 SingleLine = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,1000}$")]
+DownloadUrl = Annotated[str, StringConstraints(pattern=r"^https?://[!-~]{1,500}$")]
+Checksum = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
 ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
-ProbeSteps = Annotated[tuple["ProbeStep", ...], Field(max_length=16)]
 
 
 class Need(Strict):
@@ -53,9 +55,9 @@ class Artifact(Strict):
     The offline bundle takes it from `url`, or from `file` (relative to the topology).
     """
 
-    url: Annotated[str, StringConstraints(pattern=r"^https?://[!-~]{1,500}$")] | None = None
+    url: DownloadUrl | None = None
     file: RelativePath | None = None
-    sha256: Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
+    sha256: Checksum
     to: AbsolutePath
     unpack: Annotated[bool, Field(strict=True)] = False
 
@@ -120,6 +122,9 @@ class ProbeStep(Strict):
     counts: Literal["record", "file"] = "record"
 
 
+ProbeSteps = Annotated[tuple[ProbeStep, ...], Field(max_length=16)]
+
+
 class Probe(Strict):
     """How to tell that an application works: a readiness path, and steps that write a record and read it back."""
 
@@ -145,7 +150,7 @@ class Application(Strict):
     count: Count | None = None
     dr_count: Count | None = None
     data: Literal["needs", "none", "own-replication"] | None = None
-    needs: Annotated[Mapping[ValueName, Need], Field(max_length=32)] = {}
+    needs: Annotated[Mapping[ValueName, Need], Field(max_length=MAX_NEEDS)] = {}
     run: Literal["everywhere", "one"] = "everywhere"
     port: Port | None = None
     tls: Annotated[bool, Field(strict=True)] = False

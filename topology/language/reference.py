@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from enum import Enum
 from typing import Any, Literal, get_args, get_origin
 
+from pydantic import JsonValue
 from pydantic.fields import FieldInfo
 
 from topology.formats.catalogue import RULES
@@ -21,8 +22,8 @@ Generated from the model by `topology/language/reference.py`; do not edit. 由�
 
 A topology is one YAML file, or a folder of `*.yaml` files whose sections are joined (`departments/*.yaml`, a file per
 department). Unknown keys are errors. Names match `^[a-z][a-z0-9-]{0,30}$`; only titles are free text. In a folder,
-hidden files, the folder `images/`, `clouds.yaml`, `secure.yaml` and the address ledger are not part of the topology.
-One run reports all errors, up to 1,000 of each kind.
+hidden files, the folders `images/` and `apps/`, `clouds.yaml`, `secure.yaml` and the address ledger are not read as
+topology files. One run reports all errors, up to 1,000 of each kind.
 
 拓扑是一个 YAML 文件，或一个文件夹，其中 `*.yaml` 的各部分按键合并。未知的键是错误。
 名称须匹配上述模式；只有标题是自由文本。"""
@@ -95,12 +96,13 @@ def _format_type(info: FieldInfo, schema: dict[str, Any]) -> str:
 
 
 def _format_scalar_type(kind: Any, schema: dict[str, Any]) -> str:
+    if kind is JsonValue:
+        return "any JSON value 任意 JSON 值"
     if isinstance(kind, type) and issubclass(kind, Strict):
         return f"[{kind.__name__}](#{kind.__name__.lower()})"
-    if isinstance(kind, type) and issubclass(kind, Enum):
-        return _format_choices([member.value for member in kind])
-    if get_origin(kind) is Literal:
-        return _format_choices(get_args(kind))
+    is_enum = isinstance(kind, type) and issubclass(kind, Enum)
+    if is_enum or get_origin(kind) is Literal:
+        return _format_choices([member.value for member in kind] if is_enum else get_args(kind))
     if schema.get("examples"):
         return f"such as 例如 `{schema['examples'][0]}`"
     if schema["type"] == "string":
@@ -114,6 +116,7 @@ def _format_scalar_type(kind: Any, schema: dict[str, Any]) -> str:
 
 def _item_schema(schema: dict[str, Any]) -> dict[str, Any]:
     """Given the JSON Schema of a list or mapping, return the JSON Schema that describes each of its values."""
+    schema = next(iter(schema.get("anyOf", [])), schema)
     items = [schema["items"]] if "items" in schema else schema.get("prefixItems")
     patterns = schema.get("patternProperties") or {"": schema.get("additionalProperties")}
     found: dict[str, Any] = next(iter(items or patterns.values()))

@@ -13,7 +13,10 @@ from typing import NamedTuple
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.addressing.ledger import ledger_path
+from topology.derived.applications import list_applications
+from topology.derived.program_files import MAX_PROGRAM_BYTES
 from topology.language.source import EXCLUDED_FOLDERS, MAX_FILES, MAX_TOTAL_BYTES
+from topology.load import read
 
 GIT_HOOK_VARIABLES = frozenset({"GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR"})
 """Variables that git sets for hooks. If inherited, git would treat its working directory as the repository root."""
@@ -54,7 +57,18 @@ def checkout_revision(path: Path, revision: str) -> Iterator[Path]:
         root = Path(temporary) / folder.resolve().name
         root.mkdir()
         _write_blobs(root, folder, blobs)
+        if not path.is_dir():
+            _write_program_files(root / path.name, folder, commit)
         yield root if path.is_dir() else root / path.name
+
+
+def _write_program_files(copy: Path, folder: Path, commit: str) -> None:
+    """Add the folders of the programs that the copy of a topology file names. Oversized files are left out."""
+    cloud = read(copy).cloud
+    programs = (one.spec.program for one in list_applications(cloud)) if cloud else ()
+    if names := sorted({program.files for program in programs if program and program.files}):
+        blobs = [blob for blob in _list_blobs(folder, commit, names) if blob.size <= MAX_PROGRAM_BYTES]
+        _write_blobs(copy.parent, folder, blobs[:MAX_FILES])
 
 
 def _find_merge_base(folder: Path, revision: str) -> str:

@@ -9,16 +9,25 @@ from typing import Any, Literal
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
+from govcloud.errors import TopologyInvalid
 from govcloud.text import Text
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS, Path, ValidationRule, format_value
 from topology.language.introspection import object_at
+from topology.language.model_applications import Application
 from topology.language.positions import Places
 from topology.language.salvage import salvage_cloud
 from topology.language.suggestions import suggest_value
 from topology.language.text_rules import INVISIBLE_CHARACTER
+from topology.language.value_formats import FORMAT_HINTS
 from topology.language.values import NAME_PATTERN
 from topology.model import Cloud
+
+_KEY_SYNONYMS = {
+    "json": "json_body", "expect": "contains", "has": "contains", "checksum": "sha256", "dest": "to",
+    "limit": "timeout", "cron": "schedule", "requires": "needs", "health": "ready", "path": "folder", "db": "database",
+}  # fmt: skip
+"""Keys that other tools use, with the key of the same meaning here. Their spelling is too different to be a typo."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +70,7 @@ def parse_cloud(data: dict[str, Any], places: Places) -> ParsedCloud:
     try:
         cloud = Cloud.model_validate(data)
     except ValidationError as error:
-        errors = error.errors(include_url=False)
+        errors = [one for one in error.errors(include_url=False) if not _is_follow_up_error(one)]
         return ParsedCloud(
             None,
             salvage_cloud(data, [e["loc"] for e in errors]),
@@ -70,12 +79,28 @@ def parse_cloud(data: dict[str, Any], places: Places) -> ParsedCloud:
     return ParsedCloud(cloud, cloud, [])
 
 
-def _to_finding(error: ErrorDetails, places: Places) -> Finding:
+def parse_application(data: dict[str, Any], places: Places) -> Application:
+    """Validate a file that holds only one application. Raises TopologyInvalid with all its errors."""
+    try:
+        return Application.model_validate(data)
+    except ValidationError as error:
+        errors = [one for one in error.errors(include_url=False) if not _is_follow_up_error(one)]
+        parent = ("departments", "*", "applications", "*")
+        raise TopologyInvalid([_to_finding(one, places, parent) for one in errors[:MAX_FINDINGS]]) from None
+
+
+def _is_follow_up_error(error: ErrorDetails) -> bool:
+    """Return whether a list is too short only because pydantic does not count its invalid items."""
+    return error["type"] == "too_short" and len(error["input"]) >= error["ctx"]["min_length"]
+
+
+def _to_finding(error: ErrorDetails, places: Places, parent: Path = ()) -> Finding:
+    """Convert an error into a finding. `parent` is the place in a whole topology of the data that was validated."""
     spec = SPEC_BY_ERROR_TYPE.get(error["type"], SPEC_BY_ERROR_TYPE["value_error"])
     path, at = error["loc"], spec.at
     if path and path[-1] == "[key]":
         path, at = path[:-1], "key"
-    problem = FieldError(path, error["input"], error.get("ctx", {}), error["msg"])
+    problem = FieldError((*parent, *path), error["input"], error.get("ctx", {}), error["msg"])
     place = places.key(path) if at == "key" else places.value(path)
     return spec.rule.make_finding(place, path, spec.message(problem), spec.fix(problem))
 
@@ -110,6 +135,8 @@ def _limit_message(en: str, zh: str, key: str) -> Callable[[FieldError], Text]:
 def _pattern_message(error: FieldError) -> Text:
     if error.context["pattern"] == NAME_PATTERN:
         return Text(f"{format_value(error.value)} is not a valid name", f"{format_value(error.value)} 不是合法的名称")
+    if error.context["pattern"] in FORMAT_HINTS:
+        return Text(f"{format_value(error.value)} has the wrong format", f"{format_value(error.value)} 的格式不正确")
     return Text(
         f"{format_value(error.value)} has characters that are not allowed in {error.name}",
         f"{format_value(error.value)} 含有 {error.name} 不允许的字符",
@@ -122,7 +149,23 @@ def _pattern_fix(error: FieldError) -> Text:
             "a name starts with a-z, continues with a-z, 0-9 and -, and has at most 31 characters",
             "名称以 a-z 开头，后接 a-z、0-9 和 -，最长 31 个字符",
         )
-    return Text(f"the value must match {error.context['pattern']}", f"须匹配 {error.context['pattern']}")
+    pattern = error.context["pattern"]
+    return FORMAT_HINTS.get(pattern) or Text(f"the value must match {pattern}", f"须匹配 {pattern}")
+
+
+def _unknown_key_fix(error: FieldError) -> Text:
+    known = _known_keys(error.path[:-1])
+    synonym = _KEY_SYNONYMS.get(error.name)
+    return suggest_value(synonym if synonym in known else error.name, known)
+
+
+def _list_fix(error: FieldError) -> Text:
+    if error.name in {"command", "query"}:
+        return Text(
+            "write the program and each argument as list items: [/usr/bin/tool, --flag]",
+            "请将程序及各参数分别写成列表项：[/usr/bin/tool, --flag]",
+        )
+    return Text("write [a, b], or one `- item` per line", "请写 [a, b]，或每行一个 `- 条目`")
 
 
 def _map_fix(error: FieldError) -> Text:
@@ -155,7 +198,10 @@ _LIMITS = Text("A number must be within the range that its key allows.", "数字
 _LENGTHS = Text(
     "A list or mapping must have a number of entries that its key allows.", "列表或映射的条目数须在允许范围内。"
 )
-_TITLES = Text("A title has 1 to 200 characters.", "标题为 1 至 200 个字符。")
+_TITLES = Text(
+    "A title has 1 to 200 characters, and a probe's `sql` or `body` has 1 to 10,000.",
+    "标题为 1 至 200 个字符；探针的 `sql` 与 `body` 为 1 至 10,000 个字符。",
+)
 _QUOTES = ("write the value without quotes, as a plain number", "请不加引号，直接写数字")
 
 SCHEMA_ERROR_SPECS = (
@@ -167,7 +213,7 @@ SCHEMA_ERROR_SPECS = (
             "未知的键视为错误，以免拼写错误被静默忽略。",
         ),
         lambda error: Text(f"unknown key {format_value(error.name)}", f"此处没有名为 {format_value(error.name)} 的键"),
-        lambda error: suggest_value(error.name, _known_keys(error.path[:-1])),
+        _unknown_key_fix,
         "key",
     ),
     _error_spec(
@@ -201,7 +247,7 @@ SCHEMA_ERROR_SPECS = (
         "T108",
         _TYPES,
         _expected_message("a list", "列表"),
-        _fixed_text("write [a, b], or one `- item` per line", "请写 [a, b]，或每行一个 `- 条目`"),
+        _list_fix,
     ),
     _error_spec(
         "string_pattern_mismatch",
@@ -266,7 +312,7 @@ SCHEMA_ERROR_SPECS = (
         "T115",
         _TITLES,
         _fixed_text("the text is empty", "文本为空"),
-        _fixed_text("write a title, or leave the key out", "请写标题，或省略该键"),
+        _fixed_text("write the text, or leave the key out", "请填写文本，或省略该键"),
     ),
     _error_spec(
         "string_too_long",

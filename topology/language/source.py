@@ -15,11 +15,14 @@ from govcloud.text import Text
 MAX_FILE_BYTES = 8 * 1024 * 1024
 MAX_TOTAL_BYTES = 64 * 1024 * 1024
 MAX_FILES = 10_000
+HEAD_BYTES = 65_536
 SUFFIXES = (".yaml", ".yml")
 # Files that may be next to a topology but are not part of it: openstacksdk credentials and the address ledger.
 EXCLUDED_FILES = frozenset({"clouds.yaml", "clouds-public.yaml", "secure.yaml", "addresses.yaml"})
 # Holds the image recipes and files that `images.*.file` refers to.
 EXCLUDED_FOLDERS = frozenset({"images"})
+PROGRAMS_FOLDER = "apps"
+"""The folder at the top of a topology that holds the files of applications, whose YAML files are their own."""
 LEDGER_SUFFIX = ".addresses.yaml"
 _FIX = Text(
     "pass a topology file (*.yaml) or a folder of such files; `govcloud init` creates one",
@@ -82,6 +85,17 @@ def printable_path(path: Path) -> str:
     return text if text.isprintable() else ascii(text)[1:-1]
 
 
+def read_head(file: Path) -> bytes:
+    """Return the first bytes of a file, or nothing if it cannot be read."""
+    try:
+        if not file.is_file():  # reading a named pipe would block
+            return b""
+        with file.open("rb") as stream:
+            return stream.read(HEAD_BYTES)
+    except OSError:
+        return b""
+
+
 def _list_files(path: Path) -> list[Path]:
     try:
         mode = path.stat().st_mode
@@ -108,13 +122,14 @@ def _walk(folder: Path) -> Iterator[Path]:
 
 
 def _walk_folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
-    """Walk a topology folder like `os.walk`, skipping hidden folders and `images`."""
+    """Walk a topology folder like `os.walk`, skipping hidden folders, `images` and the top-level `apps`."""
 
     def stop(error: OSError) -> None:
         raise _unreadable_error(Path(error.filename or folder), error) from error
 
     for parent, folders, names in os.walk(folder, onerror=stop, followlinks=False):
-        folders[:] = sorted(name for name in folders if not name.startswith(".") and name not in EXCLUDED_FOLDERS)
+        excluded = EXCLUDED_FOLDERS | {PROGRAMS_FOLDER} if Path(parent) == folder else EXCLUDED_FOLDERS
+        folders[:] = sorted(name for name in folders if not name.startswith(".") and name not in excluded)
         yield Path(parent), folders, names
 
 

@@ -139,7 +139,7 @@ services:
     placement: {east: 1, west: 1, remote: 1}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
     volume_gb: 100
-  # The application that DNS routes to. `uses` lists its dependencies; default: the only service of each kind it needs.
+  # An optional demo application. `uses` lists its dependencies; default: the only service of each kind it needs.
   # uses 写明依赖哪些服务；省略时取所需类型中唯一的服务。
   certificates:
     kind: app
@@ -153,6 +153,8 @@ services:
 
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.
 # With many departments, turn this file into a folder and put each department in its own file under departments/.
+# These applications are only servers, so nothing replicates their data. `govcloud app add` adds one with a replicated
+# database; see docs/applications.md. 以下应用只有服务器，数据没有副本；可用 govcloud app add 添加带数据库的应用。
 # 部门即租户；部门很多时可改用文件夹，在 departments/ 下每个部门一个文件。
 departments:
   data-bureau:

@@ -14,8 +14,8 @@ from topology.review.run import REVIEW_RULES
 
 
 def test_service_kinds_match_the_kind_modules() -> None:
-    """Adding a module to topology/kinds adds a valid value of `kind`."""
-    assert get_args(Service.model_fields["kind"].annotation) == SERVICE_KIND_NAMES
+    """Adding a module to topology/kinds adds a valid value of `kind`, except the kind that the model derives."""
+    assert set(get_args(Service.model_fields["kind"].annotation)) == set(SERVICE_KIND_NAMES) - {"application"}
     assert {"postgresql", "object-store"} <= set(SERVICE_KIND_NAMES)
 
 

@@ -1,0 +1,229 @@
+"""Checks of what applications need: the form of each need, its service, its storage name and its connections."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import PurePosixPath
+
+from govcloud.text import Text
+from topology.checks.application_rules import build_application_check, list_described_applications
+from topology.derived.applications import NEED_KINDS, DeclaredApplication, NeedKind, count_reserved_connections
+from topology.derived.need_values import APPLICATION_VALUE, MARK_VALUE
+from topology.derived.program_files import is_reserved_path, is_system_directory
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
+from topology.kinds.app import RESERVED_NAMES
+from topology.language.model_applications import Need
+from topology.model import Cloud
+
+RESERVED_NEED_NAMES = frozenset(
+    {APPLICATION_VALUE, MARK_VALUE, "true", "false", "none", "self", "loop", "and", "or", "not", "in", "is", "if"}
+)
+"""The values that every application has, and the words that Jinja does not read as variables."""
+RESERVED_STORAGE_NAMES = RESERVED_NAMES | {"govcloud", "operator", "pgbouncer", "samegroup"}
+RESERVED_STORAGE_PREFIXES = ("pg_", "govcloud_")
+_KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
+    "store": ("folder",),
+    "connections": ("database",),
+    "size_gb": ("database", "bucket", "folder"),
+    "name": ("database", "bucket", "folder", "secret"),
+}
+_SERVICE_KIND_BY_KEY = {"database": "postgresql", "bucket": "object-store", "store": "object-store"}
+_SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared
+"""A host needs these before the object store can be mounted, or empties them at boot."""
+
+
+def _find_malformed_needs(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    for key, need in application.spec.needs.items():
+        if key in RESERVED_NEED_NAMES:
+            message = Text(f"{key} has another meaning in templates or probes", f"{key} 在模板或探针中另有含义")
+            yield Problem(("needs", key), message, Text("give the need another name", "请为该需求另取名称"))
+        kinds = _list_kinds(need)
+        if not kinds:
+            message = Text("this need does not say what it needs", "该需求未说明所需资源的类型")
+            listed = ", ".join(NEED_KINDS)
+            yield Problem(("needs", key), message, Text(f"add one of: {listed}", f"请添加以下之一：{listed}"))
+        elif len(kinds) > 1:
+            message = Text(f"this need has several kinds: {', '.join(kinds)}", f"该需求有多种类型：{'、'.join(kinds)}")
+            yield Problem(("needs", key), message, Text("write a separate need for each", "请为每种类型单独写一项需求"))
+
+
+def _list_kinds(need: Need) -> list[NeedKind]:
+    return [kind for kind in NEED_KINDS if getattr(need, kind)]
+
+
+def _find_misplaced_options(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    for key, need in application.spec.needs.items():
+        kinds = _list_kinds(need)
+        if len(kinds) != 1:
+            continue
+        for option, allowed in _KINDS_BY_OPTION.items():
+            if kinds[0] not in allowed and getattr(need, option) != Need.model_fields[option].default:
+                message = Text(
+                    f"{option} has no effect on a need of kind {kinds[0]}", f"{option} 对 {kinds[0]} 类型的需求无效"
+                )
+                yield Problem(("needs", key, option), message, Text(f"remove {option}", f"请删除 {option}"))
+        if need.folder and not need.store:
+            message = Text("the folder does not say where its files are kept", "该文件夹未说明文件保存在何处")
+            fix = Text(
+                "add store: SERVICE, a service of kind object-store", "请添加 store: 服务名（object-store 类型）"
+            )
+            yield Problem(("needs", key), message, fix)
+
+
+def _find_wrong_service_kinds(cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    references: list[tuple[Path, str | None, str]] = [(("dns",), application.spec.dns, "dns")]
+    references += [
+        (("needs", key, field), getattr(need, field), kind)
+        for key, need in application.spec.needs.items()
+        for field, kind in _SERVICE_KIND_BY_KEY.items()
+    ]
+    for path, name, kind in references:
+        service = cloud.services.get(name or "")
+        if service and service.kind != kind:
+            message = Text(
+                f"{name} is a service of kind {service.kind}, not {kind}",
+                f"{name} 是 {service.kind} 类型的服务，而非 {kind}",
+            )
+            choices = ", ".join(list(cloud.of_kind(kind))[:12])
+            add = Text(f"add a service of kind {kind}, and name it here", f"请添加 {kind} 类型的服务并在此填写")
+            yield Problem(path, message, Text(f"use one of: {choices}", f"此处可用：{choices}") if choices else add)
+
+
+def _find_invalid_folders(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    earlier: dict[str, PurePosixPath] = {}
+    for key, need in application.spec.needs.items():
+        if not need.folder:
+            continue
+        path, folder = ("needs", key, "folder"), PurePosixPath(need.folder)
+        nested = [name for name, other in earlier.items() if folder.is_relative_to(other) or folder in other.parents]
+        earlier[key] = folder
+        if not application.is_managed:
+            message = Text(
+                "govcloud cannot mount a folder on the servers of a self-managed application",
+                "govcloud 无法在自管应用的服务器上挂载文件夹",
+            )
+            yield Problem(path, message, Text("use a bucket need, or add a program", "请改用 bucket，或添加 program"))
+        elif (
+            is_reserved_path(need.folder)
+            or is_system_directory(need.folder)
+            or any(folder.is_relative_to(tree) for tree in _SYSTEM_TREES)
+        ):
+            message = Text(f"a mount at {folder} would hide system files", f"挂载到 {folder} 会遮盖系统文件")
+            own = f"/srv/{application.key}/{key}"
+            yield Problem(path, message, Text(f"use a path of its own, such as {own}", f"请使用专用路径，如 {own}"))
+        elif nested:
+            message = Text(f"{folder} overlaps the folder of {nested[0]}", f"{folder} 与 {nested[0]} 的文件夹重叠")
+            fix = Text("keep only the outer folder, or use separate paths", "请只保留外层文件夹，或使用互不包含的路径")
+            yield Problem(path, message, fix)
+
+
+def _find_storage_name_conflicts(cloud: Cloud) -> Iterator[Problem]:
+    """Yield each reserved or repeated storage name. They are unique in the cloud, because they also name passwords."""
+    owners = {name.replace("-", "_"): f"services.{name}" for name in cloud.of_kind("app")}
+    fix = Text("set another `name` for this need", "请为该需求另设 `name`")
+    for application in list_described_applications(cloud):
+        for need in application.list_needs("database", "bucket", "folder", "secret"):
+            name, own = need.storage_name, (*application.path, "needs", need.key)
+            path = (*own, "name") if need.spec.name else own
+            if name in RESERVED_STORAGE_NAMES or name.startswith(RESERVED_STORAGE_PREFIXES):
+                message = Text(
+                    f"the name {name} is reserved by PostgreSQL or govcloud",
+                    f"名称 {name} 为 PostgreSQL 或 govcloud 所保留",
+                )
+                yield Problem(path, message, fix)
+            elif name in owners:
+                message = Text(
+                    f"the name {name} is already used by {owners[name]}", f"名称 {name} 已被 {owners[name]} 使用"
+                )
+                yield Problem(path, message, fix)
+            else:
+                owners[name] = ".".join(own)
+
+
+def _find_data_contradictions(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    held = [need.key for need in application.list_needs("database", "bucket", "folder")]
+    if application.spec.data == "none" and held:
+        message = Text(
+            f"it declares that it keeps no data, but its need {held[0]} holds data",
+            f"应用声明不保存数据，但其需求 {held[0]} 保存数据",
+        )
+        yield Problem(
+            ("data",), message, Text("write data: needs, or remove the need", "请写 data: needs，或删除该需求")
+        )
+    elif application.spec.data == "needs" and not held:
+        message = Text(
+            "it declares that its data is in its needs, but it has no database, bucket or folder",
+            "应用声明数据保存在 needs 中，但没有数据库、存储桶或文件夹",
+        )
+        fix = Text(
+            "add such a need, or write data: none if it keeps no data", "请添加此类需求；若不保存数据，请写 data: none"
+        )
+        yield Problem(("data",), message, fix)
+
+
+def _find_overcommitted_connections(cloud: Cloud) -> Iterator[Problem]:
+    reserved = count_reserved_connections(cloud)
+    for name, service in cloud.of_kind("postgresql").items():
+        if (total := reserved[name]) > service.connections:
+            message = Text(
+                f"the applications' databases may open {total} connections, but {name} accepts {service.connections}",
+                f"各应用的数据库合计可建立 {total} 个连接，而 {name} 只接受 {service.connections} 个",
+            )
+            fix = Text(
+                f"raise connections to at least {total}, or lower `connections` in the applications' needs",
+                f"请将 connections 提高到 {total} 或以上，或降低各应用需求中的 `connections`",
+            )
+            yield Problem(("services", name, "connections"), message, fix)
+
+
+CONNECTIONS_EXCEEDED = ValidationRule(
+    "T389",
+    Text(
+        "A database service accepts the connections of all its applications at once, so that none is starved.",
+        "数据库服务须能同时接受其所有应用的连接，以免一个应用挤占其他应用。",
+    ),
+)
+NEED_CHECKS = (
+    build_application_check(
+        "T224",
+        Text(
+            "`database` names a postgresql service, `bucket` and `store` an object store, and `dns` a dns service.",
+            "`database` 引用 postgresql 服务，`bucket` 与 `store` 引用对象存储，`dns` 引用 dns 服务。",
+        ),
+        _find_wrong_service_kinds,
+    ),
+    build_application_check(
+        "T381",
+        Text(
+            "A need has exactly one kind, and a name that is not reserved.", "需求有且只有一种类型，且不使用保留名称。"
+        ),
+        _find_malformed_needs,
+    ),
+    build_application_check(
+        "T382", Text("A need has only the keys of its kind.", "需求只能使用其类型对应的键。"), _find_misplaced_options
+    ),
+    build_application_check(
+        "T383",
+        Text(
+            "A replicated folder belongs to a managed application, and covers no system path and no other folder.",
+            "共享文件夹仅限托管应用，且不得覆盖系统路径或其他共享文件夹。",
+        ),
+        _find_invalid_folders,
+    ),
+    TopologyCheck(
+        ValidationRule(
+            "T384",
+            Text(
+                "Each database, S3 account and secret has its own name, so that no application gets another's data.",
+                "每个数据库、S3 账户与密钥各有其名称，以免应用取得其他应用的数据。",
+            ),
+        ),
+        _find_storage_name_conflicts,
+    ),
+    build_application_check(
+        "T388",
+        Text("`data` agrees with the application's needs.", "`data` 须与应用的需求一致。"),
+        _find_data_contradictions,
+    ),
+    TopologyCheck(CONNECTIONS_EXCEEDED, _find_overcommitted_connections),
+)

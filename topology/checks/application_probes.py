@@ -1,0 +1,214 @@
+"""Checks that an application's probe can run, and that it can fail."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterator, Mapping
+
+from govcloud.text import Text
+from topology.checks.application_rules import build_application_check
+from topology.derived.applications import DeclaredApplication
+from topology.derived.need_values import MARK_VALUE
+from topology.diagnostics.rules import Path, Problem
+from topology.language.model_applications import ProbeStep
+from topology.language.suggestions import suggest_value
+from topology.model import Cloud
+
+PHASES = ("login", "write", "read", "cleanup")
+HTTP_METHODS = ("get", "post", "put", "patch", "delete")
+ACTIONS = (*HTTP_METHODS, "sql", "command")
+BODIES = ("body", "json_body", "form")
+MARK = f"{{{MARK_VALUE}}}"
+_REQUEST_KEYS = (*ACTIONS, "headers", *BODIES)
+_PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
+_KEEP_PLACE = re.compile(r"header:[A-Za-z][A-Za-z0-9-]*(:last)?|(?!header:|\$\.)[^.\[\]]+(\.[^.\[\]]+)*")
+
+
+def _list_steps(application: DeclaredApplication) -> Iterator[tuple[Path, ProbeStep]]:
+    """Yield each step of the application's probe with its path, in the order in which the steps run."""
+    probe = application.spec.probe
+    for phase in PHASES if probe else ():
+        yield from ((("probe", phase, index), step) for index, step in enumerate(getattr(probe, phase)))
+
+
+def _list_set_keys(step: ProbeStep, keys: Collection[str]) -> list[str]:
+    return [key for key in keys if getattr(step, key) != ProbeStep.model_fields[key].default]
+
+
+def _list_placeholders(value: object, path: Path) -> Iterator[tuple[Path, str]]:
+    """Yield the path and the name of each `{name}` in the strings of a value."""
+    if isinstance(value, str):
+        yield from ((path, name) for name in dict.fromkeys(_PLACEHOLDER.findall(value)))
+    elif isinstance(value, Mapping | list | tuple):
+        for key, item in value.items() if isinstance(value, Mapping) else enumerate(value):
+            yield from _list_placeholders(item, (*path, key))
+
+
+def _find_malformed_steps(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    for path, step in _list_steps(application):
+        actions, bodies = _list_set_keys(step, ACTIONS), _list_set_keys(step, BODIES)
+        if not actions:
+            listed = ", ".join(ACTIONS)
+            message = Text("this step does nothing", "该步骤没有任何操作")
+            yield Problem(path, message, Text(f"add one of: {listed}", f"请添加以下之一：{listed}"))
+        elif len(actions) > 1:
+            message = Text(
+                f"this step has several actions: {', '.join(actions)}", f"该步骤有多个操作：{'、'.join(actions)}"
+            )
+            yield Problem(path, message, Text("write a separate step for each", "请为每个操作单独写一个步骤"))
+        elif actions[0] not in HTTP_METHODS:
+            for key in _list_set_keys(step, ("headers", *BODIES)):
+                message = Text(f"{key} has no effect on a {actions[0]} step", f"{key} 对 {actions[0]} 步骤无效")
+                yield Problem((*path, key), message, Text(f"remove {key}", f"请删除 {key}"))
+        elif len(bodies) > 1:
+            message = Text(
+                f"this request has several bodies: {', '.join(bodies)}", f"该请求有多个请求体：{'、'.join(bodies)}"
+            )
+            yield Problem(path, message, Text("keep one of them", "请只保留一个"))
+        if step.counts == "file" and path[1] != "read":
+            message = Text("only read steps count records and files", "只有 read 步骤统计记录与文件")
+            yield Problem((*path, "counts"), message, Text("remove counts", "请删除 counts"))
+        if not _is_json(step.json_body):
+            message = Text("JSON has no infinity and no NaN", "JSON 不支持无穷大与 NaN")
+            yield Problem((*path, "json_body"), message, Text("write a finite number", "请写有限的数字"))
+        yield from _find_invalid_keep_places(path, step)
+
+
+def _is_json(value: object) -> bool:
+    try:
+        json.dumps(value, allow_nan=False)
+    except ValueError:
+        return False
+    return True
+
+
+def _find_invalid_keep_places(path: Path, step: ProbeStep) -> Iterator[Problem]:
+    for name, place in step.keep.items():
+        if not _KEEP_PLACE.fullmatch(place) or (place.startswith("header:") and (step.sql or step.command)):
+            message = Text(f"{place} is not a place in this step's response", f"{place} 不是该步骤响应中的位置")
+            fix = Text(
+                "write a dotted JSON path such as items.0.id, or body; for HTTP also header:NAME or header:NAME:last",
+                "请写以点分隔的 JSON 路径（如 items.0.id）或 body；HTTP 步骤还可写 header:名称 或 header:名称:last",
+            )
+            yield Problem((*path, "keep", name), message, fix)
+
+
+def _find_unknown_values(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    probe = application.spec.probe
+    if probe is None:
+        return
+    given = (MARK_VALUE, *(need.key for need in application.list_needs("secret")))
+    known = dict.fromkeys(given)
+    for path, step in _list_steps(application):
+        for key in (*_REQUEST_KEYS, "contains"):
+            yield from _report_unknown_values(getattr(step, key), (*path, key), known)
+        for name in step.keep:
+            if name in given:
+                message = Text(f"{name} is already the mark or a secret", f"{name} 已是标记或密钥的名称")
+                yield Problem((*path, "keep", name), message, Text("keep it under another name", "请改用其他名称保留"))
+        known |= dict.fromkeys(step.keep)
+    # A header for all steps is sent as soon as any step has kept its value.
+    yield from _report_unknown_values(probe.headers, ("probe", "headers"), known)
+
+
+def _report_unknown_values(value: object, path: Path, known: Collection[str]) -> Iterator[Problem]:
+    for place, name in _list_placeholders(value, path):
+        if name not in known:
+            message = Text(
+                f"{{{name}}} is not the mark, a secret of this application, or a value that an earlier step keeps",
+                f"{{{name}}} 既不是标记或本应用的密钥，也不是之前步骤保留的值",
+            )
+            yield Problem(place, message, suggest_value(name, known))
+
+
+def _find_inconclusive_probes(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    probe = application.spec.probe
+    if probe is None:
+        return
+    if not probe.write:
+        phase = next((phase for phase in ("read", "cleanup", "login") if getattr(probe, phase)), None)
+        if phase or not probe.ready:
+            fix = Text(f"add write steps that store {MARK}", f"请添加保存 {MARK} 的 write 步骤")
+            idle = Text("the probe has neither `ready` nor write steps", "探针既没有 `ready`，也没有 write 步骤")
+            unused = Text(f"{phase} steps never run without write steps", f"没有 write 步骤时，{phase} 步骤不会执行")
+            yield Problem(("probe", phase), unused, fix) if phase else Problem(("probe",), idle, fix)
+        return
+    sent = [probe.headers, *(getattr(step, key) for step in probe.write for key in _REQUEST_KEYS)]
+    if all(name != MARK_VALUE for _, name in _list_placeholders(sent, ())):
+        message = Text(
+            f"no write step sends {MARK}, so it cannot be read back", f"没有 write 步骤发送 {MARK}，因此无法读回"
+        )
+        yield Problem(("probe", "write"), message, Text(f"put {MARK} in the record", f"请在记录中写入 {MARK}"))
+    if not probe.read:
+        message = Text(
+            "nothing reads the record back, so its loss would go unnoticed", "没有步骤读回记录，记录丢失也无法发现"
+        )
+        fix = Text(f'add read steps, one with contains: "{MARK}"', f'请添加 read 步骤，其中一步写 contains: "{MARK}"')
+        yield Problem(("probe", "write"), message, fix)
+    for counts, zh in (("record", "记录"), ("file", "文件")):
+        steps = {index: step for index, step in enumerate(probe.read) if step.counts == counts}
+        if steps and not any(MARK in (step.contains or "") for step in steps.values()):
+            message = Text(
+                f"no step looks for {MARK} in the {counts}, so the probe would pass even if the {counts} were lost",
+                f"没有步骤在{zh}中查找 {MARK}，即使{zh}丢失探针也会通过",
+            )
+            fix = Text(f'add contains: "{MARK}"', f'请添加 contains: "{MARK}"')
+            yield Problem(("probe", "read", max(steps)), message, fix)
+
+
+def _find_impossible_steps(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+    spec = application.spec
+    no_port = Text("the application has no port for HTTP requests", "该应用没有可接收 HTTP 请求的端口")
+    add_port = Text("add port: PORT, or probe by sql or command", "请添加 port: 端口，或改用 sql、command 探测")
+    if spec.probe and spec.probe.ready and not spec.port:
+        yield Problem(("probe", "ready"), no_port, add_port)
+    for path, step in _list_steps(application):
+        if not spec.port and (methods := _list_set_keys(step, HTTP_METHODS)):
+            yield Problem((*path, methods[0]), no_port, add_port)
+        if step.sql and not application.list_needs("database"):
+            message = Text("the application has no database for SQL statements", "该应用没有可执行 SQL 的数据库")
+            fix = Text("add needs: {db: {database: SERVICE}}", "请添加 needs: {db: {database: 服务名}}")
+            yield Problem((*path, "sql"), message, fix)
+        if step.command and not application.is_managed:
+            message = Text(
+                "govcloud never logs in to the servers of a self-managed application",
+                "govcloud 不会登录自管应用的服务器",
+            )
+            yield Problem((*path, "command"), message, Text("probe by HTTP or sql", "请改用 HTTP 或 sql 探测"))
+
+
+PROBE_CHECKS = (
+    build_application_check(
+        "T392",
+        Text(
+            "A probe step has exactly one action, and only keys that fit it.",
+            "探针步骤有且只有一个操作，且只使用与之相符的键。",
+        ),
+        _find_malformed_steps,
+    ),
+    build_application_check(
+        "T393",
+        Text(
+            "`{name}` in a probe is the mark, one of the application's own secrets, or a value kept earlier.",
+            "探针中的 `{名称}` 须为标记、本应用的密钥或之前保留的值。",
+        ),
+        _find_unknown_values,
+    ),
+    build_application_check(
+        "T394",
+        Text(
+            "A probe that writes also reads its mark back, so that it fails if the record is lost.",
+            "写入记录的探针须读回其标记，使记录丢失时探针失败。",
+        ),
+        _find_inconclusive_probes,
+    ),
+    build_application_check(
+        "T395",
+        Text(
+            "HTTP probes need a port, SQL probes a database, and command probes a managed application.",
+            "HTTP 探针需要端口，SQL 探针需要数据库，命令探针仅限托管应用。",
+        ),
+        _find_impossible_steps,
+    ),
+)

@@ -1,0 +1,23 @@
+"""The names of the values that an application receives, in its templates and from `govcloud app credentials`."""
+
+from __future__ import annotations
+
+from topology.derived.applications import DeclaredApplication, NeedKind
+
+APPLICATION_VALUE = "app"
+MARK_VALUE = "mark"
+APPLICATION_FIELDS = ("name", "dns_name", "domain", "url", "port", "site", "host", "address")
+NEED_FIELDS: dict[NeedKind, tuple[str, ...]] = {
+    "database": ("host", "port", "name", "user", "password", "sslmode", "sslrootcert", "url", "jdbc_url"),
+    "bucket": ("endpoint", "bucket", "access_key", "secret_key", "region", "ca_file"),
+    "folder": ("path",),
+    "secret": (),
+    "application": ("url",),
+}
+"""The fields of each kind of need. A secret is a plain string, so it has none."""
+
+
+def list_template_values(application: DeclaredApplication) -> dict[str, tuple[str, ...]]:
+    """Return the fields of each value that the application's templates can use, by the value's name."""
+    needs = {need.key: NEED_FIELDS[need.kind] for need in application.list_needs() if need.kind}
+    return {**needs, APPLICATION_VALUE: APPLICATION_FIELDS}

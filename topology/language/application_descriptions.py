@@ -1,0 +1,202 @@
+"""English and Chinese descriptions of the objects and keys that describe a department's application."""
+
+from __future__ import annotations
+
+from govcloud.text import Text
+
+APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
+    "Application": Text(
+        "An application of a department. With `program` govcloud runs it; without, the department does.",
+        "部门的一个应用。有 `program` 时由 govcloud 托管运行，否则由部门自行管理。",
+    ),
+    "Need": Text(
+        "Something that the cloud supplies to an application. "
+        "Set exactly one of `database`, `bucket`, `folder`, `secret` and `application`.",
+        "云平台提供给应用的一项资源；`database`、`bucket`、`folder`、`secret`、`application` 须且只能填写一个。",
+    ),
+    "Program": Text(
+        "What govcloud installs and runs on the hosts of a managed application.",
+        "govcloud 在托管应用的主机上安装并运行的内容。",
+    ),
+    "Artifact": Text(
+        "A file that is not a Debian package, such as a Java archive. Set exactly one of `url` and `file`.",
+        "Debian 软件包之外的制品，如 Java 归档；`url` 与 `file` 须且只能填写一个。",
+    ),
+    "Hooks": Text("Commands that run while a program is installed or updated.", "安装或更新程序时执行的命令。"),
+    "Hook": Text("A command that runs on an application's host.", "在应用主机上执行的一条命令。"),
+    "Job": Text(
+        "A scheduled command that runs on one host in the whole cloud.", "定时任务；每次只在全云的一台主机上执行。"
+    ),
+    "Probe": Text(
+        "How to tell that an application works: a readiness path, and steps that write a record and read it back.",
+        "判断应用是否正常的方法：就绪检查路径，以及写入记录并读回的步骤。",
+    ),
+    "ProbeStep": Text(
+        "One HTTP request, SQL statement or command. `{mark}`, `{SECRET}` and `{KEPT_NAME}` are replaced by values.",
+        "一次 HTTP 请求、一条 SQL 语句或一条命令；其中的 `{mark}`、`{密钥名}` 与 `{保留值名}` 会被替换为相应的值。",
+    ),
+}
+
+_COMMAND = Text("The program and its arguments. It runs without a shell.", "程序及其参数，不经过 shell 执行。")
+_TIMEOUT = Text("The time after which the command is stopped and counts as failed.", "超过该时长即终止命令并视为失败。")
+
+
+def _describe_method(method: str) -> Text:
+    return Text(f"The path of an HTTP {method} request.", f"HTTP {method} 请求的路径。")
+
+
+APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
+    "Application": {
+        "template": Text("The server template, one of `templates`.", "所用模板，取自 `templates`。"),
+        "tier": Text("The service tier, one of `tiers`.", "服务等级，取自 `tiers`。"),
+        "title": Text("The display name.", "显示名称。"),
+        "count": Text("Servers at each active site; overrides the template.", "每个生产中心的台数，替代模板的值。"),
+        "dr_count": Text("Servers at each DR site; overrides the template.", "每个灾备中心的台数，替代模板的值。"),
+        "data": Text(
+            "Where its durable data is: in its `needs` (the default with a data need and no volume), `none`, "
+            "or replicated by the department (`own-replication`).",
+            "持久数据的位置：全部在 `needs` 中（有数据类需求且无数据卷时的默认值）、没有数据（`none`），"
+            "或由部门自行复制（`own-replication`）。",
+        ),
+        "needs": Text(
+            "What the cloud supplies, by the name that templates and probes use.",
+            "云平台提供的资源；模板与探针按名称引用。",
+        ),
+        "run": Text(
+            "`everywhere` runs the program on all hosts; `one` runs a single instance, and needs a database.",
+            "`everywhere` 在所有主机上运行；`one` 只运行一个实例，且需要数据库。",
+        ),
+        "port": Text(
+            "The port on which it serves HTTP. With a port it gets the DNS name APPLICATION.DEPARTMENT.CLOUD.internal.",
+            "提供 HTTP 服务的端口；填写后即获得域名 应用.部门.云.internal。",
+        ),
+        "tls": Text("Whether the application itself serves HTTPS on `port`.", "应用自身是否在 `port` 上提供 HTTPS。"),
+        "domain": Text(
+            "The department's own domain name, which it points at the DNS name with a CNAME record.",
+            "部门自有的域名，由部门用 CNAME 记录指向应用的域名。",
+        ),
+        "dns": Text(
+            "The `dns` service that names it and proxies its databases; required only if there are several.",
+            "为其解析域名并代理数据库的 `dns` 服务；有多个时才须填写。",
+        ),
+        "program": Text("What govcloud installs and runs on its hosts.", "govcloud 在其主机上安装并运行的内容。"),
+        "probe": Text("How `status` and drills test it.", "`status` 与演练检测该应用的方法。"),
+    },
+    "Need": {
+        "database": Text(
+            "Its own database and role in this `postgresql` service.", "在该 `postgresql` 服务中独享的数据库与账户。"
+        ),
+        "bucket": Text(
+            "Its own S3 account and bucket in this `object-store` service.",
+            "在该 `object-store` 服务中独享的 S3 账户与存储桶。",
+        ),
+        "folder": Text(
+            "A folder that all its hosts share, kept in `store`. For managed applications only.",
+            "其所有主机共享的文件夹，保存在 `store` 中；仅限托管应用。",
+        ),
+        "secret": Text(
+            "A secret that is the same at all sites: `generated` by govcloud, or `given` with `govcloud app secret`.",
+            "各中心相同的密钥：由 govcloud 生成（`generated`），或用 `govcloud app secret` 设置（`given`）。",
+        ),
+        "application": Text(
+            "Another application that has a `port` and starts first, as DEPARTMENT-APPLICATION.",
+            "须先启动且有 `port` 的另一应用，写作 部门-应用。",
+        ),
+        "store": Text("The `object-store` service that holds the `folder`.", "保存 `folder` 的 `object-store` 服务。"),
+        "connections": Text(
+            "How many connections all instances together may open to the `database`.",
+            "所有实例合计可向 `database` 建立的连接数。",
+        ),
+        "size_gb": Text(
+            "The size limit in GiB of the database, bucket or folder.", "数据库、存储桶或文件夹的容量上限（GiB）。"
+        ),
+        "name": Text(
+            "The name of the database, S3 account or secret; default: DEPARTMENT_APPLICATION_NEED. "
+            "Set it to the old name to keep the data after a rename.",
+            "数据库、S3 账户或密钥的名称，默认为 部门_应用_需求；改名后填写原名称即可保留数据。",
+        ),
+    },
+    "Program": {
+        "packages": Text("The Debian packages to install.", "要安装的 Debian 软件包。"),
+        "debconf": Text(
+            "Answers to the packages' questions, as lines for `debconf-set-selections`.",
+            "软件包安装问题的答案，格式同 `debconf-set-selections`。",
+        ),
+        "artifacts": Text("Other files to install from the offline bundle.", "从离线软件包安装的其他制品。"),
+        "files": Text(
+            "A folder, relative to the topology, that mirrors the host's root directory. `*.j2` files are templates.",
+            "与主机根目录结构相同的文件夹，路径相对于拓扑文件；`*.j2` 为模板。",
+        ),
+        "user": Text(
+            "The system user that reads the rendered templates and runs the migration, jobs and command probes.",
+            "读取渲染后的模板，并执行迁移、定时任务与命令探针的系统用户。",
+        ),
+        "units": Text("The systemd services that make up the program.", "构成该程序的 systemd 服务。"),
+        "start_timeout": Text("How long the program may take to become ready.", "等待程序就绪的超时时间。"),
+        "hooks": Text("Commands that run during installation and updates.", "安装与更新时执行的命令。"),
+        "jobs": Text("Scheduled commands. They need a database.", "定时任务；需要数据库。"),
+    },
+    "Artifact": {
+        "url": Text("The URL from which `govcloud bundle` downloads it.", "`govcloud bundle` 下载该制品的 URL。"),
+        "file": Text("Its path, relative to the topology.", "相对于拓扑文件的路径。"),
+        "sha256": Text("The SHA-256 checksum of its content.", "内容的 SHA-256 校验和。"),
+        "to": Text("Its path on the host; with `unpack`, a folder.", "在主机上的路径；有 `unpack` 时为文件夹。"),
+        "unpack": Text("Whether it is an archive to unpack into `to`.", "是否为须解压到 `to` 的归档文件。"),
+    },
+    "Hooks": {
+        "install": Text(
+            "Runs as root on each host when the program changes.", "程序变更时，在每台主机上以 root 执行。"
+        ),
+        "migrate": Text(
+            "Runs as `user`, once in the whole cloud for each version of the program. It needs a database.",
+            "程序的每个版本在全云只以 `user` 执行一次；需要数据库。",
+        ),
+    },
+    "Hook": {"command": _COMMAND, "timeout": _TIMEOUT},
+    "Job": {
+        "command": _COMMAND,
+        "timeout": _TIMEOUT,
+        "schedule": Text("When it runs, as a systemd calendar expression.", "执行时间，systemd 日历表达式。"),
+    },
+    "Probe": {
+        "ready": Text(
+            "A path that answers 2xx while an instance can serve clients.", "实例可对外服务时返回 2xx 的路径。"
+        ),
+        "headers": Text("Headers for every HTTP step.", "每个 HTTP 步骤都发送的请求头。"),
+        "login": Text(
+            "Steps that run first, and again after an HTTP 401.", "最先执行的步骤；收到 HTTP 401 后再次执行。"
+        ),
+        "write": Text("Steps that write a record that contains `{mark}`.", "写入一条含 `{mark}` 的记录的步骤。"),
+        "read": Text(
+            "Steps that read the record back. One must have `{mark}` in `contains`.",
+            "读回该记录的步骤；须有一步的 `contains` 含 `{mark}`。",
+        ),
+        "cleanup": Text("Steps that delete the record.", "删除该记录的步骤。"),
+        "timeout": Text("Timeout for one step.", "单个步骤的超时时间。"),
+    },
+    "ProbeStep": {
+        "get": _describe_method("GET"),
+        "post": _describe_method("POST"),
+        "put": _describe_method("PUT"),
+        "patch": _describe_method("PATCH"),
+        "delete": _describe_method("DELETE"),
+        "sql": Text(
+            "A statement for the application's first database. Values are bound as parameters.",
+            "在应用的第一个数据库中执行的语句；值以参数形式绑定。",
+        ),
+        "command": Text(
+            "A program and its arguments, run without a shell on a host of a managed application.",
+            "在托管应用的主机上执行的程序及其参数，不经过 shell。",
+        ),
+        "headers": Text("Headers for this HTTP request.", "本次 HTTP 请求的请求头。"),
+        "body": Text("The request body, as text.", "文本形式的请求体。"),
+        "json_body": Text("The request body, sent as JSON.", "以 JSON 发送的请求体。"),
+        "form": Text("The request body, sent as URL-encoded form fields.", "以 URL 编码表单发送的请求体。"),
+        "keep": Text(
+            "Values for later steps, each from a dotted JSON path, `header:NAME`, `header:NAME:last` or `body`.",
+            "供后续步骤使用的值，取自以点分隔的 JSON 路径、`header:名称`、`header:名称:last` 或 `body`。",
+        ),
+        "contains": Text("Text that the response must contain.", "响应须包含的文本。"),
+        "counts": Text("Whether a read step checks the record or its file.", "读取步骤检查的是记录还是其文件。"),
+    },
+}

@@ -1,0 +1,92 @@
+"""Explains the text formats of the topology language in words, for values whose regular expression is hard to read."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from govcloud.text import Text
+from topology.language import model_applications as applications
+from topology.language.values import Argument
+
+_PATH_CHARACTERS = Text(
+    "each part starts with a letter, a digit or _, and has no spaces", "各级名称以字母、数字或 _ 开头，且不含空格"
+)
+_HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
+    (
+        applications.ValueName,
+        Text(
+            "start with a-z and continue with a-z, 0-9 and _ (not -), with at most 31 characters",
+            "以 a-z 开头，后接 a-z、0-9 和 _（不能用 -），最长 31 个字符",
+        ),
+    ),
+    (
+        applications.ApplicationName,
+        Text("write DEPARTMENT-APPLICATION, such as health-portal", "请写成 部门-应用，如 health-portal"),
+    ),
+    (
+        applications.StorageName,
+        Text(
+            "start with a-z and continue with a-z, 0-9 and _, with 3 to 63 characters",
+            "以 a-z 开头，后接 a-z、0-9 和 _，长 3 至 63 个字符",
+        ),
+    ),
+    (
+        applications.AbsolutePath,
+        Text(
+            f"write an absolute path of 2 to 12 parts, such as /srv/portal; {_PATH_CHARACTERS.en}",
+            f"请写 2 至 12 级的绝对路径，如 /srv/portal；{_PATH_CHARACTERS.zh}",
+        ),
+    ),
+    (
+        applications.RelativePath,
+        Text(
+            f"write a path inside the topology's folder, such as apps/portal; {_PATH_CHARACTERS.en}",
+            f"请写拓扑文件夹之内的相对路径，如 apps/portal；{_PATH_CHARACTERS.zh}",
+        ),
+    ),
+    (
+        applications.PackageName,
+        Text("write a Debian package name without a version, such as puma", "请写不带版本的 Debian 软件包名，如 puma"),
+    ),
+    (
+        applications.UnitName,
+        Text("write the full name of a service, such as portal.service", "请写服务的完整名称，如 portal.service"),
+    ),
+    (
+        applications.DomainName,
+        Text(
+            "write a lower-case domain name without https:// or a port, such as portal.example.org",
+            "请写小写域名，不带 https:// 和端口，如 portal.example.org",
+        ),
+    ),
+    (
+        applications.UrlPath,
+        Text(
+            "write a URL-encoded path that starts with /, such as /records/{id}",
+            "请写以 / 开头且经 URL 编码的路径，如 /records/{id}",
+        ),
+    ),
+    (
+        applications.ReadinessPath,
+        Text(
+            "write a URL-encoded path that starts with / and has no {values}, such as /health",
+            "请写以 / 开头、经 URL 编码且不含 {值} 的路径，如 /health",
+        ),
+    ),
+    (applications.HeaderName, Text("use only letters, digits and -", "只能使用字母、数字和 -")),
+    (applications.SingleLine, Text("write one line of 1 to 1,000 characters", "请写一行文本，长 1 至 1,000 个字符")),
+    (
+        Argument,
+        Text(
+            "write one line of 1 to 255 characters, and put longer commands in a script",
+            "请写一行文本，长 1 至 255 个字符；更长的命令请放入脚本",
+        ),
+    ),
+    (applications.DownloadUrl, Text("write a URL that starts with https://", "请写以 https:// 开头的 URL")),
+    (
+        applications.Checksum,
+        Text("write the 64 lower-case digits that sha256sum prints", "请写 sha256sum 输出的 64 位小写十六进制数"),
+    ),
+)
+FORMAT_HINTS: dict[str, Text] = {kind.__metadata__[0].pattern: hint for kind, hint in _HINTS_BY_TYPE}
+"""How to write a valid value, by the regular expression that it must match."""
