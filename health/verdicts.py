@@ -15,6 +15,8 @@ class Verdict(StrEnum):
     FAIL = "fail"
     UNKNOWN = "unknown"
     NOT_NEEDED = "not needed"
+    SKIPPED = "skipped"
+    """A smoke test of a self-managed application that is not running yet. It is neither a pass nor a failure."""
 
 
 @dataclass(frozen=True)

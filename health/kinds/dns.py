@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.application import HealthReading, read_health
+from health.probes.database import DatabaseLogin, build_platform_login
 from health.probes.gslb import DnsReading, resolve_name
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
@@ -28,6 +29,7 @@ class DnsView:
     """The status of one DNS name: the answer of each DNS server, and the state of each application instance.
 
     `states` is keyed by the instance's address; a state is None if the instance did not respond.
+    `is_host_name` marks the name of a host, which is queried only to see whether the DNS servers answer.
     """
 
     name: str
@@ -37,6 +39,7 @@ class DnsView:
     ttl: int
     kind: str = "dns"
     versions: tuple[str, ...] = ()
+    is_host_name: bool = False
 
     @property
     def responses(self) -> dict[str, DnsReading]:
@@ -106,28 +109,42 @@ class ProxyView:
         }
 
 
-def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
+def split_dns_timeouts(web: ProbeClient) -> tuple[float, ...]:
+    """Return the timeout arguments of `resolve_name` for a client's timeouts."""
     # Spend half of the connect timeout on UDP, and half on a TCP connection that shows whether the server is reachable.
-    timeouts = (web.connect_timeout / 2, web.seconds) if web.connect_timeout < web.seconds else (web.seconds,)
+    return (web.connect_timeout / 2, web.seconds) if web.connect_timeout < web.seconds else (web.seconds,)
+
+
+def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
+    timeouts = split_dns_timeouts(web)
     for server in fleet.running(Component.DNS):
-        for fqdn in _list_fqdns(server):
+        for fqdn in _list_fqdns(fleet, server):
             yield ProbeCall(resolve_name, (server.name, fqdn), (server.address, fqdn, *timeouts))
     yield from probe_hosts_running(read_proxy, Component.PROXY)(fleet, web)
 
 
-def _list_fqdns(server: Host) -> list[str]:
-    return [name.fqdn for name in server.dns.names]
+def _list_app_names(fleet: Fleet, server: Host) -> list[DnsName]:
+    """Return the names of the `kind: app` services. Those of the departments' applications have rules of their own."""
+    services = {host.service for host in fleet.running(Component.APP)}
+    return [name for name in server.dns.names if name.service in services]
+
+
+def _list_fqdns(fleet: Fleet, server: Host) -> list[str]:
+    """Return the names to query at a DNS server: those of `kind: app` services, or else that of the first server."""
+    first = next(host for host in fleet.running(Component.DNS) if host.service == server.service)
+    return [name.fqdn for name in _list_app_names(fleet, server)] or [f"{first.name}.{server.dns.domain}"]
 
 
 def list_dns_views(fleet: Fleet, readings: Readings) -> Iterator[DnsView]:
     """Yield the status of each DNS name that the cloud's DNS servers serve."""
     servers = fleet.running(Component.DNS)
     states = {app.address: _app_state(readings.of(read_health)[app.name]) for app in fleet.running(Component.APP)}
-    for name in dict.fromkeys(name for host in servers for name in _list_fqdns(host)):
-        serving_hosts = [host for host in servers if name in _list_fqdns(host)]
+    for name in dict.fromkeys(name for host in servers for name in _list_fqdns(fleet, host)):
+        serving_hosts = [host for host in servers if name in _list_fqdns(fleet, host)]
         answers = {host.name: readings.of(resolve_name)[host.name, name] for host in serving_hosts}
         sites = {host.name: host.site for host in serving_hosts}
-        yield DnsView(name, answers, sites, states, serving_hosts[0].dns.ttl)
+        is_host_name = not _list_app_names(fleet, serving_hosts[0])
+        yield DnsView(name, answers, sites, states, serving_hosts[0].dns.ttl, is_host_name=is_host_name)
 
 
 def _app_state(reading: HealthReading | Unknown) -> str | None:
@@ -165,7 +182,7 @@ def _check_dns_answers(view: DnsView) -> Iterator[HealthFinding]:
 
 
 def _check_targets_ready(view: DnsView) -> Iterator[HealthFinding]:
-    for host, response in view.responses.items():
+    for host, response in () if view.is_host_name else view.responses.items():
         for address in response.addresses:
             state = view.states.get(address)
             if address not in view.states:
@@ -183,7 +200,7 @@ def _check_targets_ready(view: DnsView) -> Iterator[HealthFinding]:
 
 
 def _check_ttl(view: DnsView) -> Iterator[HealthFinding]:
-    for host, response in view.responses.items():
+    for host, response in () if view.is_host_name else view.responses.items():
         if response.ttl is not None and response.ttl > view.ttl:
             yield failed(
                 host,
@@ -219,9 +236,19 @@ def _check_routes_to_primary(view: ProxyView) -> Iterator[HealthFinding]:
 
 def _list_dns_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for server in tools.fleet.running(Component.DNS):
-        for name in server.dns.names:
+        names = _list_app_names(tools.fleet, server)
+        for name in names:
             run = partial(_verify_dns_answer, tools, server, name)
             yield SmokeTest("V04", server.service, f"{server.name} {name.fqdn}", run)
+        if not names:
+            yield SmokeTest("V04", server.service, server.name, partial(_verify_own_name, tools, server))
+
+
+def _verify_own_name(tools: SmokeTestContext, server: Host) -> Text:
+    fqdn = f"{server.name}.{server.dns.domain}"
+    if resolve_name(server.address, fqdn, tools.seconds).addresses != (server.address,):
+        raise Disproved(f"DNS does not resolve {fqdn} to {server.address}", f"DNS 未将 {fqdn} 解析为 {server.address}")
+    return Text(f"DNS resolves {fqdn}", f"DNS 可解析 {fqdn}")
 
 
 def _verify_dns_answer(tools: SmokeTestContext, server: Host, name: DnsName) -> Text:
@@ -243,22 +270,21 @@ def _verify_dns_answer(tools: SmokeTestContext, server: Host, name: DnsName) -> 
 
 
 def _list_proxy_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    apps = list(tools.one_instance_per_app())
     for proxy in tools.fleet.running(Component.PROXY):
         for cluster in proxy.proxy.clusters:
-            app = next((a for a in apps if cluster.service in {c.service for c in tools.database_servers(a)}), None)
-            if app:
-                port = cluster.write_port
-                yield SmokeTest(
-                    "V05", proxy.service, f"{proxy.name}:{port}", partial(_verify_proxy_route, tools, proxy, app, port)
-                )
-                if pool := cluster.pool_port:
-                    check = partial(_verify_proxy_route, tools, proxy, app, pool, pooled=True)
-                    yield SmokeTest("V05", proxy.service, f"{proxy.name}:{pool}", check)
+            logins = (build_platform_login(server) for server in tools.list_service_servers(cluster.service))
+            if direct := next(logins, None):
+                for port in filter(None, (cluster.write_port, cluster.pool_port)):
+                    login = replace(
+                        direct, address=proxy.address, port=port, proxied=True, pooled=port == cluster.pool_port
+                    )
+                    yield SmokeTest(
+                        "V05", proxy.service, f"{proxy.name}:{port}", partial(_verify_proxy_route, tools, login)
+                    )
 
 
-def _verify_proxy_route(tools: SmokeTestContext, proxy: Host, app: Host, port: int, *, pooled: bool = False) -> Text:
-    if not tools.routes_to_primary(proxy, app, port, pooled=pooled):
+def _verify_proxy_route(tools: SmokeTestContext, login: DatabaseLogin) -> Text:
+    if not tools.query_value(login, "SELECT NOT pg_is_in_recovery()"):
         raise Disproved("the proxy routes to a read-only server", "代理路由到只读服务器")
     return Text("the proxy routes to the primary", "代理路由到主库")
 

@@ -9,7 +9,7 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import durability
-from health.probes.database import DatabaseLogin
+from health.probes.database import build_platform_login
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
@@ -146,8 +146,9 @@ class DatabaseView:
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     yield from probe_hosts_running(read_patroni, Component.PATRONI)(fleet, web)
     for host in fleet.running(Component.PATRONI):
-        for database in host.patroni.databases[:1]:  # one account can read the settings of all
-            login = DatabaseLogin(host.address, database.name, database.owner)
+        login = build_platform_login(host)  # one account can read the settings of all
+        # The role of the built-in probe does not exist until a deployment has created its password.
+        if login and not (login.secret_name and web.keys and login.secret_name not in web.keys.passwords):
             yield ProbeCall(read_postgres, host.name, (web, login))
             if host.runs(Component.POOLER):
                 yield ProbeCall(probe_pooler, host.name, (web, replace(login, port=POOLER_PORT, pooled=True)))

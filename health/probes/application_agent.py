@@ -44,9 +44,9 @@ class InstanceReading:
     jobs: tuple[JobRun, ...] = ()
 
 
-def read_agent(address: str, timeouts: RequestTimeouts, port: int = HEALTH_PORT) -> InstanceReading:
+def read_agent(address: str, timeouts: RequestTimeouts) -> InstanceReading:
     """Return what the agent at an address reports. Raises NoAnswer."""
-    response = send_request(HttpTarget(address, port, address), HttpRequest("GET", "/health"), timeouts)
+    response = send_request(HttpTarget(address, HEALTH_PORT, address), HttpRequest("GET", "/health"), timeouts)
     try:
         document = json.loads(response.text)
         jobs = tuple(

@@ -13,6 +13,7 @@ from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials, memory_file
 from health.probes.endpoints import resolve_probe_endpoint
+from inventories.fleet import Host
 
 PORT = 5432
 Connection = TypeVar("Connection")
@@ -33,6 +34,17 @@ class DatabaseLogin:
     proxied: bool = False
     pooled: bool = False
     secret_name: str = ""
+
+
+def build_platform_login(server: Host) -> DatabaseLogin | None:
+    """Return the login with which health checks query a database server, or None if its cluster has none.
+
+    It is that of the built-in SQL probe or of a `kind: app` service, and never a department's, whose connections
+    may be exhausted.
+    """
+    if database := server.probe_database:
+        return DatabaseLogin(server.address, database.name, database.user, secret_name=database.secret_name)
+    return next((DatabaseLogin(server.address, one.name, one.owner) for one in server.patroni.databases), None)
 
 
 def query_row(

@@ -54,6 +54,15 @@ class BackupBudget:
 
 
 @dataclass(frozen=True)
+class DatabaseSize:
+    """The size of an application's database, its limit if it has one, and whether the limit is being enforced."""
+
+    used_bytes: float
+    limit_bytes: float | None = None
+    is_over_limit: bool = False
+
+
+@dataclass(frozen=True)
 class SystemStatus:
     """A host's OS release, package versions, certificate lifetimes and time synchronization.
 
@@ -78,6 +87,7 @@ class HostReading:
     `on_root` means its data is on the root disk although it has a data volume.
     `queued` is how many seconds its WAL has waited for archiving, by backup repository.
     `lost_wal` is how many seconds ago it last lost a WAL file, by repository and reason.
+    `database_sizes` is by database, and is empty unless the host is a primary with applications' databases.
     """
 
     skew: float
@@ -91,6 +101,7 @@ class HostReading:
     backup_budget: BackupBudget | None = None
     lost_wal: Mapping[tuple[str, str], float] = field(default_factory=dict)
     failover: AgentReading = field(default_factory=AgentReading)
+    database_sizes: Mapping[str, DatabaseSize] = field(default_factory=dict)
 
     def free_bytes_at(self, path: str) -> float | None:
         """Return the free bytes of the file system that contains `path`, or None if the host does not report it."""
@@ -143,6 +154,7 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
         backup_budget=_parse_backup_budget(samples, clock),
         lost_wal=lost,
         failover=parse_agent_metrics(samples, clock),
+        database_sizes=_parse_database_sizes(samples),
     )
 
 
@@ -172,6 +184,14 @@ def _parse_system_status(samples: list[Sample], clock: float) -> SystemStatus:
         next((bool(value) for _, value in select("time_source")), None),
         any(labels["declared"] == "1" for labels, _ in select("time_source")),
     )
+
+
+def _parse_database_sizes(samples: list[Sample]) -> dict[str, DatabaseSize]:
+    used, limits, over = (
+        {labels["database"]: value for name, labels, value in samples if name == f"govcloud_database_{metric}"}
+        for metric in ("size_bytes", "limit_bytes", "over_limit")
+    )
+    return {name: DatabaseSize(size, limits.get(name), over.get(name, 0) > 0) for name, size in used.items()}
 
 
 def _parse_round_trips(samples: list[Sample], clock: float) -> dict[str, RoundTrip]:

@@ -92,7 +92,7 @@ def send_request(target: HttpTarget, request: HttpRequest, timeouts: RequestTime
     Raises NotReached if the request was not sent, and NoAnswer if there is no complete response in time.
     """
     deadline = time.monotonic() + timeouts.total_s
-    with _connect(target, min(timeouts.connect_s, timeouts.total_s), deadline) as connection:
+    with open_connection_to(target, timeouts) as connection:
         try:
             _limit_to_deadline(connection, deadline)
             connection.sendall(_encode_request(target, request))
@@ -103,8 +103,10 @@ def send_request(target: HttpTarget, request: HttpRequest, timeouts: RequestTime
             raise _incomplete_response_error() from None
 
 
-def _connect(target: HttpTarget, connect_s: float, deadline: float) -> socket.socket:
-    connection = open_tcp_connection(target.address, target.port, connect_s)
+def open_connection_to(target: HttpTarget, timeouts: RequestTimeouts) -> socket.socket:
+    """Connect to a target and complete the TLS handshake, if it uses TLS. Raises NotReached."""
+    deadline = time.monotonic() + timeouts.total_s
+    connection = open_tcp_connection(target.address, target.port, min(timeouts.connect_s, timeouts.total_s))
     if target.tls is None:
         return connection
     with connection:  # a successful wrap_socket detaches it, so this closes it only after a failure

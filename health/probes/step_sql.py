@@ -20,6 +20,11 @@ from health.probes.step_values import StepResponse
 from inventories.applications import ProxiedDatabase
 
 SUCCESS_STATUSES = frozenset({pq.ExecStatus.COMMAND_OK, pq.ExecStatus.TUPLES_OK, pq.ExecStatus.SINGLE_TUPLE})
+UNDEFINED_OBJECT_STATES = frozenset({"42P01", "42883", "3F000"})
+
+
+class SchemaMissing(NoAnswer):
+    """A statement refers to a table, function or schema that does not exist."""
 
 
 def list_proxy_logins(database: ProxiedDatabase, site: str) -> tuple[DatabaseLogin, ...]:
@@ -115,6 +120,5 @@ def _statement_error(result: pq.abc.PGresult) -> NoAnswer:
         detail = f"{psycopg.errors.lookup(state).__name__}, SQLSTATE {state}"
     except KeyError:
         detail = f"SQLSTATE {state or 'unknown'}"
-    return NoAnswer(
-        Text(f"the statement failed ({detail})", f"SQL 语句执行失败（{detail}）"), code="database-query-failed"
-    )
+    kind = SchemaMissing if state in UNDEFINED_OBJECT_STATES else NoAnswer
+    return kind(Text(f"the statement failed ({detail})", f"SQL 语句执行失败（{detail}）"), code="database-query-failed")

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import secrets
-from dataclasses import dataclass, field, replace
+from collections.abc import Sequence
+from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
+from typing import Any, LiteralString
 
 from govcloud.parallel import NoAnswer, NotReached, Unknown, call_parallel
 from govcloud.text import Text
@@ -14,11 +15,15 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, query_row
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
+from health.probes.transaction import RunOnHost, TransactionProbe
+from health.smoke_tests.application_records import ApplicationRecords
 from health.smoke_tests.runner import Disproved
 from health.verdicts import CheckResult, Verdict
+from inventories.applications import DeployedApplication
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 
+CLEANUP_TIMEOUT_S = 60.0
 APPLICANT = "govcloud verify"
 RECEIPT_EXISTS_SQL = "SELECT EXISTS (SELECT FROM applications WHERE number = %s)"
 DELETE_TEST_DATA_SQL = (
@@ -31,6 +36,7 @@ class SmokeTestContext:
     """The hosts, credentials and helper queries that smoke tests use.
 
     `seconds` is the timeout of each call. `written` has the idempotency keys of the test submissions, by database.
+    `records` has the test records of the departments' applications.
     """
 
     fleet: Fleet
@@ -38,6 +44,8 @@ class SmokeTestContext:
     web: ProbeClient
     seconds: float
     written: dict[str, set[str]] = field(default_factory=dict)
+    run_on_host: RunOnHost | None = None
+    records: dict[str, ApplicationRecords] = field(default_factory=dict)
 
     @property
     def active_instances(self) -> tuple[Host, ...]:
@@ -47,6 +55,13 @@ class SmokeTestContext:
     def one_instance_per_app(self) -> tuple[Host, ...]:
         """Return one active instance of each application."""
         return tuple({app.service: app for app in reversed(self.active_instances)}.values())
+
+    def get_records(self, application: DeployedApplication) -> ApplicationRecords:
+        """Return the test records and the probe of a department's application, which all of its tests share."""
+        if application.name not in self.records:
+            probe = TransactionProbe(application, self.keys, self.run_on_host)
+            self.records.setdefault(application.name, ApplicationRecords(application.name, probe))
+        return self.records[application.name]
 
     def new_key(self, app: Host) -> str:
         """Return a new idempotency key for a test submission."""
@@ -78,7 +93,11 @@ class SmokeTestContext:
 
     def find_primary(self, app: Host) -> tuple[Host, PatroniReading]:
         """Return the current primary of an application's database at the active sites. Raises Disproved."""
-        servers = [host for host in self.database_servers(app) if not host.patroni.is_dr_standby]
+        return self.find_primary_among(self.database_servers(app))
+
+    def find_primary_among(self, hosts: Sequence[Host]) -> tuple[Host, PatroniReading]:
+        """Return the current primary among a database's servers at the active sites. Raises Disproved."""
+        servers = [host for host in hosts if not host.patroni.is_dr_standby]
         responses = call_parallel(
             {host: partial(read_patroni, self.web, host.address) for host in servers}, self.seconds
         )
@@ -98,18 +117,25 @@ class SmokeTestContext:
             query_row(self._build_login(server.address, app), self.keys, RECEIPT_EXISTS_SQL, [number], self.seconds)[0]
         )
 
-    def routes_to_primary(self, proxy: Host, app: Host, port: int, *, pooled: bool = False) -> bool:
-        """Return whether a proxy port routes to a server that accepts writes. Raises NoAnswer."""
-        statement = "SELECT NOT pg_is_in_recovery()"
-        login = replace(self._build_login(proxy.address, app, port), pooled=pooled)
-        return bool(query_row(login, self.keys, statement, [], self.seconds)[0])
+    def list_service_servers(self, service: str) -> tuple[Host, ...]:
+        """Return all servers of a database service, including those at the DR site."""
+        return tuple(host for host in self.fleet.running(Component.PATRONI) if host.service == service)
+
+    def query_value(self, login: DatabaseLogin, statement: LiteralString, *, writes: bool = False) -> Any:
+        """Run a statement and return its first value. Raises NoAnswer."""
+        return query_row(login, self.keys, statement, [], self.seconds, writes=writes)[0]
 
     def delete_test_data(self) -> tuple[CheckResult, ...]:
-        """Delete the test data; return a result for each database where that failed."""
+        """Delete the test data; return a result for each database or application where that failed."""
         left = {database: sorted(keys) for database, keys in self.written.items() if keys}
-        return tuple(
-            result for database, keys in left.items() if (result := self._delete_from_database(database, keys))
+        results = [self._delete_from_database(database, keys) for database, keys in left.items()]
+        records = dict(self.records)
+        deleted = call_parallel({name: one.delete_all for name, one in records.items()}, CLEANUP_TIMEOUT_S)
+        results += (
+            records[name].describe_remaining(one.reason) if isinstance(one, Unknown) else one
+            for name, one in deleted.items()
         )
+        return tuple(result for result in results if result)
 
     def _delete_from_database(self, database: str, keys: list[str]) -> CheckResult | None:
         reason: Text = Text("the database is unreachable", "无法访问数据库")

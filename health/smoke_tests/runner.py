@@ -25,6 +25,20 @@ class Disproved(Exception):
         self.message = Text(en, zh)
 
 
+class NotInstalled(Exception):
+    """Raised when a self-managed application is not running. The test is skipped, without a retry.
+
+    A department can install its application only after a deployment has created the servers.
+    """
+
+    def __init__(self, reason: Text) -> None:
+        super().__init__(reason.en)
+        self.message = Text(
+            f"not verified, because the department's application is not running yet: {reason.en}",
+            f"未验证，部门的应用尚未运行：{reason.zh}",
+        )
+
+
 @dataclass(frozen=True)
 class SmokeTest:
     """One smoke test. `run` returns a success message, or raises Disproved.
@@ -56,7 +70,7 @@ def _retry_until_pass(test: SmokeTest, deadline: float) -> CheckResult:
     started = time.monotonic()
     while True:
         verdict, message = _run_once(test)
-        if verdict is Verdict.PASS or time.monotonic() + RETRY_INTERVAL_S > deadline:
+        if verdict in {Verdict.PASS, Verdict.SKIPPED} or time.monotonic() + RETRY_INTERVAL_S > deadline:
             return _build_result(test, verdict, message, time.monotonic() - started)
         time.sleep(RETRY_INTERVAL_S)
 
@@ -66,6 +80,8 @@ def _run_once(test: SmokeTest) -> tuple[Verdict, Text]:
         return Verdict.PASS, test.run()
     except Disproved as error:
         return Verdict.FAIL, error.message
+    except NotInstalled as error:
+        return Verdict.SKIPPED, error.message
     except NoAnswer as error:
         return Verdict.FAIL if error.is_refused else Verdict.UNKNOWN, error.what
     except GovcloudError as error:

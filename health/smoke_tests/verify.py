@@ -10,6 +10,7 @@ from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
+from health.probes.step_sender import RunOnHost
 from health.service_checks import load_service_checks
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import run_smoke_tests
@@ -33,13 +34,13 @@ class VerifyReport:
 
     @property
     def exit_code(self) -> int:
-        """0 if every smoke test passed, 1 if one failed, 5 if none failed but a result is unknown."""
+        """1 if a smoke test failed, 5 if none failed but a result is unknown, and otherwise 0."""
         return exit_code_for(result.verdict for result in self.rows)
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """Return one error for each smoke test that did not pass."""
-        return tuple(_to_error(result) for result in self.rows if result.verdict is not Verdict.PASS)
+        """Return one error for each smoke test that failed or has an unknown result."""
+        return tuple(_to_error(result) for result in self.rows if result.verdict in {Verdict.FAIL, Verdict.UNKNOWN})
 
     def document(self) -> dict[str, Any]:
         return {
@@ -50,15 +51,26 @@ class VerifyReport:
 
 
 def verify_services(
-    hosts: HostVariables, keys: ProbeCredentials, seconds: float = SMOKE_TEST_TIMEOUT_S, only: Collection[str] = ()
+    hosts: HostVariables,
+    keys: ProbeCredentials,
+    seconds: float = SMOKE_TEST_TIMEOUT_S,
+    only: Collection[str] = (),
+    run_on_host: RunOnHost | None = None,
 ) -> VerifyReport:
     """Smoke-test all services, or those in `only`; `hosts` has the inventory variables by host.
 
     The tests run in parallel and are retried for about `seconds`. Their test data is deleted afterwards.
+    A self-managed application is tested together with its `dns` service. Command probes need `run_on_host`.
     """
     fleet = Fleet.from_variables(hosts)
-    tools = SmokeTestContext(fleet, keys, ProbeClient(keys, REQUEST_TIMEOUT_S), REQUEST_TIMEOUT_S)
-    tests = [test for rule in SMOKE_TESTS for test in rule.evaluate(tools) if not only or test.subject in only]
+    tools = SmokeTestContext(
+        fleet, keys, ProbeClient(keys, REQUEST_TIMEOUT_S), REQUEST_TIMEOUT_S, run_on_host=run_on_host
+    )
+    subjects = {
+        *only,
+        *(one.name for one in fleet.list_applications() if not one.is_managed and one.dns_service in only),
+    }
+    tests = [test for rule in SMOKE_TESTS for test in rule.evaluate(tools) if not only or test.subject in subjects]
     results = run_smoke_tests(tuple(tests), seconds)
     return VerifyReport((*results, *tools.delete_test_data()))
 

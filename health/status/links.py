@@ -13,6 +13,7 @@ from health.probes.exporter import HostReading, RoundTrip, read_host
 from health.service_checks import HealthRule
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure, unknown
+from inventories.components import Component
 from inventories.fleet import Fleet
 from topology.model import Link
 
@@ -160,10 +161,14 @@ def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
 
 
 def _list_round_trips(fleet: Fleet, readings: Readings, source: str, target: str) -> Iterator[RoundTrip]:
-    """Yield the recent round-trip measurements from the hosts of one site to another site."""
-    for host in fleet.hosts:
+    """Yield the recent round-trip measurements from the hosts of one site to another site.
+
+    The hosts of applications count only if the site has no others, because their departments control them.
+    """
+    hosts = [host for host in fleet.hosts if host.site == source]
+    for host in [host for host in hosts if not host.runs(Component.APPLICATION)] or hosts:
         reading = readings.of(read_host)[host.name]
-        if host.site == source and isinstance(reading, HostReading) and target in reading.round_trips:
+        if isinstance(reading, HostReading) and target in reading.round_trips:
             trip = reading.round_trips[target]
             if trip.age <= MAX_MEASUREMENT_AGE_S:
                 yield trip

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, TypeVar
@@ -41,13 +41,15 @@ def probe_fleet(
     seconds: float,
     run_parallel: ParallelCaller = call_parallel,
     readers: Collection[Callable[..., Any]] = (),
+    extra_calls: Iterable[ProbeCall] = (),
 ) -> Readings:
     """Run all probes, or only those in `readers`, in parallel; return within `seconds` even if hosts are unreachable.
 
-    The timeouts of the individual calls are set in `web`.
+    The timeouts of the individual calls are set in `web`. `extra_calls` are probes that the fleet does not imply.
     """
     calls = [ProbeCall(read_host, server.name, (web, server.address)) for server in fleet.hosts]
     calls += [call for kind in load_service_checks() for call in kind.probes(fleet, web)]
+    calls += extra_calls
     durations: dict[str, float] = {}
     answers = run_parallel(
         {

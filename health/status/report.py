@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from govcloud.parallel import call_parallel
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.service_checks import HealthRule, load_service_checks
+from health.status.application_rules import APPLICATION_RULES
+from health.status.applications import (
+    ApplicationHealth,
+    ApplicationStatusView,
+    list_application_status,
+    list_certificate_probes,
+)
 from health.status.failover import FAILOVER_RULES, list_failover_views
 from health.status.links import HOSTS_RULES, LINK_RULES, list_hosts_views, list_link_views
 from health.status.readings import Readings, probe_fleet
@@ -18,6 +26,7 @@ from health.verdicts import CheckResult, Verdict, combine_verdicts, exit_code_fo
 from inventories.fleet import Fleet, HostVariables
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, TimeBudget
 from topology.derived.links import link_names
+from topology.derived.protection import Protection, list_protection
 from topology.model import Cloud, Link
 
 RULE_GROUPS = tuple(
@@ -28,6 +37,7 @@ RULE_GROUPS = tuple(
 )
 RULES: tuple[HealthRule, ...] = (
     *(rule for evaluated in RULE_GROUPS for rule in evaluated.rules),
+    *APPLICATION_RULES,
     *LINK_RULES,
     *HOSTS_RULES,
     *UPKEEP_RULES,
@@ -48,14 +58,31 @@ class EvaluatedView:
 
 
 @dataclass(frozen=True)
+class EvaluatedApplication:
+    """The status of a department's application, together with the findings of its health rules."""
+
+    view: ApplicationStatusView
+    findings: tuple[CheckResult, ...] = ()
+
+    @property
+    def health(self) -> ApplicationHealth:
+        return self.view.judge_health(combine_verdicts(finding.verdict for finding in self.findings))
+
+    def document(self) -> dict[str, Any]:
+        return {**self.view.document(), "status": str(self.health)}
+
+
+@dataclass(frozen=True)
 class HealthReport:
-    """The result of `govcloud status`: all evaluated views, services first, then links and hosts."""
+    """The result of `govcloud status`: the views of services, links and hosts, and the departments' applications."""
 
     views: tuple[EvaluatedView, ...]
+    applications: tuple[EvaluatedApplication, ...] = ()
 
     @property
     def findings(self) -> tuple[CheckResult, ...]:
-        return tuple(finding for evaluated in self.views for finding in evaluated.findings)
+        platform = (finding for evaluated in self.views for finding in evaluated.findings)
+        return (*platform, *(finding for evaluated in self.applications for finding in evaluated.findings))
 
     @property
     def exit_code(self) -> int:
@@ -83,13 +110,26 @@ def check_health(cloud: Cloud, hosts: HostVariables, keys: ProbeCredentials | No
     """
     fleet = Fleet.from_variables(hosts)
     web = ProbeClient(keys, max(budget.timeouts.values()), SITE_CONNECT_TIMEOUT_S)
-    return evaluate_health(fleet, probe_fleet(fleet, web, budget.remaining), link_names(cloud))
+    protection = list_protection(cloud)
+    readings = probe_fleet(
+        fleet, web, budget.remaining, call_parallel, (), list_certificate_probes(fleet, web, protection)
+    )
+    return evaluate_health(fleet, readings, link_names(cloud), protection)
 
 
-def evaluate_health(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> HealthReport:
-    """Evaluate the health rules on existing probe results, without contacting any host."""
+def evaluate_health(
+    fleet: Fleet, readings: Readings, links: Mapping[str, Link], protection: Sequence[Protection] = ()
+) -> HealthReport:
+    """Evaluate the health rules on existing probe results, without contacting any host.
+
+    `protection` lists the departments' applications to report on.
+    """
     return HealthReport(
-        tuple(_evaluate_view(view, rules) for view, rules in _list_views_with_rules(fleet, readings, links))
+        tuple(_evaluate_view(view, rules) for view, rules in _list_views_with_rules(fleet, readings, links)),
+        tuple(
+            EvaluatedApplication(view, _evaluate_view(view, APPLICATION_RULES).findings)
+            for view in list_application_status(fleet, readings, protection)
+        ),
     )
 
 

@@ -32,6 +32,7 @@ from tests.dr_drills.city import NAME
 from tests.dr_drills.pretence import NOW
 from topology.addressing.ledger import load_address_plan
 from topology.derived.links import link_names
+from topology.derived.protection import list_protection
 
 PHRASE = "a phrase of the tests"
 
@@ -53,7 +54,8 @@ def sites(*dark: str) -> StatusReport:
 
 
 def seen(readings: Readings, *dark: str) -> CloudStatus:
-    return CloudStatus(sites(*dark), evaluate_health(city.everyone(), readings, link_names(city.cloud())))
+    health = evaluate_health(city.everyone(), readings, link_names(city.cloud()), list_protection(city.cloud()))
+    return CloudStatus(sites(*dark), health, applications=health.applications)
 
 
 def printed(report: CloudStatus, lang: str) -> str:
@@ -90,7 +92,7 @@ def test_status_with_unreachable_site_is_unknown() -> None:
     assert report.exit_code == 5
     hosts = [row for table in cloud_tables(report) for row in table.rows if row[0] == "S71"]
     assert len(hosts) == 1
-    assert str(hosts[0][3]).count("anxi") == 6
+    assert str(hosts[0][3]).count("anxi") == sum(host.site == "anxi" for host in city.everyone().hosts)
 
 
 def test_status_document_extends_the_site_document() -> None:
@@ -100,6 +102,22 @@ def test_status_document_extends_the_site_document() -> None:
     assert set(found["sites"]) == {"donghai", "anxi", "changle"}
     assert found["things"]["dns"][NAME]["facts"]["anxi"]["ttl"] == 5
     assert (found["ok"], found["exit_code"], found["remarks"]) == (True, 0, [])
+
+
+def test_status_names_every_application_in_a_short_table() -> None:
+    """Applications that are not protected share rows, are never healthy, and leave the exit code at 0."""
+    report, protection = seen(city.well()), list_protection(city.cloud())
+    (table,) = (table for table in cloud_tables(report) if table.columns[0].en == "application")
+    cells = " ".join(cell.zh for row in table.rows for cell in row if isinstance(cell, Text))
+    found = json.loads(json.dumps(report.document()))["applications"]
+
+    assert len(table.rows) < 8 < len(protection)
+    assert all(one.application.title.zh in cells for one in protection)
+    assert {name: one["protection"] for name, one in found.items()} == {
+        one.application.name: one.state for one in protection
+    }
+    assert {one["status"] == "healthy" for one in found.values() if one["protection"] != "protected"} == {False}
+    assert (found["petitions-hotline"]["status"], report.exit_code) == ("healthy", 0)
 
 
 @pytest.fixture

@@ -12,6 +12,8 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.application import HealthReading, read_health
+from health.probes.application_agent import InstanceReading, InstanceState
+from health.probes.application_instances import list_observable_applications, read_instance, resolve_application_name
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
 from health.probes.exporter import BackupAges, HostReading, RoundTrip, read_host
 from health.probes.failover import AgentReading
@@ -90,7 +92,21 @@ def well() -> Readings:
         read_repository: {p.name: RepositoryReading(31) for p in everyone().of_kind("repository")},
         read_host: {p.name: _build_host_reading(p.site, p._variables.get("backup_stanzas", [])) for p in all_hosts},
     }
-    return Readings(responses)
+    return Readings(responses | _build_application_readings())
+
+
+def _build_application_readings() -> dict[Reader, Mapping[Any, Any]]:
+    applications = list_observable_applications(everyone())
+    return {
+        read_instance: {
+            instance.name: InstanceReading(InstanceState.READY) for one in applications for instance in one.instances
+        },
+        resolve_application_name: {
+            (server.name, one.dns_name): DnsReading(tuple(i.address for i in one.instances if i.active), 5)
+            for one in applications
+            for server in one.dns_servers
+        },
+    }
 
 
 def changed(reader: Reader, **responses: Any) -> Readings:

@@ -1,0 +1,169 @@
+"""Health rules for the departments' applications.
+
+Protection is not a rule: it is a property of the topology, and a finding would block drills and rolling changes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from health.probes.application_agent import InstanceReading, InstanceState
+from health.probes.gslb import DnsReading
+from health.service_checks import HealthRule
+from health.status.applications import ApplicationStatusView
+from health.status.upkeep import MIN_CERTIFICATE_DAYS
+from health.status.view import HealthFinding, failed, probe_failure, unknown
+
+DEPARTMENT_RULES = frozenset({"S33", "S37", "S38", "S39"})
+"""The rules whose failure only the application's department can fix. They say nothing about the platform."""
+GIB = 1 << 30
+
+
+def describe_instance_state(reading: InstanceReading) -> Text:
+    """Describe an instance that is not in the expected state."""
+    state = f"{reading.state} ({reading.reason})" if reading.reason else reading.state
+    return Text(f"the instance's state is {state}", f"实例状态为 {state}")
+
+
+def _check_managed_instances(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    expected = {InstanceState.READY, InstanceState.STANDBY} if view.is_single_instance else {InstanceState.READY}
+    for name, reading in view.readings.items() if view.is_managed else ():
+        if isinstance(reading, Unknown):
+            yield probe_failure(name, reading)
+        elif reading.state not in expected:
+            yield failed(name, *describe_instance_state(reading))
+
+
+def _check_self_managed_instances(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    # While one instance of `run: one` is ready, the others are meant to refuse requests.
+    standbys_expected = view.is_single_instance and bool(view.ready_instances)
+    for name, reading in () if view.is_managed else view.readings.items():
+        if name in view.ready_instances or (standbys_expected and name not in view.unreachable_instances):
+            continue
+        if isinstance(reading, Unknown):
+            yield probe_failure(name, reading)
+        else:
+            yield failed(name, *describe_instance_state(reading))
+
+
+def _check_single_instance(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    if not view.is_single_instance or not view.instances:
+        return
+    if len(view.ready_instances) > 1:
+        names = ", ".join(view.ready_instances)
+        yield failed("", f"more than one instance is ready: {names}", f"就绪的实例不止一个：{names}")
+    elif view.is_managed and not view.ready_instances and view.unreachable_instances:
+        yield unknown("", Text("none of the responding instances is ready", "已应答的实例均未就绪"))
+    elif view.is_managed and not view.ready_instances:
+        yield failed("", "no instance is ready", "没有就绪的实例")
+
+
+def _check_databases(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    # An application without instances is shown as down too, but one finding for each would bury the cause.
+    for service, has_primary in view.primaries.items() if view.instances else ():
+        if has_primary is None:
+            yield unknown(
+                "", Text(f"no primary of its database {service} answers", f"其数据库 {service} 的主库没有应答")
+            )
+        elif not has_primary:
+            yield failed("", f"its database {service} has no primary", f"其数据库 {service} 没有主库")
+
+
+def _check_dns_answers(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    """Check the answers while an instance is ready. Without one, DNS deliberately returns every address."""
+    if not view.ready_instances or not view.answers:
+        return
+    answers = {server: answer for server, answer in view.answers.items() if isinstance(answer, DnsReading)}
+    if not answers:
+        yield unknown("", Text(f"no DNS server answers for {view.dns_name}", f"没有 DNS 服务器应答 {view.dns_name}"))
+    possible = {*view.ready_instances, *view.unreachable_instances}
+    allowed = {instance.address for instance in view.instances if instance.name in possible}
+    for server, answer in answers.items():
+        if not answer.addresses:
+            yield failed("", f"{server} has no address for {view.dns_name}", f"{server} 没有 {view.dns_name} 的地址")
+        elif wrong := ", ".join(address for address in answer.addresses if address not in allowed):
+            yield failed("", f"{server} returns {wrong}, which is not ready", f"{server} 返回了未就绪的 {wrong}")
+
+
+def _check_jobs(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    for job in view.last_job_runs:
+        if not job.has_succeeded:
+            yield failed(
+                "",
+                f"the job {job.name} failed at {job.started}: see journalctl -u govcloud-job-{job.name}",
+                f"定时任务 {job.name} 于 {job.started} 执行失败：请查看 journalctl -u govcloud-job-{job.name}",
+            )
+
+
+def _check_database_sizes(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    for name, size in view.sizes.items():
+        if size.is_over_limit:
+            used = f"{size.used_bytes / GIB:.1f} / {(size.limit_bytes or 0) / GIB:g} GB"
+            yield failed(
+                "",
+                f"the database {name} is over its size limit ({used}) and refuses writes: "
+                "raise size_gb and deploy, or free space (docs/replication.md#size-limits)",
+                f"数据库 {name} 超过容量上限（{used}），已拒绝写入："
+                "请调大 size_gb 后重新部署，或释放空间（见 docs/replication.md#size-limits）",
+            )
+
+
+def _check_domain_certificates(view: ApplicationStatusView) -> Iterator[HealthFinding]:
+    domain = view.protection.application.spec.domain
+    command = f"govcloud app certificate TOPOLOGY {view.name} --certificate FILE --key FILE"
+    fix = (
+        Text(f"run {command}, then deploy", f"请执行 {command}，然后重新部署")
+        if view.is_managed
+        else Text("the department must install a new one", "须由部门安装新证书")
+    )
+    for name, reading in view.certificates.items():
+        if isinstance(reading, Unknown):
+            if name in view.ready_instances:  # another rule reports an instance that does not answer at all
+                yield probe_failure(name, reading)
+        elif not reading.names_domain:
+            yield failed(name, f"it has no certificate for {domain}: {fix.en}", f"没有 {domain} 的证书：{fix.zh}")
+        elif reading.days_left < MIN_CERTIFICATE_DAYS:
+            days = f"{max(reading.days_left, 0):.0f}"
+            yield failed(
+                name,
+                f"the certificate for {domain} has {days} days left: {fix.en}",
+                f"{domain} 的证书剩余 {days} 天：{fix.zh}",
+            )
+
+
+APPLICATION_RULES = (
+    HealthRule(
+        "S32",
+        Text("Every instance of a managed application is ready or on standby.", "托管应用的每个实例均就绪或待命。"),
+        _check_managed_instances,
+    ),
+    HealthRule(
+        "S33",
+        Text("A self-managed application answers on its readiness path.", "自管应用的就绪路径应答正常。"),
+        _check_self_managed_instances,
+    ),
+    HealthRule(
+        "S34",
+        Text("A single-instance application has exactly one ready instance.", "单实例应用有且仅有一个就绪实例。"),
+        _check_single_instance,
+    ),
+    HealthRule("S35", Text("An application's databases have a primary.", "应用的数据库均有主库。"), _check_databases),
+    HealthRule(
+        "S36",
+        Text("An application's DNS name leads to ready instances.", "应用的域名指向就绪的实例。"),
+        _check_dns_answers,
+    ),
+    HealthRule("S37", Text("The last run of every job succeeded.", "每个定时任务最近一次执行均成功。"), _check_jobs),
+    HealthRule(
+        "S38",
+        Text("An application's databases are within their size limits.", "应用的数据库未超过容量上限。"),
+        _check_database_sizes,
+    ),
+    HealthRule(
+        "S39",
+        Text("Certificates for own domains are valid for at least 30 days.", "自有域名的证书剩余有效期不少于 30 天。"),
+        _check_domain_certificates,
+    ),
+)

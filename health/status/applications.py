@@ -1,0 +1,195 @@
+"""The status of each department's application: its instances, its databases and its protection."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from enum import StrEnum
+from typing import Any
+
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from health.probes.application_agent import InstanceReading, InstanceState, JobRun
+from health.probes.application_instances import (
+    DomainCertificateReading,
+    ObservableApplication,
+    list_observable_applications,
+    read_domain_certificate,
+    read_instance,
+    resolve_application_name,
+)
+from health.probes.exporter import DatabaseSize, read_host
+from health.probes.gslb import DnsReading
+from health.probes.http_client import ProbeClient
+from health.probes.patroni import PatroniReading, read_patroni
+from health.service_checks import ProbeCall
+from health.status.readings import Readings
+from health.status.view import known_or_none
+from health.verdicts import Verdict
+from inventories.applications import ApplicationInstance
+from inventories.components import Component
+from inventories.fleet import Fleet
+from topology.derived.protection import Protection
+
+NOT_PROBED = Unknown(Text("the probe did not run", "未执行探测"))
+
+
+class ApplicationHealth(StrEnum):
+    """The overall status of an application. Only a protected application can be healthy; another is `running`."""
+
+    HEALTHY = "healthy"
+    RUNNING = "running"
+    UNHEALTHY = "unhealthy"
+    DOWN = "down"
+    UNKNOWN = "unknown"
+    NOT_PROBED = "not-probed"
+
+
+@dataclass(frozen=True)
+class ApplicationStatusView:
+    """The status of one application. It has no `instances` if it is self-managed and has no readiness path.
+
+    `primaries` says whether each of its database services has a primary, or None if that is unknown. `readings` and
+    `certificates` are keyed by instance, `answers` by DNS server, and `sizes` by database.
+    """
+
+    protection: Protection
+    instances: tuple[ApplicationInstance, ...] = ()
+    readings: Mapping[str, InstanceReading | Unknown] = field(default_factory=dict)
+    primaries: Mapping[str, bool | None] = field(default_factory=dict)
+    dns_name: str = ""
+    answers: Mapping[str, DnsReading | Unknown] = field(default_factory=dict)
+    sizes: Mapping[str, DatabaseSize] = field(default_factory=dict)
+    certificates: Mapping[str, DomainCertificateReading | Unknown] = field(default_factory=dict)
+    kind: str = "application"
+    may_lose: int | None = None
+    versions: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        return self.protection.application.name
+
+    @property
+    def is_managed(self) -> bool:
+        return self.protection.application.is_managed
+
+    @property
+    def is_single_instance(self) -> bool:
+        return self.protection.application.spec.run == "one"
+
+    @property
+    def ready_instances(self) -> tuple[str, ...]:
+        """The names of the ready instances. For `run: one`, this is the holder of the lease."""
+        known = ((name, known_or_none(reading)) for name, reading in self.readings.items())
+        return tuple(name for name, reading in known if reading and reading.state is InstanceState.READY)
+
+    @property
+    def unreachable_instances(self) -> tuple[str, ...]:
+        """The names of the instances that did not answer and may be running."""
+        return tuple(name for name, one in self.readings.items() if isinstance(one, Unknown) and not one.is_refused)
+
+    @property
+    def down_databases(self) -> tuple[str, ...]:
+        return tuple(service for service, has_primary in self.primaries.items() if has_primary is False)
+
+    @property
+    def last_job_runs(self) -> tuple[JobRun, ...]:
+        """The newest run of each job that any instance reports."""
+        runs = (job for one in self.readings.values() if isinstance(one, InstanceReading) for job in one.jobs)
+        return tuple({job.name: job for job in sorted(runs, key=lambda job: job.started)}.values())
+
+    def judge_health(self, verdict: Verdict) -> ApplicationHealth:
+        """Return the overall status, given the combined verdict of the application's health rules."""
+        if self.down_databases or (self.instances and not self.ready_instances and not self.unreachable_instances):
+            return ApplicationHealth.DOWN
+        if verdict is not Verdict.PASS:
+            return ApplicationHealth.UNHEALTHY if verdict is Verdict.FAIL else ApplicationHealth.UNKNOWN
+        if not self.instances:
+            return ApplicationHealth.NOT_PROBED
+        return ApplicationHealth.HEALTHY if self.protection.is_pass else ApplicationHealth.RUNNING
+
+    def summary(self) -> Text:
+        states = ", ".join(
+            f"{instance.site} {reading.state if (reading := known_or_none(self.readings[instance.name])) else '?'}"
+            for instance in self.instances
+        )
+        if names := ", ".join(self.down_databases):
+            return Text(f"down while its database {names} is", f"其数据库 {names} 已中断，应用随之中断")
+        return Text(states, states)
+
+    def document(self) -> dict[str, Any]:
+        certificates = (one for one in map(known_or_none, self.certificates.values()) if one and one.names_domain)
+        return {
+            **self.protection.document(),
+            "dns_name": self.dns_name or None,
+            "instances": {instance.name: self._describe_instance(instance) for instance in self.instances},
+            "database_services": {service: {"has_primary": found} for service, found in self.primaries.items()},
+            "databases": {name: asdict(size) for name, size in self.sizes.items()},
+            "jobs": {job.name: {"last_run": job.started, "ok": job.has_succeeded} for job in self.last_job_runs},
+            "certificate_days": min((int(one.days_left) for one in certificates), default=None),
+        }
+
+    def _describe_instance(self, instance: ApplicationInstance) -> dict[str, Any]:
+        reading = self.readings[instance.name]
+        state, reason = (None, reading.reason.en) if isinstance(reading, Unknown) else (reading.state, reading.reason)
+        return {"site": instance.site, "state": state and str(state), "reason": reason or None}
+
+
+def list_certificate_probes(fleet: Fleet, web: ProbeClient, protection: Sequence[Protection]) -> Iterator[ProbeCall]:
+    """Yield a probe of the own-domain certificate for each instance that serves a domain over TLS."""
+    domains = {one.application.name: one.application.spec.domain for one in protection}
+    for application in list_observable_applications(fleet):
+        domain, deployed = domains.get(application.name), application.deployed
+        if domain and deployed and deployed.tls and deployed.port:
+            for instance in application.instances:
+                yield ProbeCall(read_domain_certificate, instance.name, (web, instance.address, deployed.port, domain))
+
+
+def list_application_status(
+    fleet: Fleet, readings: Readings, protection: Sequence[Protection]
+) -> Iterator[ApplicationStatusView]:
+    """Yield the status of every application of the topology, whether or not it can be probed."""
+    observable = {application.name: application for application in list_observable_applications(fleet)}
+    primaries, sizes = _find_primaries(fleet, readings), _collect_sizes(fleet, readings)
+    certificates = readings.of(read_domain_certificate)
+    for one in protection:
+        name, needs = one.application.name, one.application.list_needs("database")
+        found = observable.get(name) or ObservableApplication(name, False, False, ())
+        names = [instance.name for instance in found.instances]
+        yield ApplicationStatusView(
+            one,
+            found.instances,
+            {instance: readings.of(read_instance).get(instance, NOT_PROBED) for instance in names},
+            {need.service: primaries[need.service] for need in needs if need.service and need.service in primaries},
+            found.dns_name,
+            {
+                server.name: readings.of(resolve_application_name).get((server.name, found.dns_name), NOT_PROBED)
+                for server in found.dns_servers
+            },
+            {need.storage_name: size for need in needs if (size := sizes.get((need.service or "", need.storage_name)))},
+            {instance: certificates[instance] for instance in names if instance in certificates},
+        )
+
+
+def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
+    """Return whether each database service has a primary; None if a server that did not answer may be one."""
+    responses: dict[str, list[PatroniReading | Unknown]] = {}
+    for host in fleet.running(Component.PATRONI):
+        responses.setdefault(host.service, []).append(readings.of(read_patroni).get(host.name, NOT_PROBED))
+    return {service: _has_primary(found) for service, found in responses.items()}
+
+
+def _has_primary(responses: Sequence[PatroniReading | Unknown]) -> bool | None:
+    if any(one and (one.role, one.state) == ("primary", "running") for one in map(known_or_none, responses)):
+        return True
+    return None if any(isinstance(one, Unknown) and not one.is_refused for one in responses) else False
+
+
+def _collect_sizes(fleet: Fleet, readings: Readings) -> dict[tuple[str, str], DatabaseSize]:
+    """Return the size of each database, by service and name. Only a primary reports sizes."""
+    return {
+        (host.service, name): size
+        for host in fleet.running(Component.PATRONI)
+        if (reading := known_or_none(readings.of(read_host).get(host.name, NOT_PROBED)))
+        for name, size in reading.database_sizes.items()
+    }
