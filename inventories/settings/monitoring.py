@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from functools import partial
 from itertools import permutations
 from typing import Any
 
 from inventories.clusters import etcd_members, patroni_scope
 from inventories.dependencies import list_dependents
+from inventories.endpoints import list_instances
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import backup
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
 from inventories.settings.disk import DataDirectory
 from inventories.settings.dns import service_domain
+from inventories.settings.named_applications import list_dns_records
+from topology.derived import applications
+from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.dns import list_proxied_databases
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 from topology.kinds.object_store import PORT as S3_PORT
@@ -23,17 +28,25 @@ ROLES = ("monitoring",)
 ETCD_CLIENT = True
 DATA = DataDirectory("/var/lib/monitoring", ("prometheus", "prometheus-alertmanager", "govcloud-log-receiver"))
 Targets = Iterator[dict[str, Any]]
+DnsNames = list[dict[str, Any]]
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    dns_services = registry.cloud.of_kind("dns")
+    names = {service: list(_list_dns_names(registry, service)) for service in registry.cloud.of_kind("dns")}
     return {
         "monitoring_address": host.address,
         "monitoring_cloud": registry.cloud.name,
         "monitoring_peers": [peer.peer for peer in registry.of_service(host.service)],
         "monitoring_webhook": registry.service(host).webhook or "",
-        "monitoring_targets": [target for other in registry.hosts for target in _list_host_targets(registry, other)],
-        "monitoring_names": [name for dns_service in dns_services for name in _list_dns_names(registry, dns_service)],
+        "monitoring_targets": [
+            *(target for other in registry.hosts for target in _list_host_targets(registry, other, names)),
+            *(
+                target
+                for one in applications.list_applications(registry.cloud)
+                for target in _list_application_targets(registry, one)
+            ),
+        ],
+        "monitoring_names": list({name["name"]: name for served in names.values() for name in served}.values()),
         "monitoring_links": [
             {"site": site, "to": other, "seconds": 2 * link.latency_ms / 1000}
             for link in registry.cloud.links
@@ -48,21 +61,22 @@ def _scrape_target(host: PlannedHost, job: str, scheme: str, port: int, **labels
     return {"targets": [f"{host.address}:{port}"], "labels": base_labels | labels}
 
 
-def _probe_target(host: PlannedHost, job: str, module: str, target: str, **labels: str) -> dict[str, Any]:
+def _probe_target(host: PlannedHost, job: str, module: str, target: str, /, **labels: str) -> dict[str, Any]:
     """Return a target that is probed through the monitoring server's blackbox exporter."""
     probe_labels = {"__metrics_path__": "/probe", "__param_module": module, "__param_target": target}
     return _scrape_target(host, job, "http", 0, **probe_labels, **labels) | {"targets": ["127.0.0.1:9115"]}
 
 
-def _list_host_targets(registry: HostRegistry, host: PlannedHost) -> Targets:
-    yield _scrape_target(host, "node", "http", NODE)
+def _list_host_targets(registry: HostRegistry, host: PlannedHost, names: Mapping[str, DnsNames]) -> Targets:
+    is_application = registry.service(host).kind == MANAGED_APPLICATION
+    yield _scrape_target(host, "node", "http", NODE, **({"application": host.service} if is_application else {}))
     match registry.service(host).kind:
         case "postgresql":
             yield from _list_database_targets(registry, host)
         case "etcd":
             yield from _list_etcd_targets(host, host.service)
         case "dns":
-            yield from _list_dns_and_proxy_targets(registry, host)
+            yield from _list_dns_and_proxy_targets(registry, host, names[host.service])
         case "app":
             module = "ready" if registry.role(host) is SiteRole.ACTIVE else "standby"
             yield _probe_target(
@@ -104,14 +118,43 @@ def _list_etcd_targets(host: PlannedHost, cluster: str) -> Targets:
     )
 
 
-def _list_dns_and_proxy_targets(registry: HostRegistry, host: PlannedHost) -> Targets:
+def _list_application_targets(registry: HostRegistry, application: applications.DeclaredApplication) -> Targets:
+    """Yield the probes of each instance of an application: its agent, its readiness path and its own certificate."""
+    spec, is_managed = application.spec, application.is_managed
+    port = applications.HTTPS_PORT if is_managed else spec.port
+    scheme = "https" if is_managed or spec.tls else "http"
+    labels = {"application": application.name, "run": spec.run, "managed": str(is_managed).lower()}
+    if databases := application.list_needs("database"):
+        labels["database_service"] = str(databases[0].service)
+    for instance in list_instances(registry, application):
+        # Only the name, site, service and address are used, so a self-managed server can be described as a host.
+        host = PlannedHost(
+            instance["name"], instance["site"], application.name, 0, application.department, "", instance["address"]
+        )
+        probe = partial(_probe_target, host, server=host.name, **labels)
+        agent, origin = f"http://{host.address}:{applications.HEALTH_PORT}/health", f"{scheme}://{host.address}:{port}"
+        if spec.program:
+            yield probe("application-agent", "application-agent", agent)
+        if spec.program and spec.program.jobs:
+            yield probe("application-jobs", "application-jobs", agent)
+        if application.is_routed and spec.probe and spec.probe.ready:
+            name = application.build_dns_name(registry.cloud)
+            yield probe("application", "application", origin + spec.probe.ready, __param_hostname=name)
+        elif application.is_routed and is_managed:
+            yield probe("application", "application", agent)
+        if application.is_routed and spec.domain and scheme == "https":
+            yield probe("application-domain", "application-domain", origin, __param_hostname=spec.domain)
+
+
+def _list_dns_and_proxy_targets(registry: HostRegistry, host: PlannedHost, names: DnsNames) -> Targets:
     if list_proxied_databases(registry.cloud, host.service):
         yield _scrape_target(host, "proxy", "http", 7000)
-    for entry in _list_dns_names(registry, host.service):
+    for entry in names:
         yield _probe_target(host, "dns", entry["name"], host.address, name=entry["name"])
+        owner = {"application": entry["application"]} if "application" in entry else {}
         for server in entry["servers"]:
             yield _probe_target(
-                host, "dns-answer", server["name"], host.address, name=entry["name"], server=server["name"]
+                host, "dns-answer", server["name"], host.address, name=entry["name"], server=server["name"], **owner
             )
 
 
@@ -122,3 +165,12 @@ def _list_dns_names(registry: HostRegistry, dns_service: str) -> Iterator[dict[s
             "ttl": int(registry.cloud.services[dns_service].ttl),
             "servers": [host.peer for host in registry.of_service(app)],
         }
+    cloud = registry.cloud
+    owners = {one.build_dns_name(cloud): one for one in applications.list_applications(cloud)}
+    for record in list_dns_records(registry, dns_service):
+        name = f"{record['name']}.{service_domain(cloud)}"
+        entry: dict[str, Any] = {"name": name, "ttl": int(cloud.services[dns_service].ttl), "servers": []}
+        if owner := owners.get(name):
+            servers = [{"name": one["name"], "address": one["address"]} for one in list_instances(registry, owner)]
+            entry |= {"application": owner.name, "servers": servers}
+        yield entry

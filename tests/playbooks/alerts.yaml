@@ -83,6 +83,46 @@ ProxyLeadsToReplica:
   patroni_primary{instance="b"}: [0, 1]
 ApplicationNotReady:
   probe_success{job="app"}: [1, 0]
+ManagedInstanceNotReady:
+  probe_success{job="application-agent",instance="a"}: 1
+  probe_http_status_code{job="application-agent",instance="a"}: 200
+  probe_success{job="application",instance="a"}: [1, 0]
+  probe_success{job="application-agent",instance="standby"}: 1
+  probe_http_status_code{job="application-agent",instance="standby"}: 503
+  probe_success{job="application",instance="standby"}: 0
+SelfManagedInstanceNotReady:
+  probe_success{job="application",managed="false",run="everywhere",service="a",instance="a1"}: 1
+  probe_success{job="application",managed="false",run="everywhere",service="a",instance="a2"}: [1, 0]
+  probe_success{job="application",managed="false",run="one",service="b",instance="b1"}: 1
+  probe_success{job="application",managed="false",run="one",service="b",instance="b2"}: 0
+SingleInstanceNotRunning:
+  probe_http_status_code{job="application-agent",run="one",instance="a"}: [200, 0]
+  probe_http_status_code{job="application-agent",run="one",instance="b"}: 503
+SingleInstanceRunsTwice:
+  probe_http_status_code{job="application-agent",run="one",instance="a"}: 200
+  probe_success{job="application",run="one",managed="true",instance="a"}: 1
+  probe_http_status_code{job="application-agent",run="one",instance="b"}: [503, 200]
+ApplicationDatabaseDown:
+  up{job="application",service="a",database_service="db"}: 1
+  up{job="application",service="stateless"}: 1
+  patroni_primary{service="db"}: [1, 0]
+  patroni_primary{service="other"}: 1
+ApplicationNameLeadsToUnready:
+  probe_success{job="dns-answer",application="a",server="a1"}: [0, 1]
+  probe_success{job="application",application="a",server="a1"}: 0
+  probe_success{job="application",application="a",server="a2"}: 1
+  probe_success{job="dns-answer",application="down",server="down1"}: 1
+  probe_success{job="application",application="down",server="down1"}: 0
+ApplicationJobFailed:
+  probe_failed_due_to_regex{job="application-jobs"}: [0, 1]
+DatabaseNearSizeLimit:
+  govcloud_database_size_bytes{database="a"}: [89, 91]
+  govcloud_database_limit_bytes{database="a"}: 100
+  govcloud_database_size_bytes{database="unlimited"}: 1000
+DatabaseOverSizeLimit:
+  govcloud_database_over_limit{database="a"}: [0, 2]
+ApplicationCertificateExpiring:
+  probe_ssl_earliest_cert_expiry{job="application-domain"}: [2700000, 2500000]
 BackupMissing:
   patroni_primary{stanza="db"}: 1
   govcloud_backup_timestamp_seconds{stanza="db",kind="full"}: [1, _]
@@ -119,6 +159,7 @@ HostDown:
 ClockOff:
   node_time_seconds: [4+30, 6+30]
 CertificateExpiring:
+  probe_ssl_last_chain_expiry_timestamp_seconds{job="application-domain"}: -62135596800
   probe_ssl_last_chain_expiry_timestamp_seconds: [2700000, 2500000]
 NoTimeSource:
   govcloud_time_source{declared="1"}: [1, 0]

@@ -253,6 +253,88 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready"
           summary_zh: "{{ $labels.instance }} 未就绪"
+  # The departments' applications. The job `application` requests the readiness path as a client would.
+  - name: applications
+    rules:
+      - alert: ManagedInstanceNotReady
+        expr: >-
+          max by (service, site, instance) (probe_success{job="application-agent"} == 0 or (probe_success{job="application"} == 0
+          and on (instance) probe_http_status_code{job="application-agent"} == 200))
+        for: 1m
+        labels: {rule: S32, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is neither ready nor on standby. govcloud status shows the reason"
+          summary_zh: "{{ $labels.instance }} 既未就绪也未待命。govcloud status 会给出原因"
+      - alert: SelfManagedInstanceNotReady
+        expr: >-
+          probe_success{job="application", managed="false"} == 0
+          unless on (service) probe_success{job="application", run="one"} == 1
+        for: 1m
+        labels: {rule: S33, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer on its readiness path"
+          summary_zh: "{{ $labels.instance }} 的就绪路径没有正常应答"
+      - alert: SingleInstanceNotRunning
+        expr: max by (service) (probe_http_status_code{job="application-agent", run="one"} == bool 200) == 0
+        for: 1m
+        labels: {rule: S34, severity: critical}
+        annotations:
+          summary: "No instance of {{ $labels.service }} is ready"
+          summary_zh: "{{ $labels.service }} 没有就绪的实例"
+      - alert: SingleInstanceRunsTwice
+        expr: >-
+          count by (service) (probe_http_status_code{job="application-agent", run="one"} == 200
+          or probe_success{job="application", run="one", managed="false"} == 1) > 1
+        for: 30s
+        labels: {rule: S34, severity: critical}
+        annotations:
+          summary: "More than one instance of {{ $labels.service }} is ready"
+          summary_zh: "{{ $labels.service }} 就绪的实例不止一个"
+      - alert: ApplicationDatabaseDown
+        expr: >-
+          group by (service, database_service) (up{job=~"application|application-agent", database_service!=""})
+          unless on (database_service) label_replace(patroni_primary == 1, "database_service", "$1", "service", "(.+)")
+        for: 30s
+        labels: {rule: S35, severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} is down, because its database {{ $labels.database_service }} has no primary"
+          summary_zh: "{{ $labels.service }} 已中断，其数据库 {{ $labels.database_service }} 没有主库"
+      - alert: ApplicationNameLeadsToUnready
+        expr: >-
+          probe_success{job="dns-answer"} == 1 and on (server) probe_success{job="application"} == 0
+          and on (application) probe_success{job="application"} == 1
+        for: 30s
+        labels: {rule: S36, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sends clients to {{ $labels.server }}, which is not ready"
+          summary_zh: "{{ $labels.instance }} 将客户端指向未就绪的 {{ $labels.server }}"
+      - alert: ApplicationJobFailed
+        expr: max by (service) (probe_failed_due_to_regex{job="application-jobs"}) == 1
+        labels: {rule: S37, severity: warning}
+        annotations:
+          summary: "The last run of a job of {{ $labels.service }} failed. govcloud status names the job"
+          summary_zh: "{{ $labels.service }} 的某个定时任务最近一次执行失败。govcloud status 会指出该任务"
+      - alert: DatabaseNearSizeLimit
+        expr: max by (service, database) (govcloud_database_size_bytes / govcloud_database_limit_bytes) > 0.9
+        for: 5m
+        labels: {rule: S38, severity: warning}
+        annotations:
+          summary: "The database {{ $labels.database }} uses over 90% of its size limit. Raise size_gb"
+          summary_zh: "数据库 {{ $labels.database }} 已用容量超过上限的 90%。请调大 size_gb"
+      - alert: DatabaseOverSizeLimit
+        expr: max by (service, database) (govcloud_database_over_limit) > 0
+        labels: {rule: S38, severity: critical}
+        annotations:
+          summary: "The database {{ $labels.database }} is over its size limit and refuses writes. Raise size_gb or free space"
+          summary_zh: "数据库 {{ $labels.database }} 超过容量上限，已拒绝写入。请调大 size_gb 或释放空间"
+      - alert: ApplicationCertificateExpiring
+        expr: >-
+          min by (service) (probe_ssl_earliest_cert_expiry{job="application-domain"}
+          or probe_ssl_earliest_cert_expiry{job="application", managed="false"}) - time() < 30 * 86400
+        labels: {rule: S39, severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.service }} expires within 30 days"
+          summary_zh: "{{ $labels.service }} 的证书将在 30 天内到期"
   - name: backups
     rules:
       - alert: BackupMissing
@@ -377,8 +459,8 @@ groups:
           summary_zh: "{{ $labels.instance }} 的时钟偏差超过 5 秒"
       - alert: CertificateExpiring
         expr: >-
-          min by (service, site, instance) (probe_ssl_last_chain_expiry_timestamp_seconds or govcloud_certificate_expiry_timestamp_seconds)
-          - time() < 30 * 86400
+          min by (service, site, instance) (probe_ssl_last_chain_expiry_timestamp_seconds{job!~"application.*"}
+          or govcloud_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
         labels: {rule: S73, severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} or its CA expires within 30 days. Run govcloud secrets renew"
@@ -434,7 +516,7 @@ groups:
           summary: "Prometheus on {{ $labels.instance }} does not answer"
           summary_zh: "{{ $labels.instance }} 上的 Prometheus 没有应答"
       - alert: ProbesDown
-        expr: max(up{job=~"certificate|app|dns|etcd-alarms|repository"}) == 0
+        expr: max(up{job=~"certificate|app|application.*|dns|etcd-alarms|repository"}) == 0
         for: 30s
         labels: {rule: S81, severity: warning}
         annotations:
