@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 PROVE_OFF = "prove-off"
 """The step that verifies that a lost site is powered off. If that cannot be checked remotely, a person must attest."""
+MAX_LISTED_APPLICATIONS = 5
+"""If more of the departments' applications than this serve their clients, they are counted instead of listed."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
 SERVED = {
     Tristate.YES: Text("served", "业务正常"),
@@ -49,7 +51,11 @@ def show_diagnosis(
         console.say(Text(f"{name}: {diagnosis.problem.en}", f"{name}：{diagnosis.problem.zh}"))
         for line in () if diagnosis.plan else _explain_no_plan(diagnosis, has_cause=has_cause):
             console.say(line)
-    for one in clients:
+    working = [one for one in clients if one.kind == "application" and one.served is Tristate.YES]
+    summarized = working if len(working) > MAX_LISTED_APPLICATIONS else []
+    if count := len(summarized):
+        console.say(Text(f"clients of {count} applications: served", f"{count} 个应用的客户端：业务正常"))
+    for one in (one for one in clients if one not in summarized):
         served = SERVED[one.served]
         console.say(
             Text(

@@ -10,14 +10,18 @@ from dr_drills.failover.actions.write import TEST_WRITE_SQL, make_test_write
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.observe.services import DatabaseTopology, find_databases
 from dr_drills.repair.state import ClientImpact
-from dr_drills.workloads.markers import build_proxy_login
+from dr_drills.workloads.database_targets import build_probe_login, build_proxy_login
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.application import look_up_receipt, read_health
+from health.probes.application_agent import InstanceState
+from health.probes.application_instances import ObservableApplication, list_observable_applications, read_instance
 from health.probes.credentials import ProbeCredentials
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
+from health.status.application_rules import describe_instance_state
 from health.status.report import HealthReport
+from inventories.applications import ApplicationInstance
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from stacks.budget import SITE_CONNECT_TIMEOUT_S
@@ -34,10 +38,22 @@ def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | N
     probes = dict(_list_probes(fleet, keys, hosts))
     calls = {(impact, host): call for impact, routes in probes.items() for host, call in routes.items()}
     results = call_parallel(calls, 2 * PROBE_TIMEOUT_S)
-    return tuple(
+    impacts = [
         _summarize_results(impact, {host: results[impact, host] for host in routes})
         for impact, routes in probes.items()
-    )
+    ]
+    down = {one.service for one in impacts if one.kind == "postgresql" and one.served is Tristate.NO}
+    databases = {one.name: {found.service for found in one.databases.values()} for one in fleet.list_applications()}
+    return tuple(_apply_database_outage(one, down & databases.get(one.service, set())) for one in impacts)
+
+
+def _apply_database_outage(impact: ClientImpact, down: set[str]) -> ClientImpact:
+    """Count an application as down while its database is, because a readiness path need not use the database."""
+    if not down:
+        return impact
+    names = ", ".join(sorted(down))
+    detail = Text(f"its database {names} accepts no writes", f"其数据库 {names} 无法写入")
+    return replace(impact, served=Tristate.NO, detail=detail)
 
 
 def judge_object_stores(report: HealthReport) -> Iterator[ClientImpact]:
@@ -54,11 +70,60 @@ def _list_probes(
         owned = {app_database.name for app_database in database.servers[0].patroni.databases}
         apps = [host for host in fleet.running(Component.APP) if host.app.database in owned]
         impact = ClientImpact(name, "postgresql", Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
-        yield impact, _list_proxy_routes(apps[0], keys) if apps else _list_local_routes(database, hosts)
+        yield (
+            impact,
+            _list_proxy_routes(apps[0], keys)
+            if apps
+            else _list_probe_routes(database, keys) or _list_local_routes(database, hosts),
+        )
         for service in dict.fromkeys(instance.service for instance in apps):
             instances = [instance for instance in apps if instance.service == service]
             impact = ClientImpact(service, "app", Tristate.UNKNOWN, Text("a test request", "测试请求"), name)
             yield impact, _list_application_routes(fleet, instances, client)
+    for application in list_observable_applications(fleet):
+        needs = application.deployed.databases.values() if application.deployed else ()
+        first = next((need.service for need in needs), "")
+        impact = ClientImpact(
+            application.name, "application", Tristate.UNKNOWN, Text("a readiness check", "就绪检查"), first
+        )
+        yield impact, _list_readiness_routes(application, client)
+
+
+def _list_readiness_routes(application: ObservableApplication, client: ProbeClient) -> ClientRoutes:
+    """Return a probe through each DNS server or, for an application without a DNS name, of each instance."""
+    by_address = {instance.address: instance for instance in application.instances}
+
+    def check(address: str) -> None:
+        _require_ready(client, application, by_address.get(address))
+
+    return {
+        server.name: partial(_request_by_name, server, application.dns_name, check)
+        for server in application.dns_servers
+    } or {instance.name: partial(check, instance.address) for instance in application.instances}
+
+
+def _require_ready(
+    client: ProbeClient, application: ObservableApplication, instance: ApplicationInstance | None
+) -> None:
+    if instance is None:
+        raise NoAnswer(
+            Text("it is not an instance of the application", "该地址不是此应用的实例"), code="app-request-failed"
+        )
+    # Clients do not need the agent, so a readiness path decides alone.
+    reading = read_instance(client, replace(application, is_managed=not application.readiness_path), instance)
+    if reading.state is not InstanceState.READY:
+        raise NoAnswer(describe_instance_state(reading), code="app-instance-not-ready")
+
+
+def _list_probe_routes(database: DatabaseTopology, keys: ProbeCredentials) -> ClientRoutes:
+    """Return probes that write through each proxy as the built-in SQL probe, if a deployment has created its role."""
+    probed = database.servers[0].probe_database
+    if probed is None or probed.secret_name not in keys.passwords:
+        return {}
+    return {
+        proxy.name: partial(make_test_write, build_probe_login(probed, proxy), keys, PROBE_TIMEOUT_S)
+        for proxy in probed.proxies
+    }
 
 
 def _list_proxy_routes(instance: Host, keys: ProbeCredentials) -> ClientRoutes:
@@ -71,7 +136,7 @@ def _list_proxy_routes(instance: Host, keys: ProbeCredentials) -> ClientRoutes:
 
 
 def _list_local_routes(database: DatabaseTopology, hosts: CommandRunner | None) -> ClientRoutes:
-    """Return probes that write on the database hosts: without an application, there is no login for the proxies."""
+    """Return probes that write on the database hosts: no proxy routes to the database, or none has a login."""
     psql = ("timeout", f"{PROBE_TIMEOUT_S:g}", "runuser", "-u", "postgres", "--", "psql", "-XAtc", TEST_WRITE_SQL)
     return (
         {host.name: partial(hosts.run, host.name, psql, PROBE_TIMEOUT_S) for host in database.servers} if hosts else {}
@@ -85,19 +150,20 @@ def _list_application_routes(fleet: Fleet, instances: list[Host], client: ProbeC
         for host in fleet.running(Component.DNS)
         if any(name.service == instance.service for name in host.dns.names)
     ]
-    return {server.name: partial(_request_by_name, client, server, instance) for server in servers}
+    request = partial(_request_instance, client, instance=instance)
+    return {
+        server.name: partial(_request_by_name, server, f"{instance.service}.{server.dns.domain}", request)
+        for server in servers
+    }
 
 
-def _request_by_name(client: ProbeClient, server: Host, instance: Host) -> None:
+def _request_by_name(server: Host, name: str, request: Callable[[str], None]) -> None:
     """Resolve the application's name at one DNS server and send a test request to each address returned.
 
     Raises NoAnswer if no address serves the request.
     """
-    name = f"{instance.service}.{server.dns.domain}"
     addresses = resolve_name(server.address, name, SITE_CONNECT_TIMEOUT_S).addresses
-    results = call_parallel(
-        {address: partial(_request_instance, client, address, instance) for address in addresses}, PROBE_TIMEOUT_S
-    )
+    results = call_parallel({address: partial(request, address) for address in addresses}, PROBE_TIMEOUT_S)
     failed = [(address, result.reason) for address, result in results.items() if isinstance(result, Unknown)]
     if not addresses:
         raise NoAnswer(Text(f"{name} resolves to no address", f"{name} 未解析出任何地址"), code="app-name-unresolved")

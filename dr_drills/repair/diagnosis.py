@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from dr_drills.repair.guards import StartBlocker, check_database_start, check_etcd_start
-from dr_drills.repair.services import diagnose_services, withhold_repair
+from dr_drills.repair.services import diagnose_program, diagnose_services, withhold_repair
 from dr_drills.repair.state import (
     CloudState,
     FailedComponent,
@@ -44,6 +44,9 @@ OPERATOR_RULES = {
     "S14": DEPLOY_COMMAND,
     "S15": DEPLOY_COMMAND,
     "S23": DEPLOY_COMMAND,
+    "S37": "",
+    "S38": "",
+    "S39": "",
     "S55": "",
     "S56": "",
     "S72": "chronyc makestep",
@@ -54,6 +57,7 @@ OPERATOR_RULES = {
 The command is empty if the check's own message already says what to do.
 """
 RULE_COMPONENTS = {
+    "S39": FailedComponent.CERTIFICATE,
     "S55": FailedComponent.DISK,
     "S61": FailedComponent.LINK,
     "S62": FailedComponent.LINK,
@@ -73,7 +77,8 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
     causes = list(_diagnose_sites(state, lost))
     for host in state.hosts:
         if host.report:
-            causes += [*_diagnose_resources(host, host.report), *diagnose_services(state, host, host.report)]
+            services = list(diagnose_services(state, host, host.report))
+            causes += [*_diagnose_resources(host, host.report), *(services or diagnose_program(state, host))]
         elif host.host.site not in lost:
             causes += _diagnose_server(state, host)
     explained = {cause.where for cause in causes} | {host.name for host in state.hosts if host.host.site in lost}

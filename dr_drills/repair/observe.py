@@ -23,6 +23,7 @@ from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.postgresql import DatabaseView
 from health.status.report import check_health
+from inventories.components import Component
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from inventories.loading import open_inventory_for_hosts
@@ -79,7 +80,9 @@ class CloudInspector:
         replicas = [copy for one in report.views if isinstance(one.view, DatabaseView) for copy in one.view.members]
         lag = {copy.host: copy.lag_bytes for copy in replicas if copy.lag_bytes is not None}
         fenced = list_fenced_sites(self.opened)
-        return CloudState(hosts, states, report.findings, fenced, api_errors.result(), clients, lag)
+        readings = (item for one in report.applications for item in one.view.readings.items())
+        instances = {name: reading for name, reading in readings if not isinstance(reading, Unknown)}
+        return CloudState(hosts, states, report.findings, fenced, api_errors.result(), clients, lag, instances)
 
     def _probe_apis(self) -> dict[str, Text]:
         """Log in to each site's OpenStack API and return the errors by site.
@@ -107,9 +110,8 @@ class CloudInspector:
     def _inspect_host(self, place: Host, error: Text | None) -> HostState:
         if error is None:
             try:
-                return HostState(
-                    place, parse_host_report(self.hosts.run(place.name, build_report_command(place), REPORT_TIMEOUT_S))
-                )
+                output = self.hosts.run(place.name, build_report_command(place), REPORT_TIMEOUT_S)
+                return HostState(place, limit_report(place, parse_host_report(output)))
             except OutsideFailed as failure:
                 error = failure.what
         server = call_parallel({place: partial(self.nova.read_status, place.name)}, NOVA_TIMEOUT_S)[place]
@@ -136,6 +138,15 @@ def parse_host_report(output: str) -> HostReport:
         document["etcd_has_data"],
         document["database"] and DatabaseHostState(**document["database"]),
     )
+
+
+def limit_report(host: Host, report: HostReport) -> HostReport:
+    """Drop what an application's host says about Patroni or etcd: its department must not influence their repair."""
+    if not host.runs(Component.APPLICATION):
+        return report
+    expected = list_units(host)
+    units = {name: unit for name, unit in report.units.items() if name in expected or name.startswith("govcloud-")}
+    return replace(report, units=units, etcd_has_data=None, database=None)
 
 
 @cache

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from dr_drills.repair.state import CloudState, Repair, RepairAction, RepairFinding
+from health.status.application_rules import DEPARTMENT_RULES
 
 STALL_S = 120.0
 """How long `govcloud recover` waits without progress.
@@ -90,7 +91,8 @@ class RecoveryProgress:
             return False
         if self._is_booting(findings, now):
             return True
-        if any(finding.needs_operator for finding in findings):
+        # A department's failed job or expiring certificate does not keep anything else from recovering.
+        if any(finding.needs_operator and finding.rule not in DEPARTMENT_RULES for finding in findings):
             return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
         # A re-seed continues long after it is started, so it is judged by its progress and not by its attempts.
         starts = (
@@ -99,7 +101,9 @@ class RecoveryProgress:
             if finding.repair and finding.repair.action is not RepairAction.RESEED_REPLICA
         )
         has_failed = any(len(self._attempts.get(repair, ())) >= MAX_REPAIR_ATTEMPTS for repair in starts)
-        return now - self._progress_at < (BLOCKED_STALL_S if has_failed else STALL_S)
+        is_starting = any(finding.id == "application-starting" for finding in findings)
+        limit_s = BOOT_TIMEOUT_S if is_starting else STALL_S
+        return now - self._progress_at < (BLOCKED_STALL_S if has_failed else limit_s)
 
     def _is_booting(self, findings: Sequence[RepairFinding], now: float) -> bool:
         silent = (

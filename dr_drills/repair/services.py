@@ -21,6 +21,7 @@ from dr_drills.repair.state import (
     UnitState,
 )
 from govcloud.text import Text
+from health.probes.application_agent import InstanceState
 from topology.planning.cluster_state import NO_SITE
 from topology.planning.recovery import find_primary_site
 
@@ -41,6 +42,26 @@ def diagnose_services(state: CloudState, host: HostState, report: HostReport) ->
             yield withhold_repair(
                 finding, check_etcd_start(state, host) if name == ETCD_UNIT and finding.repair else None
             )
+
+
+def diagnose_program(state: CloudState, host: HostState) -> Iterator[RepairFinding]:
+    """Yield a finding if a managed application's program is not ready although its agent and its database work.
+
+    It has no repair, because the agent itself restarts the program.
+    """
+    reading = state.instances.get(host.name)
+    if reading is None or reading.state not in {InstanceState.STARTING, InstanceState.FAILED}:
+        return
+    if any(check.rule == "S35" and check.subject == host.host.service for check in state.checks):
+        return
+    name, units = host.host.service, (*host.host.application.units, "govcloud-application.service")
+    why = Text(f": {reading.reason}", f"：{reading.reason}") if reading.reason else Text("", "")
+    id_, cause = "application-starting", Text(f"{name} is starting{why.en}", f"{name} 正在启动{why.zh}")
+    if reading.state is InstanceState.FAILED:
+        id_ = "application-failing"
+        cause = Text(f"the program of {name} keeps failing{why.en}", f"{name} 的程序持续失败{why.zh}")
+    command = " ".join(("journalctl", *(f"-u {unit}" for unit in units)))
+    yield RepairFinding(id_, FailedComponent.SERVICE, host.name, cause, command=command)
 
 
 def withhold_repair(finding: RepairFinding, hold: StartBlocker | None) -> RepairFinding:

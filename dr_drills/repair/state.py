@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any
 
 from govcloud.text import Text
+from health.probes.application_agent import InstanceReading
 from health.verdicts import CheckResult
 from inventories.components import Component
 from inventories.fleet import Host
@@ -113,6 +114,7 @@ class CloudState:
 
     `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host blocks,
     `api_errors` the OpenStack API errors by site, and `lag_bytes` how far each replica is behind.
+    `instances` has the state of each application instance that answered.
     """
 
     hosts: tuple[HostState, ...]
@@ -122,6 +124,7 @@ class CloudState:
     api_errors: Mapping[str, Text] = field(default_factory=dict)
     clients: tuple[ClientImpact, ...] = ()
     lag_bytes: Mapping[str, int] = field(default_factory=dict)
+    instances: Mapping[str, InstanceReading] = field(default_factory=dict)
 
     def list_database_hosts(self, service: str) -> tuple[HostState, ...]:
         return tuple(host for host in self.hosts if host.is_database and host.host.service == service)

@@ -15,6 +15,8 @@ UNITS_BY_COMPONENT = {
     Component.PROXY: ("govcloud-lease-agent", "haproxy"),
     Component.DNS: ("pdns",),
     Component.APP: ("govcloud-app",),
+    # The program's own units are left out: only the agent may start them, or a single instance could run twice.
+    Component.APPLICATION: ("haproxy", "govcloud-application"),
     Component.OBJECT_STORE: ("haproxy", "govcloud-objects"),
     Component.PACKAGE_REPOSITORY: ("nginx",),
     Component.MONITORING: ("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter"),
