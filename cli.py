@@ -7,6 +7,7 @@ from pathlib import Path
 
 from commands import maintenance_options as m
 from commands import options as o
+from commands.app_group import applications
 from commands.drill_group import drill
 from commands.help_texts import ROOT_HELP
 from commands.lab_group import lab
@@ -28,7 +29,7 @@ from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
 report = create_group("report")
-for _group in (state, secrets, drill, lab, report):
+for _group in (applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
 
 
@@ -103,6 +104,7 @@ def plan(
     replace: o.Replace = [],
     delete: o.Delete = [],
     parallel: o.Parallel = 4,
+    retire_data: m.RetireData = [],
 ) -> int:
     from commands.deployment import deployment_plan_tables
     from commands.drills import warn_active_faults
@@ -114,9 +116,8 @@ def plan(
     warn_active_faults(console, path)
     options = RunOptions(tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel)
     stacks = preview(path, options, create_terminal(console))
-    return console.print_report(
-        Maintenance(path, create_play_terminal(console)).build_plan(stacks, options), deployment_plan_tables
-    )
+    planned = Maintenance(path, create_play_terminal(console)).build_plan(stacks, options, frozenset(retire_data))
+    return console.print_report(planned, deployment_plan_tables)
 
 
 @command(app, "preflight")
@@ -149,6 +150,7 @@ def deploy(
     move_data: o.MoveData = False,
     reimage: m.Reimage = False,
     no_patch: m.NoPatch = False,
+    retire_data: m.RetireData = [],
 ) -> int:
     from commands.deployment import deploy_tables
     from commands.drills import warn_active_faults
@@ -156,12 +158,15 @@ def deploy(
     from operations.deploy import HostOptions
     from operations.deploy import deploy as run
     from stacks.rollout.options import RunOptions
+    from topology.load import cloud_of, read
 
+    if not limit:  # an application's broken template must not prevent the repair of other hosts
+        cloud_of(read(path, with_programs=True))
     warn_active_faults(console, path)
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes=yes, until=until
     )
-    hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch)
+    hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
     return console.print_report(run(path, options, hosts, create_play_terminal(console)), deploy_tables)
 
 

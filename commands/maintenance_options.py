@@ -48,9 +48,20 @@ Reimage = Annotated[
     ),
 ]
 NoPatch = Annotated[bool, _option("--no-patch", "do not update packages on running hosts", "不更新运行中主机的软件包")]
-Application = Annotated[
-    str, typer.Argument(metavar="APP", help=Text("a service of kind app", "app 类型的服务").say(LANG))
+RetireData = Annotated[
+    list[str],
+    _option(
+        "--retire-data",
+        "stop using this database or S3 account, which the topology no longer declares; its data is kept (repeatable)",
+        "停用拓扑中不再声明的数据库或 S3 账户；其数据保留（可重复）",
+        "NAME",
+    ),
 ]
+_MIGRATED = Text(
+    "an application with one database, a database name, or a service of kind app",
+    "只有一个数据库的应用、数据库名，或 app 类型的服务",
+)
+Application = Annotated[str, typer.Argument(metavar="APP", help=_MIGRATED.say(LANG))]
 ToDatabase = Annotated[str, _option("--to", "the target database service", "目标数据库服务", "SERVICE")]
 CutOver = Annotated[
     bool,

@@ -350,7 +350,12 @@ RestoreAt = Annotated[
         "TIME",
     ),
 ]
-OneDatabase = Annotated[str | None, _option("--database", "only this database", "仅此数据库", "NAME")]
+OneDatabase = Annotated[
+    str | None,
+    _option(
+        "--database", "only this database, such as an application's db.name", "仅此数据库，如应用的 db.name", "NAME"
+    ),
+]
 OneTable = Annotated[str | None, _option("--table", "only this table", "仅此表", "[SCHEMA.]NAME")]
 Repository = Annotated[str, _option("--from", "only this backup repository", "仅使用此备份库", "HOST|SITE")]
 PutBack = Annotated[

@@ -317,7 +317,7 @@ class Cloud(Strict):
             department=department,
             placement={site: count for site, count in counts.items() if count},
             tier=application.tier,
-            uses=tuple(name for name in dict.fromkeys((*holders, application.dns)) if name in self.services),
+            uses=tuple(name for name in dict.fromkeys((*holders, application.dns)) if name and name in self.services),
             zone=template.zone,
             flavor=template.flavor,
             image=template.image,

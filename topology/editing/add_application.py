@@ -1,0 +1,288 @@
+"""`govcloud app add`: writes a new application into a topology, if the result is valid and the application fits."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+import shutil
+import stat
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+from govcloud.errors import GateRefused, InputInvalid, TopologyInvalid, WrongUsage
+from govcloud.files import write_atomically
+from govcloud.text import Text
+from topology.addressing.ledger import load_address_plan
+from topology.checks.application_needs import CONNECTIONS_EXCEEDED
+from topology.checks.program_sources import check_job_schedules, check_program_files
+from topology.derived.applications import DeclaredApplication
+from topology.derived.protection import Protection, assess_protection
+from topology.diagnostics.findings import Finding, Severity
+from topology.diagnostics.rules import format_path
+from topology.editing.application_folder import (
+    OPTION_BY_KIND,
+    ApplicationFolder,
+    adapt_description,
+    choose_service,
+    list_artifact_copies,
+    list_service_references,
+    read_application_folder,
+)
+from topology.editing.fit import ResourceUse, list_resource_use
+from topology.editing.yaml_text import insert_entry, render_flow
+from topology.language.decoding import detect_encoding
+from topology.language.source import PROGRAMS_FOLDER, TopologyFile, printable_path, read_sources
+from topology.language.suggestions import suggest_value
+from topology.language.values import NAME_PATTERN
+from topology.load import Reading, cloud_of, parse_sources
+from topology.model import Cloud
+from topology.review.acceptance import apply_acceptances
+from topology.review.run import review_topology
+
+CAPACITY_RULE_IDS = frozenset({CONNECTIONS_EXCEEDED.id, "T541", "T542", "T546", "T547"})
+"""The findings that say that something does not fit: connections, quota, site capacity, and IP addresses."""
+
+
+@dataclass(frozen=True)
+class NewApplication:
+    """What the operator asks for. `source` is the folder of a ready-made application."""
+
+    department: str
+    name: str
+    template: str
+    tier: str
+    database: str | None = None
+    store: str | None = None
+    dns: str | None = None
+    source: Path | None = None
+
+
+@dataclass(frozen=True)
+class AdditionResult:
+    """The result of adding an application. `written` is empty if it does not fit; `findings` are those it causes."""
+
+    application: DeclaredApplication
+    protection: Protection
+    usage: tuple[ResourceUse, ...]
+    findings: tuple[Finding, ...]
+    written: tuple[Path, ...] = ()
+
+    @property
+    def fits(self) -> bool:
+        return not any(finding.id in CAPACITY_RULE_IDS for finding in self.findings)
+
+
+def add_application(path: Path, request: NewApplication) -> AdditionResult:
+    """Add an application to the topology at `path`. Nothing is written unless the result is valid and fits.
+
+    Raises:
+        TopologyInvalid: the topology has errors, or would have with the application.
+        InputInvalid, WrongUsage: the request or the application's folder is invalid.
+    """
+    folder = path if path.is_dir() else path.parent
+    with _hold_folder_lock(folder):
+        sources = read_sources(path)
+        before = parse_sources(path, sources)
+        cloud = cloud_of(before)
+        _check_request(cloud, request)
+        source = read_application_folder(request.source) if request.source else None
+        files_path = _choose_files_path(folder, request) if source and source.spec.program else ""
+        entry, lines = _build_entry(cloud, request, source, files_path)
+        edited = _edit_source(sources, before, request, entry, lines)
+        after = parse_sources(path, [edited if one.path == edited.path else one for one in sources])
+        _require_only_entry_added(before, after, request, entry, edited)
+        result = _assess_addition(path, before, after, request, source)
+        if not result.fits:
+            return result
+        return replace(result, written=_write_files(folder, edited, source, files_path))
+
+
+@contextmanager
+def _hold_folder_lock(folder: Path) -> Iterator[None]:
+    """Wait for other additions to this topology, which would otherwise overwrite each other's entries."""
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def _check_request(cloud: Cloud, request: NewApplication) -> None:
+    for noun, name, known in (
+        (Text("department", "部门"), request.department, cloud.departments),
+        (Text("template", "模板"), request.template, cloud.templates),
+        (Text("tier", "等级"), request.tier, cloud.tiers),
+    ):
+        if name not in known:
+            what = Text(f"there is no {noun.en} {name!r}", f"没有名为 {name!r} 的{noun.zh}")
+            raise WrongUsage(what, code="application-request-invalid", where=cloud.name, fix=suggest_value(name, known))
+    if not re.fullmatch(NAME_PATTERN, request.name):
+        what = Text(f"{request.name!r} is not a valid name", f"{request.name!r} 不是合法的名称")
+        fix = Text("use a-z, 0-9 and -, at most 31 characters", "名称只含 a-z、0-9 和 -，最长 31 个字符")
+        raise WrongUsage(what, code="application-request-invalid", fix=fix)
+    if request.name in cloud.departments[request.department].applications:
+        what = Text("the application already exists; nothing was changed", "该应用已存在；未做任何更改")
+        fix = Text("choose another name, or edit its entry in the topology", "请另取名称，或直接编辑拓扑中的条目")
+        where = f"departments.{request.department}.applications.{request.name}"
+        raise InputInvalid(what, code="application-already-exists", where=where, fix=fix)
+
+
+def _choose_files_path(folder: Path, request: NewApplication) -> str:
+    """Return `apps/NAME`, or `apps/DEPARTMENT-NAME` if another application already has that folder."""
+    for name in (request.name, f"{request.department}-{request.name}"):
+        path = f"{PROGRAMS_FOLDER}/{name}"
+        if not any(os.path.lexists(folder / taken) for taken in (path, f"{path}.artifacts")):
+            return path
+    what = Text(
+        "the folder for the application's files already exists; nothing was changed", "应用的文件夹已存在；未做任何更改"
+    )
+    fix = Text("move the folder away, or choose another name", "请先移走该文件夹，或另取名称")
+    raise InputInvalid(what, code="application-already-exists", where=printable_path(folder / path), fix=fix)
+
+
+def _build_entry(
+    cloud: Cloud, request: NewApplication, source: ApplicationFolder | None, files_path: str
+) -> tuple[dict[str, Any], list[str]]:
+    """Return the application's entry as data, and as the lines of a block mapping unless one line is enough."""
+    entry: dict[str, Any] = {"template": request.template, "tier": request.tier}
+    chosen = {"postgresql": request.database, "object-store": request.store}
+    if request.dns:
+        entry["dns"] = choose_service(cloud, "dns", request.dns)
+    if source is None:
+        needs = {
+            key: {field: choose_service(cloud, kind, chosen[kind])}
+            for key, field, kind in (("db", "database", "postgresql"), ("files", "bucket", "object-store"))
+            if chosen[kind]
+        }
+        return {**entry, "needs": needs} if needs else entry, []
+    used = {kind for _, kind, _ in list_service_references(source.spec)}
+    for kind, service in chosen.items():
+        if service and kind not in used:
+            what = Text(f"the application needs no service of kind {kind}", f"该应用不需要 {kind} 类型的服务")
+            fix = Text("leave out the option", "请去掉该选项")
+            raise WrongUsage(what, code="application-request-invalid", where=OPTION_BY_KIND[kind], fix=fix)
+    described, lines = adapt_description(source, cloud, chosen, files_path)
+    head = [f"{key}: {render_flow(value)}" for key, value in entry.items()]
+    return {**entry, **described}, [*head, *lines] if lines else []
+
+
+def _edit_source(
+    sources: Sequence[TopologyFile], before: Reading, request: NewApplication, entry: object, lines: Sequence[str]
+) -> TopologyFile:
+    """Return the file that defines the department, with the entry added and in its own encoding."""
+    name = before.places.key(("departments", request.department)).file
+    source = next(one for one in sources if one.name == name)
+    mark, encoding = detect_encoding(source.content)
+    text = source.content[len(mark) :].decode(encoding)
+    text = insert_entry(text, ("departments", request.department, "applications", request.name), entry, lines)
+    return replace(source, content=mark + text.encode(encoding))
+
+
+def _require_only_entry_added(
+    before: Reading, after: Reading, request: NewApplication, entry: dict[str, Any], edited: TopologyFile
+) -> None:
+    """Refuse an edit whose text means anything but the old topology plus the entry, as unusual YAML could cause."""
+    old = before.places.data
+    owner = old["departments"][request.department]
+    owner = {**owner, "applications": {**owner.get("applications", {}), request.name: entry}}
+    expected = {**old, "departments": {**old["departments"], request.department: owner}}
+    if _drop_empty_values(after.places.data) != _drop_empty_values(expected):
+        what = Text(
+            "the entry cannot be inserted into this YAML without changing other entries; nothing was changed",
+            "无法在不改动其他条目的前提下插入该条目；未做任何更改",
+        )
+        line = f"{request.name}: {render_flow(entry)}"
+        fix = Text(
+            f"add it by hand under the department's applications: {line}",
+            f"请手工添加到该部门的 applications 下：{line}",
+        )
+        raise GateRefused(what, code="topology-edit-unsafe", where=edited.name, fix=fix)
+
+
+def _drop_empty_values(data: Any) -> Any:
+    """Drop keys with nothing under them, which the parser reads as null or as an empty section, depending on place."""
+    if isinstance(data, dict):
+        return {key: _drop_empty_values(value) for key, value in data.items() if value not in (None, {}, [])}
+    return [_drop_empty_values(item) for item in data] if isinstance(data, list) else data
+
+
+def _assess_addition(
+    path: Path, before: Reading, after: Reading, request: NewApplication, source: ApplicationFolder | None
+) -> AdditionResult:
+    """Return the findings and the resource use that the application adds. Raises TopologyInvalid for its errors."""
+    own = ("departments", request.department, "applications", request.name)
+    findings = list(after.findings)
+    if any(one.severity is Severity.ERROR and one.id not in CAPACITY_RULE_IDS for one in findings):
+        raise TopologyInvalid([_locate_in_unchanged_files(one, own, before, source) for one in findings])
+    cloud = after.cloud or Cloud.model_validate(after.places.data)
+    spec = cloud.departments[request.department].applications[request.name]
+    application = DeclaredApplication(request.department, request.name, spec)
+    load_address_plan(cloud, path)
+    known = {(one.id, one.path, one.message) for one in _review(cloud_of(before), before, path)}
+    findings += [one for one in _review(cloud, after, path) if (one.id, one.path, one.message) not in known]
+    findings += check_job_schedules([application], after.places)
+    usage = list_resource_use(cloud_of(before), cloud, application)
+    errors = [one for one in findings if one.severity is Severity.ERROR and one.id not in CAPACITY_RULE_IDS]
+    errors = [_locate_in_unchanged_files(one, own, before, source) for one in errors]
+    if source and source.spec.program and source.spec.program.files:
+        errors += check_program_files(application, source.files, source.path / source.spec.program.files)
+    if errors:
+        raise TopologyInvalid(errors)
+    result = AdditionResult(application, assess_protection(cloud, application), usage, tuple(findings))
+    if result.fits:
+        return result
+    return replace(result, findings=tuple(_locate_in_unchanged_files(one, own, before, source) for one in findings))
+
+
+def _review(cloud: Cloud, reading: Reading, path: Path) -> tuple[Finding, ...]:
+    reviewed = review_topology(cloud, path if path.is_dir() else path.parent, reading.places)
+    unseen = frozenset(rule for skipped in reviewed.unseen for rule in skipped.rules)
+    return apply_acceptances(reviewed.findings, cloud.accepted, reading.places, date.today(), unseen)[0]  # noqa: DTZ011 - the user's local date is intended
+
+
+def _locate_in_unchanged_files(
+    finding: Finding, own: tuple[str, ...], before: Reading, source: ApplicationFolder | None
+) -> Finding:
+    """Move a finding from the edited text, which is not written, to the topology or the application's description."""
+    path = tuple(int(part) if part.isdecimal() else part for part in finding.path.split("."))
+    if source and f"{finding.path}.".startswith(f"{format_path(own)}."):
+        return replace(finding, place=source.places.value(path[len(own) :]))
+    return replace(finding, place=before.places.value(path))
+
+
+def _write_files(
+    folder: Path, edited: TopologyFile, source: ApplicationFolder | None, files_path: str
+) -> tuple[Path, ...]:
+    """Copy the application's files, and only then write the entry that refers to them. Return the changed paths."""
+    created: list[Path] = []
+    try:
+        if source and source.spec.program and source.spec.program.files:
+            _create_folder(folder / files_path, created)
+            for file in source.files:
+                target = folder / files_path / file.source_name
+                target.parent.mkdir(parents=True, exist_ok=True)
+                write_atomically(target, file.content, 0o755 if file.is_executable else 0o644)
+        if source and source.artifact_files:
+            _create_folder(folder / f"{files_path}.artifacts", created)
+            for name, copy in list_artifact_copies(source, files_path).items():
+                (folder / copy).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(source.path / name, folder / copy)
+        target = edited.path.resolve()
+        write_atomically(target, edited.content, stat.S_IMODE(target.stat().st_mode))
+    except BaseException:
+        if edited.path.read_bytes() != edited.content:
+            for path in created:
+                shutil.rmtree(path, ignore_errors=True)
+        raise
+    return (edited.path, *created)
+
+
+def _create_folder(path: Path, created: list[Path]) -> None:
+    path.mkdir(parents=True)
+    created.append(path)

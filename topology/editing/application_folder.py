@@ -1,0 +1,144 @@
+"""Reads a ready-made application, a folder with `application.yaml` and `files/`, and adapts it to a cloud."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+from govcloud.errors import InputInvalid, TopologyInvalid, WrongUsage
+from govcloud.text import Text
+from topology.derived.program_files import ProgramFile, read_program_files
+from topology.diagnostics.rules import Path as KeyPath
+from topology.editing.yaml_text import list_block_lines, replace_value
+from topology.language.decoding import decode
+from topology.language.model_applications import Application
+from topology.language.positions import Places
+from topology.language.schema_errors import parse_application
+from topology.language.source import TopologyFile, printable_path, read_sources
+from topology.language.suggestions import suggest_value
+from topology.language.yaml_parser import parse_yaml
+from topology.model import Cloud
+
+DESCRIPTION_FILE = "application.yaml"
+EXAMPLES_FOLDER = Path(__file__).parents[2] / "examples"
+OPTION_BY_KIND = {"postgresql": "--database", "object-store": "--store", "dns": "--dns"}
+_KIND_BY_NEED_KEY = {"database": "postgresql", "bucket": "object-store", "store": "object-store"}
+
+
+@dataclass(frozen=True)
+class ApplicationFolder:
+    """A ready-made application. `spec` has placeholders for its template and tier, which the cloud decides."""
+
+    path: Path
+    text: str
+    places: Places
+    spec: Application
+    files: tuple[ProgramFile, ...]
+
+    @property
+    def artifact_files(self) -> dict[int, str]:
+        """The path within the folder of each artifact that is not downloaded, by its index."""
+        artifacts = self.spec.program.artifacts if self.spec.program else ()
+        return {index: artifact.file for index, artifact in enumerate(artifacts) if artifact.file}
+
+
+def read_application_folder(folder: Path) -> ApplicationFolder:
+    """Read and check a ready-made application. A bare name that is not a folder refers to a shipped example.
+
+    Raises InputInvalid, or TopologyInvalid for errors in the application's description.
+    """
+    if len(folder.parts) == 1 and not folder.exists() and (EXAMPLES_FOLDER / folder).is_dir():
+        folder = EXAMPLES_FOLDER / folder
+    path = folder / DESCRIPTION_FILE
+    if not path.is_file():
+        what = Text(f"there is no {DESCRIPTION_FILE} in this folder", f"该文件夹中没有 {DESCRIPTION_FILE}")
+        names = ", ".join(sorted(one.parent.name for one in EXAMPLES_FOLDER.glob(f"*/{DESCRIPTION_FILE}")))
+        fix = Text(
+            f"pass such a folder, or the name of an example: {names}", f"请指定此类文件夹，或示例的名称：{names}"
+        )
+        raise InputInvalid(what, code="application-folder-invalid", where=printable_path(folder), fix=fix)
+    (source,) = read_sources(path)
+    document = parse_yaml(source)
+    if document.findings:
+        raise TopologyInvalid(document.findings)
+    places = Places(source.name, document.data, document.marks)
+    for key in ("template", "tier", "dns"):
+        if key in document.data:
+            what = Text(
+                f"`{key}` depends on the cloud, so it cannot be set here", f"`{key}` 取决于具体的云，不能在此设置"
+            )
+            fix = Text(f"remove it, and use --{key}", f"请删除该键，改用 --{key}")
+            raise InputInvalid(what, code="application-folder-invalid", where=str(places.key((key,))), fix=fix)
+    spec = parse_application({**document.data, "template": "template", "tier": "tier"}, places)
+    files = read_program_files(folder, spec.program) if spec.program else ()
+    found = ApplicationFolder(folder, decode(source.name, source.content)[0], places, spec, files)
+    for index, name in found.artifact_files.items():
+        artifact = folder / name
+        if not (artifact.is_file() and artifact.resolve().is_relative_to(folder.resolve())):
+            what = Text(f"the artifact {name} is not a file inside this folder", f"制品 {name} 不是该文件夹之内的文件")
+            fix = Text("put the file there, or give its `url` instead", "请将文件放到该处，或改为填写 `url`")
+            where = str(places.value(("program", "artifacts", index, "file")))
+            raise InputInvalid(what, code="application-folder-invalid", where=where, fix=fix)
+    return found
+
+
+def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | None = None) -> str:
+    """Return the service of a kind to use: the operator's choice, else `named` if it exists, else the only one."""
+    candidates, option = list(cloud.of_kind(kind)), OPTION_BY_KIND[kind]
+    if chosen and chosen not in candidates:
+        what = Text(f"there is no service {chosen} of kind {kind}", f"没有名为 {chosen} 的 {kind} 类型服务")
+        raise WrongUsage(what, code="application-service-unknown", where=option, fix=suggest_value(chosen, candidates))
+    if found := chosen or (named if named in candidates else None):
+        return found
+    if not candidates:
+        what = Text(
+            f"the application needs a service of kind {kind}, but there is none",
+            f"应用需要 {kind} 类型的服务，但拓扑中没有",
+        )
+        fix = Text(f"add a service of kind {kind} to the topology", f"请在拓扑中添加 {kind} 类型的服务")
+        raise InputInvalid(what, code="application-service-unknown", where=cloud.name, fix=fix)
+    if len(candidates) > 1:
+        names = ", ".join(candidates)
+        what = Text(f"there are several services of kind {kind}: {names}", f"有多个 {kind} 类型的服务：{names}")
+        fix = Text(f"choose one with {option}", f"请用 {option} 指定其中一个")
+        raise WrongUsage(what, code="application-service-ambiguous", where=cloud.name, fix=fix)
+    return candidates[0]
+
+
+def list_service_references(spec: Application) -> Iterator[tuple[KeyPath, str, str]]:
+    """Yield the path, the required kind and the name of each service that an application's needs refer to."""
+    for key, need in spec.needs.items():
+        for field, kind in _KIND_BY_NEED_KEY.items():
+            if name := getattr(need, field):
+                yield ("needs", key, field), kind, name
+
+
+def list_artifact_copies(source: ApplicationFolder, files_path: str) -> dict[str, str]:
+    """Return the path of each artifact's copy, relative to the topology, by its path in the folder.
+
+    The copies are beside the program's files, because those mirror the host's root directory and have a size limit.
+    """
+    return {name: str(PurePosixPath(f"{files_path}.artifacts", name)) for name in source.artifact_files.values()}
+
+
+def adapt_description(
+    source: ApplicationFolder, cloud: Cloud, chosen: Mapping[str, str | None], files_path: str
+) -> tuple[dict[str, Any], list[str]]:
+    """Return the application with this cloud's services and the paths of its copies, as data and as YAML lines.
+
+    `chosen` has the operator's choice of service by kind.
+    """
+    changes = {
+        path: choose_service(cloud, kind, chosen.get(kind), name)
+        for path, kind, name in list_service_references(source.spec)
+    }
+    if source.spec.program and source.spec.program.files:
+        changes["program", "files"] = files_path
+    copies = list_artifact_copies(source, files_path)
+    changes |= {("program", "artifacts", index, "file"): copies[name] for index, name in source.artifact_files.items()}
+    text = source.text
+    for path, value in changes.items():
+        text = replace_value(text, path, value)
+    return parse_yaml(TopologyFile(source.path, source.places.file, text.encode())).data, list_block_lines(text)
