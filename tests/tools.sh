@@ -25,6 +25,7 @@ has chromium-headless-shell chromium chromium-browser google-chrome chrome || in
 has promtool || unpacked="$unpacked prometheus"
 has etcd || unpacked="$unpacked etcd-server"
 has pgbackrest || unpacked="$unpacked pgbackrest"
+has pgbouncer || { unpacked="$unpacked pgbouncer" installed="$installed libevent-2.1-7 libc-ares2"; }
 [ -n "$installed$unpacked" ] || exit 0
 if [ "$(id -u)" != 0 ] || ! has apt-get; then
     echo "some tests need these Debian packages, which only root can get:$installed$unpacked" >&2
@@ -49,6 +50,6 @@ for package in $unpacked; do
     apt_get download "$package"
     dpkg-deb --extract "$package"_*.deb .
 done
-for program in usr/bin/promtool usr/bin/etcd usr/bin/pgbackrest; do
+for program in usr/bin/promtool usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
     [ ! -e "$program" ] || install "$program" "$tools"
 done

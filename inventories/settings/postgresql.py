@@ -2,22 +2,32 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from ipaddress import ip_address
 from typing import Any
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
+from inventories.application_secrets import PROBE_SECRET_NAME
 from inventories.clusters import etcd_members, patroni_scope, sql_identifier, standby_scope
 from inventories.dependencies import list_dependents
+from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings import backup, etcd
 from inventories.settings.disk import DataDirectory
+from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed, list_needs_of_service
 from topology.derived.timings import compute_patroni_timings
+from topology.kinds.dns import list_proxied_databases
 from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
 from topology.model import Service, SiteRole
 
 ROLES = ("patroni", "etcd", "backup")
 ETCD_CLIENT = True
 DATA = DataDirectory("/var/lib/postgresql", ("patroni",))
+MIN_APP_CONNECTIONS, MIN_PROBE_CONNECTIONS = 20, 64
+"""The least that a `kind: app` and the built-in probe get, however much the needs take. Only drills use all of 64."""
+TEMP_FILE_VOLUME_SHARE, MIN_TEMP_FILE_MB = 4, 16
+"""All sessions of an application together may fill a quarter of the volume with temporary files."""
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -34,47 +44,106 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         **(_standby_cluster_variables(registry, host) if standby else _primary_cluster_variables(registry, host)),
         "patroni_peers": [peer.peer for peer in (*active, *remote)],
         "patroni_others": [other.peer for other in (active if standby else remote)],
-        "patroni_clients": list(
-            map(str, (registry.cloud.zones[host.zone].addresses, *registry.cloud.management_at(host.site)))
-        ),
-        "patroni_databases": list_app_databases(registry, host.service),
+        "patroni_clients": list(_list_client_networks(registry, host)),
+        "patroni_databases": list_databases(registry, host.service),
+        **_probe_variables(registry, host.service),
         **_derive_capacity(registry, host),
         **backup.client_variables(registry, host),
     }
 
 
-def list_app_databases(registry: HostRegistry, service: str) -> list[dict[str, str]]:
-    """Return the name and owner of a database for each application that uses this service."""
-    return [
+def list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]]:
+    """Return the name and owner of each database of a service, with `secret_name` if that is not the owner's name.
+
+    The first belongs to a `kind: app` or to the built-in probe. Health checks log in to it, so they do not depend on a
+    department's application. The databases of needs follow, each with its `limits`.
+    """
+    platform: list[dict[str, Any]] = [
         {"name": sql_identifier(app), "owner": sql_identifier(app)}
         for app in list_dependents(registry.cloud, service, "app")
     ]
+    probe = {"name": PROBE_DATABASE, "owner": PROBE_DATABASE, "secret_name": PROBE_SECRET_NAME}
+    needs = list_needs_of_service(registry.cloud, service)
+    return [*(platform or [probe]), *(_describe_need(registry, service, need) for need in needs)]
+
+
+def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed) -> dict[str, Any]:
+    service, connections = registry.cloud.services[service_name], _count_connections(registry, need)
+    size_mb = need.spec.size_gb * MIB_PER_GIB if need.spec.size_gb else None
+    disk_mb = (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB
+    temp_file_mb = max(MIN_TEMP_FILE_MB, min(size_mb or disk_mb, disk_mb // TEMP_FILE_VOLUME_SHARE // connections))
+    return {
+        "name": need.storage_name,
+        "owner": need.storage_name,
+        "secret_name": need.secret_name,
+        "limits": {
+            "connections": connections,
+            "size_mb": size_mb,
+            # A setting of the role would override the value that the operator declared for the whole service.
+            "temp_file_mb": None if "temp_file_limit" in service.parameters else temp_file_mb,
+        },
+        **({} if service.pooler == "none" else {"pool_size": _size_pool(service, need.spec.connections)}),
+    }
+
+
+def _count_connections(registry: HostRegistry, need: ResolvedNeed) -> int:
+    return need.spec.connections + AGENT_CONNECTIONS * len(registry.of_service(need.application))
+
+
+def _list_proxy_services(registry: HostRegistry, service: str) -> list[str]:
+    cloud = registry.cloud
+    return [name for name in cloud.of_kind("dns") if service in list_proxied_databases(cloud, name)]
+
+
+def _list_client_networks(registry: HostRegistry, host: PlannedHost) -> Iterator[str]:
+    """Yield the networks that may log in. A client in another zone comes through a proxy and has its address."""
+    zone = registry.cloud.zones[host.zone].addresses
+    yield from map(str, (zone, *registry.cloud.management_at(host.site)))
+    for dns_service in _list_proxy_services(registry, host.service):
+        proxies = registry.of_service(dns_service)
+        yield from (f"{proxy.address}/32" for proxy in proxies if ip_address(proxy.address) not in zone)
+
+
+def _probe_variables(registry: HostRegistry, service: str) -> dict[str, Any]:
+    if list_dependents(registry.cloud, service, "app"):
+        return {}
+    dns_service = next(iter(_list_proxy_services(registry, service)), None)
+    database = describe_database(registry, dns_service, service, PROBE_DATABASE, PROBE_SECRET_NAME)
+    return {"govcloud_probe_database": database}
 
 
 def _derive_capacity(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = registry.service(host)
     parameters = service.parameters.items()
+    allotted = sum(_count_connections(registry, need) for need in list_needs_of_service(registry.cloud, host.service))
+    apps = list_dependents(registry.cloud, host.service, "app")
+    least = min(service.connections, MIN_APP_CONNECTIONS if apps else MIN_PROBE_CONNECTIONS)
+    spare = max(service.connections - allotted, least)
     return {
         "patroni_memory_mb": service.flavor.ram_gb * MIB_PER_GIB,
         "patroni_disk_mb": (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB,
         "patroni_vcpus": service.flavor.vcpus,
-        "patroni_connections": service.connections,
+        "patroni_connections": spare,
         "patroni_max_connections": service.connections + RESERVED_CONNECTIONS,
         "patroni_parameters": {name: value for name, value in parameters if name not in CLUSTER_WIDE},
         "patroni_cluster_parameters": {name: int(value) for name, value in parameters if name in CLUSTER_WIDE},
-        "patroni_pooler": _size_pooler(service, len(list_app_databases(registry, host.service))),
+        "patroni_pooler": _size_pooler(service, spare, len(apps)),
     }
 
 
-def _size_pooler(service: Service, pools: int) -> dict[str, Any]:
-    """Return PgBouncer's limits. All pools together leave a quarter of the connections to direct clients."""
+def _size_pooler(service: Service, connections: int, pools: int) -> dict[str, Any]:
+    """Return PgBouncer's limits. `pool_size` is for the `pools` databases that share `connections`, not for needs."""
     if service.pooler == "none":
         return {}
-    size = max(1, service.connections * 3 // 4 // max(1, pools))
-    if service.pooler == "transaction":
-        # Cap the pool: more than about 8 concurrent transactions per vCPU only contend for CPUs and locks.
-        size = min(size, max(20, 8 * service.flavor.vcpus))
+    size = _size_pool(service, connections, max(1, pools))
     return {"mode": service.pooler, "clients": count_pooler_clients(service), "pool_size": size}
+
+
+def _size_pool(service: Service, connections: int, pools: int = 1) -> int:
+    """Return the size of one pool. The pools leave a quarter of their connections to direct clients."""
+    size = max(1, connections * 3 // 4 // pools)
+    # More than about 8 concurrent transactions per vCPU only contend for CPUs and locks.
+    return min(size, max(20, 8 * service.flavor.vcpus)) if service.pooler == "transaction" else size
 
 
 def _timing_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

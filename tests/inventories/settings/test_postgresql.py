@@ -7,8 +7,10 @@ from typing import Any
 import pytest
 
 from govcloud.errors import InputInvalid
+from inventories.applications import ProxiedDatabase
 from inventories.derive import derive_inventory
 from tests.inventories import clouds
+from tests.playbooks.application_databases import derive_variables
 
 
 def variables(**changed: Any) -> dict[str, dict[str, Any]]:
@@ -86,3 +88,47 @@ def test_declared_capacity_reaches_servers_and_proxies() -> None:
     assert server["patroni_parameters"] == {"work_mem": "8MB"}
     assert server["patroni_cluster_parameters"] == {"max_worker_processes": 16}
     assert server["patroni_pooler"] == {"mode": "session", "clients": proxy["pool_clients"], "pool_size": 300}
+
+
+def test_cluster_without_the_demo_has_the_probe_database() -> None:
+    """It comes first, because health checks log in to the first database. A cluster with the demo has none."""
+    server = derive_variables({"cases": {}})
+    probe = ProxiedDatabase.from_variable(server["govcloud_probe_database"])
+
+    assert [database["name"] for database in server["patroni_databases"]] == [probe.name, "roads_cases_db"]
+    assert [proxy.site for proxy in probe.proxies] == ["east", "west", "far"]
+    assert "govcloud_probe_database" not in variables()["citizen-db-east-1"]
+    assert variables(permits=None, entrance=None)["citizen-db-east-1"]["govcloud_probe_database"]["proxies"] == []
+
+
+def test_needs_change_no_setting_that_requires_a_restart() -> None:
+    """They take their connections from the platform's role, and each gets a pool within its own limit."""
+    needs = {f"app{number}": {"connections": 8, "size_gb": 1} for number in range(55)}
+    before, after = (derive_variables(each, pooler="transaction", volume_gb=500) for each in ({}, needs))
+
+    changed = {name for name in after if name.startswith("patroni_") and after[name] != before[name]}
+    assert changed == {"patroni_databases", "patroni_connections", "patroni_owners", "patroni_passwords"}
+    assert after["patroni_connections"] == 1000 - 55 * 8
+    need = after["patroni_databases"][1]
+    assert (need["limits"], need["pool_size"]) == ({"connections": 8, "size_mb": 1024, "temp_file_mb": 1024}, 6)
+
+
+def test_declared_temporary_file_limit_is_not_overridden() -> None:
+    """Without it, all sessions of a need together get a quarter of the volume."""
+    derived, declared = (
+        derive_variables({"cases": {}}, volume_gb=80, parameters=parameters)["patroni_databases"][1]["limits"]
+        for parameters in ({}, {"temp_file_limit": "9GB"})
+    )
+
+    assert (derived["temp_file_mb"], declared["temp_file_mb"]) == (1024, None)
+
+
+def test_proxies_in_another_zone_may_log_in() -> None:
+    """Only their own addresses are admitted, not their zone."""
+    by_host = variables(permits=None, entrance=clouds.service("dns", zone="private"))
+    proxies = [f"{host['govcloud_address']}/32" for name, host in by_host.items() if name.startswith("entrance-")]
+
+    assert by_host["citizen-db-east-1"]["patroni_clients"] == [
+        *variables()["citizen-db-east-1"]["patroni_clients"],
+        *proxies,
+    ]

@@ -1,4 +1,7 @@
-"""Creates the declared databases and their owner roles on this host's primary. Runs as postgres."""
+"""Creates the declared databases and their owner roles on this host's primary. Runs as postgres.
+
+Every step can be interrupted and is finished by the next run. Nothing is ever dropped.
+"""
 
 from __future__ import annotations
 
@@ -8,15 +11,43 @@ import hmac
 import json
 import secrets
 import sys
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import psycopg
 from psycopg import sql
 
+from patroni_limits import (
+    ADVISORY_LOCK,
+    APPLICATION_COMMENT,
+    CONNECTIONS,
+    CONNINFO,
+    SIZE_LIMIT,
+    Connection,
+    DatabaseRole,
+    alter_role,
+    build_setting_changes,
+    end_sessions,
+    enforce_limits,
+    measure_databases,
+    read_roles,
+)
+
 ITERATIONS = 4096
 LIMIT_COMMENT = "connection limit {} set by govcloud"
-# A commit that waits longer has no synchronous standby to wait for.
-OPTIONS = "-c statement_timeout=20s -c lock_timeout=5s"
+# No statement timeout: a checkpoint can take any time, and the caller ends this program when it makes no progress.
+OPTIONS = "-c statement_timeout=0 -c lock_timeout=5s"
+MAX_WAL_LOGGED_DATABASES = 4
+"""Up to this many new databases are copied through the WAL, at about 4 MB each. More are copied as files, which writes
+almost no WAL but forces two checkpoints each: too heavy a load on a busy cluster for adding just one database."""
+PUBLIC_MAY_CONNECT = """
+select datname from pg_database
+where datname in ('postgres', 'template1') and has_database_privilege('public', oid, 'connect')
+"""
+
+
+class NameTaken(Exception):
+    """An application's database or role would take the name of one that govcloud did not create."""
 
 
 def build_verifier(password: str, salt: bytes, iterations: int = ITERATIONS) -> str:
@@ -39,20 +70,34 @@ def matches_verifier(stored: str | None, password: str) -> bool:
         return False
 
 
-def ensure_databases(connection: psycopg.Connection[Any], wanted: dict[str, Any]) -> list[str]:
-    """Create or update the roles and databases, and return the changes.
+def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iterator[str]:
+    """Bring the roles and databases to the declared state, and yield each change once it is made.
 
-    `wanted` is {databases: [{name, owner}], passwords: {owner: password}}.
+    `wanted` is {databases, passwords: {role: password}, connections}. A database is {name, owner}; that of a
+    department's application also has `limits`: {connections, size_mb, temp_file_mb}, of which the sizes may be None.
+    The other owners get `connections`. Raises NameTaken before it changes anything.
     """
-    changes: list[str] = []
+    # The server finishes the statement of a killed run on its own, so wait for that session to end.
+    connection.execute(f"set lock_timeout = 0; select pg_advisory_lock({ADVISORY_LOCK}); reset lock_timeout".encode())
+    roles = read_roles(connection)
+    limits = {database["owner"]: database["limits"] for database in wanted["databases"] if "limits" in database}
+    _require_free_names(connection, list(limits), roles)
+    if limits:
+        yield from _close_maintenance_databases(connection, roles)
+    for name, role_limits in limits.items():
+        yield from _ensure_application_role(connection, name, roles.get(name), role_limits)
     for owner, password in wanted["passwords"].items():
-        changes += _ensure_owner(connection, owner, password)
-    for database in wanted["databases"]:
-        changes += _ensure_database(connection, database["name"], database["owner"])
-    return changes
+        yield from _ensure_owner(connection, owner, password)
+    yield from _ensure_databases(connection, {database["name"]: database["owner"] for database in wanted["databases"]})
+    yield from reserve_connections(connection, wanted)
+    for role in roles.values():
+        if role.comment == APPLICATION_COMMENT and role.name not in wanted["passwords"]:
+            yield from _retire_role(connection, role)
+    for usage in measure_databases(connection):
+        yield from enforce_limits(connection, usage)
 
 
-def reserve_connections(connection: psycopg.Connection[Any], wanted: dict[str, Any]) -> list[str]:
+def reserve_connections(connection: Connection, wanted: Mapping[str, Any]) -> list[str]:
     """Keep an application from using the last connections, and let pg_rewind use those reserved for superusers."""
     changes: list[str] = []
     # The account can read every file already, and logs in only from hosts that have the superuser's password.
@@ -60,7 +105,7 @@ def reserve_connections(connection: psycopg.Connection[Any], wanted: dict[str, A
         connection.execute("alter role rewinder superuser")
         changes.append("alter role rewinder")
     limit, query = wanted["connections"], "select rolconnlimit, shobj_description(oid, 'pg_authid') from pg_roles"
-    for owner in dict.fromkeys(database["owner"] for database in wanted["databases"]):
+    for owner in dict.fromkeys(database["owner"] for database in wanted["databases"] if "limits" not in database):
         [(present, comment)] = connection.execute(query + " where rolname = %s", [owner]).fetchall()
         # A lower limit that an operator has set stays.
         if present != limit and (not 0 <= present < limit or comment == LIMIT_COMMENT.format(present)):
@@ -70,7 +115,59 @@ def reserve_connections(connection: psycopg.Connection[Any], wanted: dict[str, A
     return changes
 
 
-def _ensure_owner(connection: psycopg.Connection[Any], owner: str, password: str) -> list[str]:
+def _require_free_names(connection: Connection, names: list[str], roles: Mapping[str, DatabaseRole]) -> None:
+    """Raise NameTaken if an application would get a role or database that somebody made by hand."""
+    owners = dict(connection.execute("select datname, pg_get_userbyid(datdba) from pg_database").fetchall())
+    for name in names:
+        role = roles.get(name)
+        is_ours = not role or role.comment in {APPLICATION_COMMENT, LIMIT_COMMENT.format(role.connection_limit)}
+        if not is_ours or owners.get(name, name) != name:
+            raise NameTaken(
+                f"a role or database named {name} exists, but govcloud did not create it. Give the need another"
+                " `name`, or hand the database over (docs/replication.md, application databases)"
+            )
+
+
+def _close_maintenance_databases(connection: Connection, roles: Mapping[str, DatabaseRole]) -> Iterator[str]:
+    """Keep applications out of the databases postgres and template1, even if pg_hba.conf should admit them."""
+    for (name,) in connection.execute(PUBLIC_MAY_CONNECT).fetchall():
+        with connection.transaction():
+            connection.execute(sql.SQL("revoke all on database {} from public").format(sql.Identifier(name)))
+            for role in roles.keys() & {"pg_monitor", "replicator", "rewinder"} if name == "postgres" else ():
+                connection.execute(sql.SQL("grant connect on database postgres to {}").format(sql.Identifier(role)))
+        yield f"revoke access to database {name}"
+
+
+def _ensure_application_role(
+    connection: Connection, name: str, role: DatabaseRole | None, limits: Mapping[str, int | None]
+) -> Iterator[str]:
+    """Create or reactivate an application's role and store its limits, which patroni_limits.py enforces."""
+    size_mb, temp_file_mb, role_id = limits["size_mb"], limits["temp_file_mb"], sql.Identifier(name)
+    settings = {
+        CONNECTIONS: str(limits["connections"]),
+        SIZE_LIMIT: str(size_mb << 20) if size_mb else None,
+        "temp_file_limit": f"{temp_file_mb}MB" if temp_file_mb else None,
+    }
+    present = role.settings if role else {}
+    statements = build_setting_changes(name, {key: new for key, new in settings.items() if present.get(key) != new})
+    if not (role and role.can_log_in and role.comment == APPLICATION_COMMENT):
+        verb = sql.SQL("alter" if role else "create")
+        login = sql.SQL("{0} role {1} login connection limit {2}; comment on role {1} is {3}")
+        statements.insert(0, login.format(verb, role_id, limits["connections"], APPLICATION_COMMENT))
+    if statements:
+        alter_role(connection, name, statements)
+        yield f"{'alter' if role else 'create'} role {name}"
+
+
+def _retire_role(connection: Connection, role: DatabaseRole) -> Iterator[str]:
+    """Lock out the role of an application that is no longer declared. Its database stays."""
+    if role.can_log_in:
+        alter_role(connection, role.name, [sql.SQL("alter role {} nologin").format(sql.Identifier(role.name))])
+        yield f"retire role {role.name}"
+    end_sessions(connection, role.name)
+
+
+def _ensure_owner(connection: Connection, owner: str, password: str) -> list[str]:
     row = connection.execute("select rolpassword from pg_authid where rolname = %s", [owner]).fetchone()
     if row and matches_verifier(row[0], password):
         return []
@@ -80,21 +177,31 @@ def _ensure_owner(connection: psycopg.Connection[Any], owner: str, password: str
     return [f"{verb} role {owner}"]
 
 
-def _ensure_database(connection: psycopg.Connection[Any], name: str, owner: str) -> list[str]:
-    query = "select pg_get_userbyid(datdba) from pg_database where datname = %s"
-    row = connection.execute(query, [name]).fetchone()
-    database_id, owner_id = sql.Identifier(name), sql.Identifier(owner)
-    if row is None:
-        connection.execute(sql.SQL("create database {} owner {}").format(database_id, owner_id))
-        connection.execute(sql.SQL("revoke all on database {} from public").format(database_id))
-        return [f"create database {name}"]
-    if row[0] != owner:
-        connection.execute(sql.SQL("alter database {} owner to {}").format(database_id, owner_id))
-        return [f"alter database {name} owner {owner}"]
-    return []
+def _ensure_databases(connection: Connection, owners: Mapping[str, str]) -> Iterator[str]:
+    """Create the missing databases. A new one accepts no connection until everybody but its owner is shut out."""
+    query = "select datname, pg_get_userbyid(datdba), datacl is null from pg_database"
+    found = {name: (owner, is_public) for name, owner, is_public in connection.execute(query).fetchall()}
+    strategy = "file_copy" if len(owners.keys() - found.keys()) > MAX_WAL_LOGGED_DATABASES else "wal_log"
+    for name, owner in owners.items():
+        database_id, owner_id = sql.Identifier(name), sql.Identifier(owner)
+        present_owner, is_public = found.get(name, (owner, True))
+        if name not in found:
+            # Nobody can change or use template0, so copying its files is safe during a base backup, too.
+            create = sql.SQL("create database {} owner {} template template0 strategy {} allow_connections false")
+            connection.execute(create.format(database_id, owner_id, strategy))
+        if is_public:
+            finish = sql.SQL("revoke all on database {0} from public; alter database {0} allow_connections true")
+            connection.execute(finish.format(database_id))
+            yield f"create database {name}"
+        if present_owner != owner:
+            connection.execute(sql.SQL("alter database {} owner to {}").format(database_id, owner_id))
+            yield f"alter database {name} owner {owner}"
 
 
 if __name__ == "__main__":
-    with psycopg.connect("user=postgres host=/var/run/postgresql", autocommit=True, options=OPTIONS) as primary:
-        declared = json.load(sys.stdin)
-        print(json.dumps(ensure_databases(primary, declared) + reserve_connections(primary, declared)))
+    try:
+        with psycopg.connect(CONNINFO, autocommit=True, options=OPTIONS) as primary:
+            for made in apply_declaration(primary, json.load(sys.stdin)):
+                print(made, flush=True)
+    except (NameTaken, psycopg.Error) as refusal:
+        sys.exit(" ".join(str(refusal).split()))

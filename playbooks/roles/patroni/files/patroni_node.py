@@ -10,7 +10,9 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -117,7 +119,7 @@ def converge_node(node: PatroniNode, wanted: dict[str, Any], standbys: int, time
         failure = f"{node.scope} has no synchronous standby: check /cluster on its leader {node.name}, and the replicas"
         wait_with_progress(failure, lambda: bool(list_sync_standbys(node)), timeout, lambda: measure_others(node))
     if get_role(node.status()) == "primary":
-        changes += create_databases(wanted)
+        changes += create_databases(wanted, timeout)
     return changes
 
 
@@ -130,17 +132,38 @@ def lacks_replication_rules() -> bool:
     return not set(declared) <= set(rules.read_text(encoding="utf-8").splitlines())
 
 
-def create_databases(wanted: dict[str, Any]) -> list[str]:
-    """Create the declared databases and owner roles, as the user postgres."""
-    script = Path(__file__).with_name("patroni_databases.py")
+def create_databases(wanted: dict[str, Any], timeout: float) -> list[str]:
+    """Create the declared databases and owner roles as the user postgres, for as long as that makes progress."""
+    argv = [str(VENV / "bin" / "python"), str(Path(__file__).with_name("patroni_databases.py"))]
     request = json.dumps({key: wanted[key] for key in ("databases", "passwords", "connections")})
-    argv = [str(VENV / "bin" / "python"), str(script)]
-    result = subprocess.run(
-        argv, input=request, capture_output=True, text=True, timeout=90, check=False, user="postgres", cwd="/"
-    )
-    if result.returncode:
-        raise Refused(f"cannot create the databases: {result.stderr.strip().splitlines()[-1:]}")
-    return list(json.loads(result.stdout))
+    with tempfile.NamedTemporaryFile("w") as output, tempfile.TemporaryFile("w+") as declaration:
+        print(request, file=declaration)
+        declaration.seek(0)
+        process = subprocess.Popen(
+            argv, stdin=declaration, stdout=output, stderr=subprocess.STDOUT, user="postgres", cwd="/"
+        )
+
+        def read_lines() -> list[str]:
+            return Path(output.name).read_text(encoding="utf-8").splitlines()
+
+        def has_ended() -> bool:
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(min(2.0, timeout))
+            return process.returncode is not None
+
+        try:
+            wait_with_progress(
+                "cannot create the databases: check the data volume, and that commits find a synchronous standby",
+                has_ended,
+                timeout,
+                lambda: {**measure_checkpoint(), "{:,} changes to databases and roles": len(read_lines())},
+            )
+        finally:
+            process.kill()
+            process.wait()
+        if process.returncode:
+            raise Refused(f"cannot create the databases: {''.join(read_lines()[-1:])}")
+        return read_lines()
 
 
 def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: float) -> list[str]:

@@ -19,11 +19,11 @@ argument_specs:
       patroni_peers: {type: list, elements: dict, required: true, description: "Nodes that may replicate and rewind: name and address"}
       patroni_others: {type: list, elements: dict, description: "Those of them that belong to other clusters, which may take over from this one"}
       patroni_clients: {type: list, elements: str, required: true, description: Networks that clients come from}
-      patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name and owner"}
+      patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name, owner, and for applications limits and pool_size"}
       patroni_memory_mb: {type: int, required: true, description: Memory of the flavor}
       patroni_disk_mb: {type: int, required: true, description: Declared size of the disk that holds the data}
       patroni_vcpus: {type: int, required: true, description: Processors of the flavor}
-      patroni_connections: {type: int, description: Connections that the account of an application may hold}
+      patroni_connections: {type: int, description: Connections of each database owner that has no limits of its own}
       patroni_parameters: {type: dict, description: Declared PostgreSQL parameters that each node sets for itself}
       patroni_cluster_parameters: {type: dict, description: Declared PostgreSQL parameters that Patroni shares in etcd}
       patroni_pooler: {type: dict, description: "PgBouncer: mode, clients, pool_size"}

@@ -93,6 +93,13 @@
 - name: Configure the connection pooler
   ansible.builtin.import_tasks: pooler.yml
 
+# The timer runs on every host, because any of them can become the primary.
+- name: Enforce the size limits of the applications' databases
+  govcloud_host:
+    files: "{{ patroni_limits_files }}"
+    serve: {govcloud-database-limits.timer: []}
+  when: patroni_databases | selectattr('limits', 'defined') | length > 0
+
 # Patroni chooses the synchronous standbys while the standby clusters start.
 - name: Wait for a synchronous standby
   govcloud_run:

@@ -114,6 +114,7 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_boot.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_boot.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_rewind.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rewind.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_dynamic.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_dynamic.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_limits.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_limits.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_databases.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_databases.py', rstrip=false) }}"}
 # A drop-in that takes effect at the next start, so changing it restarts no database.
 patroni_boot: |
@@ -151,6 +152,11 @@ patroni_settings_files:
     # The volume may come from a server on which postgres had a different uid.
     run: [find, /var/lib/postgresql, -maxdepth, "1", -exec, chown, -h, "postgres:", "{}", +]
   - {path: /etc/systemd/system/patroni.service.d/boot.conf, content: "{{ patroni_boot }}"}
+patroni_limits_files:
+  - path: /etc/systemd/system/govcloud-database-limits.service
+    content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.service', rstrip=false) }}"
+  - path: /etc/systemd/system/govcloud-database-limits.timer
+    content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.timer', rstrip=false) }}"
 patroni_pooler_unit: |
   [Unit]
   StartLimitIntervalSec=0

@@ -1,0 +1,221 @@
+"""Enforces the connection and size limits of the applications' databases, and exports their sizes as metrics.
+
+The limits and the state of each database are settings of its role. They replicate with the cluster, so a promoted
+standby continues where the former primary stopped, and only a superuser can change them.
+"""
+
+from __future__ import annotations
+
+import os
+import pwd
+import sys
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from enum import IntEnum
+from pathlib import Path
+from typing import Any
+
+import psycopg
+from psycopg import sql
+
+Connection = psycopg.Connection[Any]
+METRICS = Path("/var/lib/prometheus/node-exporter/govcloud_databases.prom")
+CONNINFO = "user=postgres dbname=postgres host=/var/run/postgresql connect_timeout=10"
+# Limits must also take effect while commits wait for a missing standby.
+OPTIONS = "-c statement_timeout=60s -c lock_timeout=2s -c synchronous_commit=local"
+APPLICATION_COMMENT = "application role managed by govcloud"
+CONNECTIONS, SIZE_LIMIT, READ_ONLY_SIZE = "govcloud.connections", "govcloud.size_limit", "govcloud.read_only_size"
+"""The names of the role's settings. The last holds the size in bytes at which the database was made read-only."""
+READ_ONLY = "default_transaction_read_only"
+GRACE_PERCENT = 10
+"""How much of its limit a read-only database may grow before its role is locked out."""
+ADVISORY_LOCK = 0x676F76
+"""Held by the timer or by a deployment, so that they do not change the same role at once."""
+ATTEMPTS = 3
+ROLES = """
+SELECT rolname, rolcanlogin, rolconnlimit, shobj_description(r.oid, 'pg_authid'), coalesce(rolconfig, '{}')
+FROM pg_roles r ORDER BY rolname
+"""
+WAY_OUT = "raise size_gb in the topology and run 'govcloud deploy', or free space (docs/replication.md, size limits)"
+
+
+class SizeState(IntEnum):
+    """What an application may do with its database. The values are those of govcloud_database_over_limit."""
+
+    WITHIN_LIMIT = 0
+    READ_ONLY = 1
+    """Transactions are read-only by default. A session can override that, which lets the department delete data."""
+    LOCKED_OUT = 2
+    """The database kept growing while it was read-only, so its role may open no connection."""
+
+
+@dataclass(frozen=True)
+class DatabaseRole:
+    """A role of the cluster, with the settings that apply to it in all databases."""
+
+    name: str
+    can_log_in: bool
+    connection_limit: int
+    comment: str | None
+    settings: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class DatabaseUsage:
+    """The size of an application's database in bytes, and its limit if it has one."""
+
+    role: DatabaseRole
+    size: int
+    limit: int | None
+
+    @property
+    def state(self) -> SizeState:
+        if self.limit is None or self.size <= self.limit:
+            return SizeState.WITHIN_LIMIT
+        # Growth counts from the size at which the excess was noticed, so one large import does not lock a role out.
+        growth = self.size - int(self.role.settings.get(READ_ONLY_SIZE, self.size))
+        return SizeState.LOCKED_OUT if growth > self.limit * GRACE_PERCENT // 100 else SizeState.READ_ONLY
+
+
+def read_roles(connection: Connection) -> dict[str, DatabaseRole]:
+    return {
+        name: DatabaseRole(name, can_log_in, limit, comment, dict(setting.split("=", 1) for setting in settings))
+        for name, can_log_in, limit, comment, settings in connection.execute(ROLES).fetchall()
+    }
+
+
+def measure_databases(connection: Connection) -> list[DatabaseUsage]:
+    """Return the usage of each application's database, except retired ones."""
+    usages = []
+    query = "SELECT pg_database_size(oid) FROM pg_database WHERE datname = %s"
+    for role in read_roles(connection).values():
+        if role.comment != APPLICATION_COMMENT or not role.can_log_in:
+            continue
+        size, *_ = connection.execute(query, [role.name]).fetchone() or (None,)
+        if size is not None:
+            limit = role.settings.get(SIZE_LIMIT)
+            usages.append(DatabaseUsage(role, size, int(limit) if limit else None))
+    return usages
+
+
+def build_setting_changes(role: str, settings: Mapping[str, str | None]) -> list[sql.Composed]:
+    """Return the statements that set a role's settings, and reset those whose value is None."""
+    return [
+        sql.SQL("ALTER ROLE {} RESET {}" if value is None else "ALTER ROLE {} SET {} = {}").format(
+            sql.Identifier(role), sql.Identifier(name), value
+        )
+        for name, value in settings.items()
+    ]
+
+
+def end_sessions(connection: Connection, role: str) -> None:
+    connection.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s", [role])
+
+
+def alter_role(connection: Connection, role: str, statements: Iterable[sql.Composed]) -> None:
+    """Run statements that change a role in one transaction, ending the role's sessions if they are in the way.
+
+    A session that changes its own password or settings locks the same catalog rows until it commits.
+    """
+    script = sql.SQL("; ").join(statements)
+    for attempt in range(1, ATTEMPTS + 1):
+        try:
+            connection.execute(script)
+        except psycopg.errors.LockNotAvailable:
+            end_sessions(connection, role)
+            if attempt == ATTEMPTS:
+                raise
+        else:
+            return
+
+
+def enforce_limits(connection: Connection, usage: DatabaseUsage) -> list[str]:
+    """Give a role the connection limit and the access that its database's size allows, and return the changes."""
+    role, state = usage.role, usage.state
+    connections = 0 if state is SizeState.LOCKED_OUT else int(role.settings.get(CONNECTIONS, role.connection_limit))
+    is_over, statements, changes = state is not SizeState.WITHIN_LIMIT, [], []
+    is_crossing = is_over != (READ_ONLY_SIZE in role.settings)
+    if is_crossing:
+        settings = {READ_ONLY_SIZE: str(usage.size), READ_ONLY: "on"}
+        statements += build_setting_changes(role.name, settings if is_over else dict.fromkeys(settings))
+        changes.append(
+            f"database {role.name} has {usage.size >> 20} MB, more than its limit, and is now read-only: {WAY_OUT}"
+            if is_over
+            else f"database {role.name} is within its size limit and accepts writes again"
+        )
+    if connections != role.connection_limit:
+        statements.append(sql.SQL("ALTER ROLE {} CONNECTION LIMIT {}").format(sql.Identifier(role.name), connections))
+        changes.append(
+            f"alter role {role.name} connection limit {connections}"
+            if connections
+            else f"database {role.name} grew further although it was read-only, so its role cannot log in: {WAY_OUT}"
+        )
+    if statements:
+        alter_role(connection, role.name, statements)
+    if is_crossing or state is SizeState.LOCKED_OUT:
+        end_sessions(connection, role.name)  # a session reads its role's settings only when it logs in
+    return changes
+
+
+def format_metrics(usages: list[DatabaseUsage]) -> str:
+    """Return the sizes, limits and states in the text format of Prometheus."""
+    metrics: dict[tuple[str, str], list[int | None]] = {
+        ("size_bytes", "Size of an application's database."): [usage.size for usage in usages],
+        ("limit_bytes", "The size_gb of an application's database."): [usage.limit for usage in usages],
+        ("over_limit", "0 within the limit, 1 read-only, 2 locked out."): [usage.state.value for usage in usages],
+    }
+    lines = []
+    for (suffix, description), values in metrics.items():
+        name = f"govcloud_database_{suffix}"
+        samples = [(usage.role.name, value) for usage, value in zip(usages, values, strict=True) if value is not None]
+        lines += [f"# HELP {name} {description}", f"# TYPE {name} gauge"] if samples else []
+        lines += [f'{name}{{database="{database}"}} {value}' for database, value in samples]
+    return "".join(f"{line}\n" for line in lines)
+
+
+def check_databases(connection: Connection) -> str:
+    """Enforce the limits of all databases and return their metrics. A standby does nothing and has no metrics."""
+    if connection.execute("SELECT pg_is_in_recovery()").fetchone() == (True,):
+        return ""
+    is_free = connection.execute("SELECT pg_try_advisory_lock(%s)", [ADVISORY_LOCK]).fetchone() == (True,)
+    usages = measure_databases(connection)
+    for usage in usages if is_free else ():
+        try:
+            for change in enforce_limits(connection, usage):
+                print(change)
+        except psycopg.Error as error:  # one database must not keep the others unchecked
+            print(f"cannot enforce the limits of database {usage.role.name}: {error}")
+    return format_metrics(usages)
+
+
+@contextmanager
+def act_as_postgres() -> Iterator[None]:
+    """Take the user id that peer authentication needs. Only root can write the metrics afterwards."""
+    os.seteuid(pwd.getpwnam("postgres").pw_uid)
+    try:
+        yield
+    finally:
+        os.seteuid(0)
+
+
+def main(conninfo: str = CONNINFO, metrics_file: Path = METRICS) -> int:
+    """Check the databases once and replace the metrics file. Old metrics never outlive a failed check."""
+    try:
+        with act_as_postgres():
+            connection = psycopg.connect(conninfo, autocommit=True, options=OPTIONS)
+        with connection:
+            metrics = check_databases(connection)
+    except psycopg.OperationalError as error:
+        # No failure of this unit: PostgreSQL is stopped on purpose at times, and has its own health checks.
+        print(f"the sizes of the databases were not checked: {' '.join(str(error).split())}")
+        metrics = ""
+    draft = metrics_file.with_suffix(".new")
+    draft.write_text(metrics, encoding="utf-8")
+    draft.chmod(0o644)
+    draft.replace(metrics_file)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
