@@ -30,11 +30,14 @@ from dr_drills.evidence.approvals.operator_identity import (
     require_named_operator,
 )
 from govcloud.errors import AnswerNo, GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
+    BaseBackup,
     DatabaseStats,
     RestoreChange,
+    TableStats,
     WalHead,
     compare_tables,
     compute_plan_digest,
@@ -44,7 +47,7 @@ from operations.restore.plan import (
 )
 from operations.restore.progress import show_progress
 from operations.restore.report import RestoredCopy, RestoreReport, record_restore_run
-from operations.restore.scratch import ScratchCopy, open_scratch_copy
+from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
 from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
 from operations.restore.transfer import transfer_dump
 
@@ -61,6 +64,15 @@ class RestoreRequest:
     put_back: bool = False
     keep: bool = False
     approval: Path | None = None
+
+
+@dataclass(frozen=True)
+class DatabaseMark:
+    """The table checksums of a live database, and the time at which they were exact."""
+
+    database: str
+    at: datetime
+    tables: TableStats
 
 
 def run_restore(
@@ -112,30 +124,18 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
             for host, repository_backups in service.list_backups().items()
             if stanza in service.stanzas[host]
         }
-        for database in service.run_tool(primary, "tables", "databases"):
-            marked, tables = _compute_checksums(service, primary, "", "mark", database)
-            if not tables:
-                continue
-            at, head = datetime.fromisoformat(marked), _flush_wal(service, primary)
-            loaded = False
+        if marks := _mark_databases(service, primary, report):
+            head = _flush_wal(service, primary)
             for host, repository_backups in backups.items():
-                began = time.monotonic()
                 try:
-                    with open_scratch_copy(service, host, repository_backups, at, head) as scratch:
-                        restored = {database: {}, **_collect_table_stats(service, host, scratch.socket, database, "")}
-                        report.copies.append(
-                            copy := _build_copy_result(scratch, at, began, restored, {database: tables})
-                        )
-                        if not loaded:  # the dump is the same at every repository
-                            loaded = True
-                            copy.loaded = _rehearse_load(service, scratch, database, restored)
+                    _verify_repository(service, host, repository_backups, marks, head, report)
                 except (OutsideFailed, InputInvalid) as error:
                     report.record_error(error)
         if mismatched := [
             restored.repository for restored in report.copies if any(table.state != "same" for table in restored.tables)
         ]:
             what = Text("the restored tables differ from the originals", "恢复出的表与原表不一致")
-            raise AnswerNo(what, code="rehearsal-tables-differ", where=", ".join(mismatched))
+            raise AnswerNo(what, code="rehearsal-tables-differ", where=", ".join(dict.fromkeys(mismatched)))
         if not report.copies and not report.errors:
             raise OutcomeUnknown(
                 Text("nothing to verify: there are no tables or no backups", "没有可比对的表或备份"),
@@ -145,6 +145,47 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
     monitors = (host.name for host in service.inventory.registry.of_kind("monitoring"))
     publish_metrics(service.home, service.hosts, monitors, service.note)
     return report
+
+
+def _mark_databases(service: RestoreService, primary: str, report: RestoreReport) -> list[DatabaseMark]:
+    """Checksum the databases that have tables, in turn. A failure is recorded, and does not stop the others."""
+    marks = []
+    for database in service.run_tool(primary, "tables", "databases"):
+        try:
+            marked, tables = _compute_checksums(service, primary, "", "mark", database)
+        except NoAnswer:
+            raise
+        except OutsideFailed as error:
+            report.record_error(error)
+        else:
+            marks += [DatabaseMark(database, datetime.fromisoformat(marked), tables)] if tables else []
+    return marks
+
+
+def _verify_repository(
+    service: RestoreService,
+    host: str,
+    backups: list[BaseBackup] | Unknown,
+    marks: list[DatabaseMark],
+    head: WalHead,
+    report: RestoreReport,
+) -> None:
+    """Restore the cluster once from a repository, and compare each database when the replay reaches its time."""
+    began, compared = time.monotonic(), {table.database for copy in report.copies for table in copy.tables}
+    with open_scratch_copy(service, host, backups, marks[0].at, head, pauses=len(marks) > 1) as scratch:
+        for mark in marks:
+            if mark is not marks[0]:
+                began = time.monotonic()
+                advance_scratch_copy(service, scratch, mark.at)
+            restored = {mark.database: {}, **_collect_table_stats(service, host, scratch.socket, mark.database, "")}
+            report.copies.append(
+                copy := _build_copy_result(scratch, mark.at, began, restored, {mark.database: mark.tables})
+            )
+            if mark.database not in compared:  # the dump is the same at every repository
+                try:
+                    copy.loaded = _rehearse_load(service, scratch, mark.database, restored)
+                except OutsideFailed as error:
+                    report.record_error(error)
 
 
 def _open_first_scratch_copy(
@@ -237,7 +278,7 @@ def _put_back(service: RestoreService, scratch: ScratchCopy, todo: list[RestoreC
         source = scratch.socket, change.database
         request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
         if not entry["table"]:
-            request["definition"] = service.run_tool(scratch.host, "scratch", "definition", *source)
+            request |= _describe_database(service, scratch, change.database) | {"keeps_leases": True}
         tables = change.tables if entry["table"] else ()
         dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action, *tables)
         entry["state"] = "unknown"
@@ -261,10 +302,16 @@ def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str,
         raise _build_no_primary_error(service)
     service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
     change, source = plan_rehearsal_load(database, restored[database]), (scratch.socket, database)
-    request = asdict(change) | {"definition": service.run_tool(scratch.host, "scratch", "definition", *source)}
+    request = asdict(change) | _describe_database(service, scratch, database)
     dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action)
     transfer_dump(dump, service.build_tool_command(primary, "load", "load"), request, service.note)
     return change.action.removeprefix("rehearse-")
+
+
+def _describe_database(service: RestoreService, scratch: ScratchCopy, database: str) -> dict[str, Any]:
+    """Return what the loader must create before it can load a restored database's dump."""
+    source = scratch.socket, database
+    return {verb: service.run_tool(scratch.host, "scratch", verb, *source) for verb in ("definition", "extensions")}
 
 
 def _flush_wal(service: RestoreService, primary: str) -> WalHead:

@@ -39,6 +39,7 @@ class ScratchCopy:
     host: str
     socket: str
     backup: str
+    name: str = ""
 
 
 @contextmanager
@@ -50,10 +51,11 @@ def open_scratch_copy(
     head: WalHead | None,
     *,
     keep: bool = False,
+    pauses: bool = False,
 ) -> Iterator[ScratchCopy]:
     """Yield a temporary PostgreSQL instance restored to the time `at`, reusing one that --keep left running.
 
-    Raises OutsideFailed or InputInvalid.
+    With `pauses`, the instance stays in recovery for `advance_scratch_copy`. Raises OutsideFailed or InputInvalid.
     """
     backup = choose_backup(host, backups, at, head)
     request = asdict(backup) | {
@@ -61,6 +63,7 @@ def open_scratch_copy(
         "stanzas": service.stanzas[host],
         "segment": head.segment if head else "",
         "target_timeline": choose_target_timeline(backup, head),
+        "pauses": pauses,
     }
     name = sha256(f"{service.name} {at.isoformat()}".encode()).hexdigest()[:12]
     unit, ended, ready = f"govcloud-scratch@{name}", Event(), False
@@ -73,7 +76,7 @@ def open_scratch_copy(
         _wait_until_ready(service, host, name)
         renewing.start()
         ready = True
-        yield ScratchCopy(host, socket, backup.label)
+        yield ScratchCopy(host, socket, backup.label, name)
     finally:
         ended.set()
         with allow_interrupts(0), suppress(OutsideFailed):  # if unreachable, the host cleans up when the lease expires
@@ -82,6 +85,12 @@ def open_scratch_copy(
                 service.run_tool(host, "scratch", "renew", name, str(KEEP_SECONDS))
             else:
                 service.hosts.run(host, ("systemctl", "stop", unit), QUERY_TIMEOUT_S)
+
+
+def advance_scratch_copy(service: RestoreService, scratch: ScratchCopy, at: datetime) -> None:
+    """Replay the WAL of a paused temporary instance up to a later time. Raises OutsideFailed."""
+    service.run_tool(scratch.host, "scratch", "advance", scratch.name, at.isoformat(" "))
+    _wait_until_ready(service, scratch.host, scratch.name)
 
 
 def choose_target_timeline(backup: BaseBackup, head: WalHead | None) -> str:

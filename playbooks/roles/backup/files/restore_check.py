@@ -26,6 +26,7 @@ from restore_process import (
     run_while_progressing,
 )
 from restore_replay import replay_wal
+from restore_tables import REFUSE_VIEWS, literal
 
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 # Materialized views are left out: they cannot be locked, and their content is derived from the tables.
@@ -43,16 +44,18 @@ Checksums = dict[str, list[int | str]]
 def query(database: str, text: str, socket: Path | None = None) -> str:
     """Return the output of an SQL script on the live server, or on the server whose socket is in `socket`."""
     psql = ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *(["-h", str(socket)] if socket else [])]
-    named = "SET application_name = 'govcloud-restore-check';"
+    # A database's owner chooses its search path and default role, and must not choose what a superuser runs.
+    named = "SET application_name = 'govcloud-restore-check'; SET search_path = pg_catalog; SET role = none;"
+    named += f"SET standard_conforming_strings = on; {REFUSE_VIEWS};\n"
     measure = partial(measure_backends, [*psql, "-d", "dbname=postgres application_name=govcloud-restore-check"])
     return run_while_progressing([*psql, "-d", database], measure, named + text).strip()
 
 
 SUM = """
-SELECT json_build_array($name$TABLE$name$, coalesce(sum(rows), 0), md5(coalesce(string_agg(sum, '' ORDER BY head), '')))
+SELECT json_build_array({name}, coalesce(sum(rows), 0), md5(coalesce(string_agg(sum, '' ORDER BY head), '')))
 FROM (
     SELECT left(sum, 2) AS head, count(*) AS rows, md5(string_agg(sum, '' ORDER BY sum)) AS sum
-    FROM (SELECT md5(row::text) AS sum FROM TABLE AS row) AS sums
+    FROM (SELECT md5(ROW(t.*)::text) AS sum FROM {table} AS t) AS sums
     GROUP BY 1
 ) AS heads;
 """
@@ -63,7 +66,7 @@ def build_checksum_query(table: str) -> str:
 
     Row hashes are first grouped by their first two digits, because a single string of all of them is limited to 1 GB.
     """
-    return SUM.replace("TABLE", table)
+    return SUM.format(name=literal(table), table=table)
 
 
 def build_mark_script(tables: list[str], point: str) -> str:

@@ -13,11 +13,13 @@ import sys
 import tempfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import suppress
+from contextlib import contextmanager, nullcontext, suppress
 from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from restore_access import find_application_owner, open_access
+from restore_leases import freeze_leases
 from restore_process import SESSION_SETTINGS, Failed, kill_on_stall
 from restore_tables import KEPT, LIVE, SESSION, STAGING, Server, checksum_query, identifier, literal, run_subcommand
 
@@ -52,6 +54,8 @@ FROM pg_depend JOIN pg_sequence ON classid = 'pg_class'::regclass AND objid = se
 JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid AND atttypid::regtype::text ~ 'int$|^integer$'
 WHERE attrelid = {table}::regclass \\gexec
 """
+# The dump comments on each extension, which only the extension's owner may do.
+LEND_EXTENSION = "UPDATE pg_extension SET extowner = {owner} WHERE extname = {name};"
 
 
 def read_frames(stream: BinaryIO) -> Iterator[bytes]:
@@ -102,14 +106,14 @@ def run_in_transaction(server: Server, database: str, before: str, dump: Iterabl
     """Run the SQL script `before`, then the dump, then a closing SQL script, all in one transaction."""
     options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
     first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
-    with tempfile.TemporaryFile() as errors:
+    with open_access(server, database) as access, tempfile.TemporaryFile() as errors:
         psql = subprocess.Popen(
             # terse: details would quote rows, and end up in reports
-            [*server.psql(database), "-v", "VERBOSITY=terse"],
+            [*access.psql, "-v", "VERBOSITY=terse"],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=errors,
-            env=os.environ | {"PGOPTIONS": options},
+            env={**os.environ, **access.environment, "PGOPTIONS": options},
         )
         assert psql.stdin
         try:
@@ -156,16 +160,48 @@ def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes])
     return []
 
 
-def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
+@contextmanager
+def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
+    """Create the staging database so that an unprivileged login can load it; undo the allowances after the block."""
     server.ask(DROP_STAGING + request["definition"])
+    if (owner := find_application_owner(server, STAGING)) is None:
+        yield
+        return
+    limit = server.ask(f"SELECT datconnlimit FROM pg_database WHERE datname = '{STAGING}'")
+    before, after = (f"ALTER DATABASE {STAGING} CONNECTION LIMIT {number};" for number in (-1, limit))
+    for name, schema in request.get("extensions", {}).items():
+        before += f"CREATE EXTENSION IF NOT EXISTS {identifier(name)} SCHEMA {identifier(schema)};"
+        before += LEND_EXTENSION.format(owner=owner[0], name=literal(name))
+        after += LEND_EXTENSION.format(owner="current_user::text::regrole", name=literal(name))
+    server.ask(before, STAGING)
+    yield
+    server.ask(after, STAGING)
+
+
+def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
     # ANALYZE evaluates index expressions, so it needs the owner's search path, too.
-    run_in_transaction(
-        server, STAGING, "", dump, f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(request['tables'])}"
+    closing = f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(request['tables'])}"
+    with prepare_staging(server, request):
+        run_in_transaction(server, STAGING, "", dump, closing)
+
+
+def end_sessions(server: Server, database_oid: str, last: int) -> None:
+    """End the sessions of a database that is being renamed; the session `last` only when no other can commit."""
+    sessions = f"FROM pg_stat_activity WHERE datid = {database_oid}"
+    is_renaming = f"classid = 'pg_database'::regclass AND objid = {database_oid} AND mode = 'AccessExclusiveLock'"
+    server.ask(
+        f"SELECT pg_terminate_backend(pid) {sessions} AND pid <> {last};"
+        f"SELECT EXISTS (SELECT FROM pg_locks WHERE {is_renaming} AND granted) AS is_closed \\gset\n"
+        f"SELECT pg_terminate_backend(pid) {sessions} AND :'is_closed' AND pid = {last}"
+        f" AND NOT EXISTS (SELECT {sessions} AND pid <> {last})"
     )
 
 
 def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Load the dump into a new database, then swap it with the live database by renaming both in one transaction."""
+    """Load the dump into a new database, then swap it with the live database by renaming both in one transaction.
+
+    With `keeps_leases`, the new database gets the leases and job records that the live one has at the swap.
+    """
     name = request["database"]
     kept = [build_kept_name(f"{KEPT}_{request['stamp']}", name)] if request["overwrites"] else []
     renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
@@ -173,11 +209,14 @@ def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]
     try:
         load_staging(server, request, dump)
         old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
-        with ThreadPoolExecutor() as pool:
+        freezing = freeze_leases(server, name) if kept and old and request.get("keeps_leases") else nullcontext()
+        with freezing as leases, ThreadPoolExecutor() as pool:
+            if leases:
+                run_in_transaction(server, STAGING, leases.preamble, adapt_header(iter([leases.dump])), "")
             # The rename holds back new sessions while it waits for the existing ones to end.
             renaming = pool.submit(server.ask, f"BEGIN; {script} COMMIT;")
             while kept and old and wait([renaming], 0.2).not_done:
-                server.ask(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid = {old}")
+                end_sessions(server, old, leases.holder if leases else 0)
             renaming.result()
     finally:
         server.ask(DROP_STAGING)

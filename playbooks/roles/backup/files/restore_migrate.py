@@ -8,8 +8,9 @@ import os
 import subprocess
 import sys
 
+from restore_access import APPLICATION_COMMENT, find_application_owner
 from restore_process import PROGRAMS
-from restore_scratch import definition
+from restore_scratch import definition, extensions
 from restore_tables import LIVE, SESSION, STAGING, Server, identifier, literal, run_subcommand
 
 REHEARSAL = "'govcloud rehearsal'"
@@ -46,6 +47,12 @@ def drop_rehearsal(database: str) -> None:
         Server().ask(f"DROP DATABASE {identifier(database)} WITH (FORCE)")
 
 
+def mark_owner(server: Server, database: str) -> str:
+    """Return the SQL that marks an application's role in the target cluster, so that it is treated as one there."""
+    owner = find_application_owner(server, database)
+    return f"COMMENT ON ROLE {owner[1]} IS {literal(APPLICATION_COMMENT)};" if owner else ""
+
+
 def hold(database: str) -> None:
     """Export a snapshot of the database, and keep the snapshot open until standard input is closed.
 
@@ -59,9 +66,12 @@ def hold(database: str) -> None:
         print(script, file=psql.stdin, flush=True)
         snapshot = psql.stdout.readline().strip()
         closed = f"ALTER DATABASE {STAGING} CONNECTION LIMIT 0; COMMENT ON DATABASE {STAGING} IS {REHEARSAL};"
-        made = "\n".join((server.ask(ROLES, database), definition(LIVE, database), closed))
+        made = "\n".join(
+            (server.ask(ROLES, database), mark_owner(server, database), definition(LIVE, database), closed)
+        )
         tables = server.tables(database, snapshot=snapshot)[1]
-        print(json.dumps({"snapshot": snapshot, "tables": tables, "definition": made}), flush=True)
+        source = {"snapshot": snapshot, "tables": tables, "definition": made, "extensions": extensions(LIVE, database)}
+        print(json.dumps(source), flush=True)
         sys.stdin.read()
 
 

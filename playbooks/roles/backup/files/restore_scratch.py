@@ -17,7 +17,16 @@ from typing import Any
 
 from backup_archive import find_end_before_hole, list_last_batch
 from restore_dump import dump
-from restore_process import ENCRYPTION_CONFIG_DIR, RESTORE_PROCESSES, Failed, count_bytes, run, run_while_progressing
+from restore_process import (
+    ENCRYPTION_CONFIG_DIR,
+    PROGRAMS,
+    RESTORE_PROCESSES,
+    STALL_SECONDS,
+    Failed,
+    count_bytes,
+    run,
+    run_while_progressing,
+)
 from restore_replay import find_replayed_segment, replay_wal
 from restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
 
@@ -44,6 +53,12 @@ UNION ALL SELECT 3, format('ALTER ROLE %s IN DATABASE %I SET %I = %s;',
     THEN option_value ELSE quote_literal(option_value) END)
     FROM d JOIN pg_db_role_setting ON setdatabase = d.oid, pg_options_to_table(setconfig)
 ) AS lines (step, line) ORDER BY step
+"""
+# An application cannot create these itself. Other schemas than these two do not exist before the dump is loaded.
+SUPERUSER_EXTENSIONS = """
+SELECT coalesce(json_object_agg(extname, nspname ORDER BY e.oid), '{}')
+FROM pg_extension e JOIN pg_roles r ON r.oid = extowner JOIN pg_namespace n ON n.oid = extnamespace
+WHERE rolsuper AND extname <> 'plpgsql' AND nspname IN ('public', 'pg_catalog')
 """
 
 
@@ -118,6 +133,12 @@ def renew(name: str, seconds: str) -> dict[str, Any]:
     return state
 
 
+def advance(name: str, at: str) -> None:
+    """Ask a paused copy to replay WAL up to the later time `at`. `renew` reports when it is ready again."""
+    write_json(ROOT / name / "state", {"phase": "replaying"})
+    write_json(ROOT / name / "next", at)
+
+
 def count_spare_bytes() -> int:
     """Return how many more bytes a temporary restored copy may write without stopping object uploads or backups."""
     disk = shutil.disk_usage(ROOT)
@@ -144,8 +165,21 @@ def build(folder: Path) -> None:
             write_json(folder / "state", {"phase": phase})
             step(folder, request)
         write_json(folder / "state", {"phase": "ready"})
+        while request.get("pauses"):
+            replay(folder, request | {"at": await_next_target(folder)})
+            write_json(folder / "state", {"phase": "ready"})
     except (Failed, OSError) as failed:
         write_json(folder / "state", {"phase": "failed", "error": str(failed)})
+
+
+def await_next_target(folder: Path) -> str:
+    """Wait for a call of `advance`, stop the paused server, and return the requested time."""
+    while not (folder / "next").exists():
+        time.sleep(0.1)
+    at = str(json.loads((folder / "next").read_text()))
+    (folder / "next").unlink()
+    run([PROGRAMS / "pg_ctl", "stop", "-D", folder / "data", "-m", "fast", "-t", f"{STALL_SECONDS:.0f}"])
+    return at
 
 
 def read_repository_path() -> Path:
@@ -201,9 +235,10 @@ def unpack(folder: Path, request: dict[str, Any]) -> None:
 
 
 def replay(folder: Path, request: dict[str, Any]) -> None:
-    """Replay WAL to the requested time, then promote the temporary server.
+    """Replay WAL to the requested time, then promote the temporary server, or with `pauses` only pause it.
 
-    A server that was only paused would keep the locks of the transaction at which the replay stopped.
+    A paused server can advance to a later time, but keeps the locks of the transaction at which the replay stopped.
+    That suits only a rehearsal, whose target is a moment at which nobody had locked the tables to compare.
     """
     data = folder / "data"
     fetch = (f"{shlex.join(pgbackrest(folder, stanza))} archive-get %f %p" for stanza in request["stanzas"])
@@ -219,12 +254,13 @@ def replay(folder: Path, request: dict[str, Any]) -> None:
         "restore_command": " || ".join(fetch),
         "recovery_target_time": request["at"],
         "recovery_target_timeline": request["target_timeline"],
-        "recovery_target_action": "promote",
+        "recovery_target_action": "pause" if request.get("pauses") else "promote",
     }
     (data / "postgresql.conf").write_text("".join(f"{name} = {literal(value)}\n" for name, value in settings.items()))
     (data / "postgresql.auto.conf").write_text("")
     (data / "pg_hba.conf").write_text("local all all peer\n")
-    replay_wal(data, folder / "log", {}, lambda: Server(str(folder)).ask("SELECT pg_is_in_recovery()") == "f")
+    is_done = "pg_get_wal_replay_pause_state() = 'paused'" if request.get("pauses") else "NOT pg_is_in_recovery()"
+    replay_wal(data, folder / "log", {}, lambda: Server(str(folder)).ask(f"SELECT {is_done}") == "t")
 
 
 def definition(socket: str, database: str) -> str:
@@ -232,5 +268,10 @@ def definition(socket: str, database: str) -> str:
     return Server(socket).ask(DEFINITION.format(staging=literal(STAGING)), database)
 
 
+def extensions(socket: str, database: str) -> dict[str, str]:
+    """Return the schema of each extension that a superuser installed in a database."""
+    return dict(json.loads(Server(socket).ask(SUPERUSER_EXTENSIONS, database)))
+
+
 if __name__ == "__main__":
-    sys.exit(run_subcommand(backups, newest, prepare, renew, serve, definition, dump))
+    sys.exit(run_subcommand(backups, newest, prepare, renew, advance, serve, definition, extensions, dump))

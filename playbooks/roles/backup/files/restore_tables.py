@@ -26,6 +26,12 @@ DATABASES = """
 SELECT coalesce(json_agg(datname ORDER BY datname), '[]') FROM pg_database
 WHERE datallowconn AND NOT datistemplate AND datname !~ '^govcloud_(kept_|restoring$)'
 """
+# The tables in which the agents of a managed application keep leases and job runs. They are never restored. The record
+# of migrations describes the data, so it goes back in time with it.
+IS_COORDINATION_TABLE = "(nspname = 'govcloud' AND relname <> 'migrations')"
+# If a table is replaced by a view after it was listed, reading it would run its owner's functions as a superuser.
+REFUSE_VIEWS = """DO $$BEGIN PERFORM set_config(name, 'view, foreign-table', false) FROM pg_settings
+WHERE name = 'restrict_nonsystem_relation_kind'; END$$"""
 TABLES = f"""
 SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
     'partitioned', relkind = 'p',
@@ -36,6 +42,7 @@ SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
 ) ORDER BY nspname, relname), '{{}}')
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname !~ '^(pg_|information_schema$|govcloud_kept$)'
+AND NOT {IS_COORDINATION_TABLE}
 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
 """
 OBJECT_BYTES = f"SELECT pg_total_relation_size('{CATALOG}') WHERE EXISTS ({ALL_OBJECTS})"
@@ -96,6 +103,7 @@ class Server:
         """
         found = self.describe_tables(database, table)
         script = [
+            REFUSE_VIEWS,
             "BEGIN ISOLATION LEVEL REPEATABLE READ",
             f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
             lock_out_writers(found) if mark and found else "SAVEPOINT held",

@@ -29,7 +29,9 @@ backup_modules:
   - backup_budget.py
   - backup_run.py
   - backup_state.py
+  - restore_access.py
   - restore_dump.py
+  - restore_leases.py
   - restore_load.py
   - restore_locks.py
   - restore_objects.py
