@@ -23,13 +23,25 @@ _SMOKE_TEST_COLUMNS = (
     Text("result", "结果"),
     Text("", ""),
 )
+_DATA_COLUMNS = (
+    Text("existing data", "已有数据"),
+    Text("kind", "类型"),
+    Text("service", "服务"),
+    Text("application", "应用"),
+    Text("change", "变更"),
+)
 _DURATION, _REBOOTED = Text("duration", "用时"), Text("host rebooted", "整台主机")
 
 
 def deployment_plan_tables(plan: DeploymentPlan) -> Iterator[Table]:
-    """Yield the tables of the planned stack changes and host changes."""
+    """Yield the tables of the planned changes to stacks, hosts and the applications' data."""
+    from playbooks.controller.application_data import KIND_NAMES, OUTCOME_DESCRIPTIONS
+
     yield from plan_tables(plan.stacks)
     yield affected_servers_table(plan.hosts or ())
+    changes = ((change.data, OUTCOME_DESCRIPTIONS[change.outcome]) for change in plan.data)
+    rows = ((data.name, KIND_NAMES[data.kind], data.service, data.application, outcome) for data, outcome in changes)
+    yield Table(_DATA_COLUMNS, tuple(rows))
 
 
 def deploy_tables(report: DeployReport) -> Iterator[Table]:

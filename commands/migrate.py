@@ -38,9 +38,11 @@ def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, 
     console.say(Text(f"copied and compared in {copied.seconds:g} s", f"复制并比对用时 {copied.seconds:g} 秒"))
     for name in copied.kept:
         console.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
+    key = f"{old.need_path}.database" if old.need_path else f"services.{app}.uses"
+    deploy = f"govcloud deploy {path}" + (f" --retire-data {old.name}" if old.need_path else "")
     next_step = Text(
-        f"now replace {source} with {to} in services.{app}.uses, then run: govcloud deploy {path}",
-        f"请将 services.{app}.uses 中的 {source} 改为 {to}，然后执行：govcloud deploy {path}",
+        f"now replace {source} with {to} in {key}, then run: {deploy}",
+        f"请将 {key} 中的 {source} 改为 {to}，然后执行：{deploy}",
     )
     console.say(
         next_step

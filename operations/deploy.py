@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from threading import Event
 from typing import TYPE_CHECKING, Any, Protocol
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from operations.maintenance.deployed_cloud import DeployedCloud
     from operations.maintenance.restart_order import RestartCoordinator
     from operations.maintenance.rollout import HostRollout
+    from playbooks.controller.application_data import DataChange, DataPlan
     from playbooks.controller.configure import ConfigureTerminal
     from playbooks.controller.report import ConfigureReport
     from playbooks.controller.selection import ConfigureOptions
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from stacks.rollout.plan import PlanReport
     from stacks.rollout.report import RunReport
     from stacks.rollout.terminal import Terminal
+    from stacks.rollout.workspace import Workspace
 
     class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
         """The user interface of all deployment phases."""
@@ -95,6 +97,7 @@ class HostOptions:
     move_data: bool = False
     reimage: bool = False
     patch: bool = True
+    retire_data: frozenset[str] = frozenset()
 
 
 def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTerminal) -> DeployReport:
@@ -103,15 +106,15 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
     configuration succeeded completely.
     """
-    from health.preflight.preflight import require_deployable
     from playbooks.controller.configure import configure
     from playbooks.controller.selection import ConfigureOptions
     from stacks.rollout.deploy import deploy as build_cloud
 
     maintenance = Maintenance(path, terminal, yes=build.yes)
-    removed = maintenance.prune(build)
+    removed = maintenance.prune(build, retire_data=hosts.retire_data)
+    gate = partial(maintenance.require_deployable, hosts.retire_data)
     built = build_cloud(
-        path, build, terminal, gate=require_deployable, turn=maintenance.select_next_server, prepare=maintenance.prepare
+        path, build, terminal, gate=gate, turn=maintenance.select_next_server, prepare=maintenance.prepare
     )
     report = DeployReport(built, removed=removed)
     if build.until == "build" or built.exit_code == Interrupted.exit_code:
@@ -123,7 +126,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     try:
         maintenance.reclaim_etcd_space(built.cloud)
         skip = maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset()
-        configured = configure(path, replace(options, skip=skip), terminal)
+        configured = configure(path, replace(options, skip=skip, retire_data=hosts.retire_data), terminal)
         report = replace(report, configure=configured)
         if configured.exit_code or not (configured.hosts or skip):
             return report
@@ -144,6 +147,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
 
 def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None:
     """Smoke-test every service whose hosts are all configured. Return None if there is no such service."""
+    from health.probes.host_commands import create_host_runner
     from health.smoke_tests.verify import verify_services
     from operations.maintenance.deployed_cloud import DeployedCloud
     from playbooks.controller.configured import configured_services
@@ -151,7 +155,8 @@ def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None
     cloud = DeployedCloud(path, terminal.note)
     if cloud.credentials is None or not (services := configured_services(cloud.inventory)):
         return None
-    return verify_services(cloud.inventory.inventory.variables, cloud.credentials, only=services)
+    variables, runner = cloud.inventory.inventory.variables, create_host_runner(cloud.inventory)
+    return verify_services(variables, cloud.credentials, only=services, run_on_host=runner)
 
 
 @dataclass
@@ -161,6 +166,31 @@ class Maintenance:
     path: Path
     terminal: DeployTerminal
     yes: bool = False
+
+    def require_deployable(self, retire_data: frozenset[str], workspace: Workspace) -> None:
+        """Raise GateRefused if the topology drops data that was not named, or if the sites cannot hold the cloud."""
+        from health.preflight.preflight import require_deployable
+        from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
+
+        forget_destroyed_data(workspace.home)
+        data = plan_data_changes(workspace.cloud, workspace.home, retire_data)
+        data.require_allowed()
+        for change in data.changes:
+            subject, outcome = f"{change.data.name} ({change.data.application})", OUTCOME_DESCRIPTIONS[change.outcome]
+            self.terminal.note(Text(f"{subject} will be {outcome.en}", f"{subject} 将{outcome.zh}"))
+        require_deployable(workspace)
+
+    def plan_data(self, retire_data: frozenset[str]) -> DataPlan:
+        """Return what a deployment would do with the existing databases and S3 accounts of the applications."""
+        from govcloud.home import get_state_directory
+        from playbooks.controller.application_data import plan_data_changes
+        from stacks.store.sharing import try_pull_state
+        from topology.load import load_cloud
+
+        cloud = load_cloud(self.path)
+        home = get_state_directory(cloud.name, os.environ)
+        try_pull_state(home, self.terminal.note)
+        return plan_data_changes(cloud, home, retire_data)
 
     def select_next_server(self, service: str, servers: Sequence[str], stop: Event) -> str:
         """Return the server of a service that a rolling change may stop next."""
@@ -203,7 +233,9 @@ class Maintenance:
         cloud = self._open_cloud()
         return patch_hosts(cloud, hosts_within_limit(cloud.inventory, options), self.confirm)
 
-    def prune(self, options: RunOptions, *, dry_run: bool = False) -> list[dict[str, str]]:
+    def prune(
+        self, options: RunOptions, *, dry_run: bool = False, retire_data: frozenset[str] = frozenset()
+    ) -> list[dict[str, str]]:
         """With --refresh, delete the resources that the topology does not declare, and return them.
 
         With `dry_run`, only return them. Without --refresh, do nothing.
@@ -212,15 +244,18 @@ class Maintenance:
             return []
         from stacks.rollout.prune import prune
 
+        if not dry_run:  # pruning comes before the build's gate, and must not be the first change of a refused run
+            self.plan_data(retire_data).require_allowed()
         return [
             asdict(resource) for resource in prune(self.path, options, self.terminal, None if dry_run else self.confirm)
         ]
 
-    def build_plan(self, stacks: PlanReport, options: RunOptions) -> DeploymentPlan:
-        """Return the full deployment plan: stack changes, host changes and the undeclared resources to delete."""
-        return DeploymentPlan(
-            stacks, self._plan_host_changes(stacks.cloud, options.sites), self.prune(options, dry_run=True)
-        )
+    def build_plan(
+        self, stacks: PlanReport, options: RunOptions, retire_data: frozenset[str] = frozenset()
+    ) -> DeploymentPlan:
+        """Return the full deployment plan: changes to stacks, hosts and data, and undeclared resources to delete."""
+        data, hosts = self.plan_data(retire_data), self._plan_host_changes(stacks.cloud, options.sites)
+        return DeploymentPlan(stacks, hosts, self.prune(options, dry_run=True), data.changes, data.refusal)
 
     def _plan_host_changes(self, cloud: str, sites: tuple[str, ...]) -> list[dict[str, Any]] | None:
         if not _has_hosts(cloud):
@@ -269,14 +304,23 @@ class DeploymentPlan:
     stacks: PlanReport
     hosts: list[dict[str, Any]] | None
     removed: list[dict[str, str]]
+    data: Sequence[DataChange] = ()
+    data_refusal: GateRefused | None = None
 
     @property
     def exit_code(self) -> int:
-        return self.stacks.exit_code
+        return self.data_refusal.exit_code if self.data_refusal else self.stacks.exit_code
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        return self.stacks.messages
+        return (*self.stacks.messages, self.data_refusal) if self.data_refusal else self.stacks.messages
 
     def document(self) -> dict[str, Any]:
-        return {**self.stacks.document(), "hosts": self.hosts, "removed": self.removed}
+        return {
+            **self.stacks.document(),
+            "ok": self.exit_code == 0,
+            "exit_code": self.exit_code,
+            "hosts": self.hosts,
+            "removed": self.removed,
+            "data": [change.document() for change in self.data],
+        }

@@ -10,7 +10,7 @@ import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -29,7 +29,9 @@ from operations.restore.service import (
 from operations.restore.transfer import start_process, transfer_dump
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt
+from topology.derived.applications import ResolvedNeed, list_applications
 from topology.load import load_cloud
+from topology.model import Cloud
 
 FREE_SPACE_FACTOR = 3
 """Free space needed, as a multiple of the data size: for the data, its WAL, and the WAL archive queue."""
@@ -42,6 +44,8 @@ class MigrationDatabase:
     service: RestoreService
     host: str
     name: str
+    need_path: str = ""
+    """Where the topology declares the need for this database; empty for the database of a `kind: app` service."""
 
     def run_action(self, verb: str) -> Any:
         return self.service.run_tool(self.host, "migrate", verb, self.name, seconds=300.0)
@@ -63,14 +67,37 @@ class MigrationResult:
     kept: list[str]
 
 
+def find_source_database(cloud: Cloud, app: str) -> tuple[str, str, str]:
+    """Return the service, the name and the topology path of the need (if any) of the database that `app` stands for.
+
+    `app` is a `kind: app` service, a department's application that has one database, or the name of a database.
+    Raises WrongUsage with the valid choices.
+    """
+    if app in cloud.of_kind("app"):
+        return require_dependency(cloud, app, "postgresql"), sql_identifier(app), ""
+    choices: dict[str, tuple[ResolvedNeed, tuple[str, ...]]] = {}
+    listed = list(cloud.of_kind("app"))
+    for application in list_applications(cloud):
+        needs = application.list_needs("database")
+        names = [need.storage_name for need in needs]
+        if application.name == app and len(needs) > 1:
+            raise build_choice_error("APP", names)
+        choices |= {need.storage_name: (need, application.path) for need in needs}
+        choices |= {application.name: (needs[0], application.path)} if len(needs) == 1 else {}
+        listed += [application.name] if len(needs) == 1 else names
+    if app not in choices:
+        raise build_choice_error("APP", listed)
+    need, path = choices[app]
+    return need.service or "", need.storage_name, ".".join((*path, "needs", need.key))
+
+
 @contextmanager
 def open_databases(
     path: Path, app: str, to: str, note: NoteCallback
 ) -> Iterator[tuple[MigrationDatabase, MigrationDatabase]]:
     """Yield the application's current database and the target database, holding the cloud's lock."""
     cloud = load_cloud(path)
-    _require_choice(app, list(cloud.of_kind("app")), "APP")
-    current = require_dependency(cloud, app, "postgresql")
+    current, database, need_path = find_source_database(cloud, app)
     if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
         fix = Text(
             "declare and deploy the target PostgreSQL service first; see docs/maintenance.md",
@@ -80,7 +107,7 @@ def open_databases(
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
     _require_choice(to, others, "--to")
     with open_service(path, current, "", note) as old, open_service(path, to, "", note) as new:
-        pair = _locate_on_primary(old, sql_identifier(app)), _locate_on_primary(new, sql_identifier(app))
+        pair = replace(_locate_on_primary(old, database), need_path=need_path), _locate_on_primary(new, database)
         # Ctrl-C aborts the copy immediately, so that the closed database is reopened without delay.
         with lock_cloud(old.home, "govcloud migrate", note), interruptible_prompt():
             yield pair
@@ -176,6 +203,7 @@ def _require_source_unchanged(old: MigrationDatabase, new: MigrationDatabase) ->
 
 def _require_target_closed(old: MigrationDatabase, new: MigrationDatabase) -> None:
     if new.run_action("state") == "open":
+        key = "`needs`" if old.need_path else "`uses`"
         raise GateRefused(
             Text(
                 f"the target database {new.name} is open for use and will not be overwritten",
@@ -184,8 +212,8 @@ def _require_target_closed(old: MigrationDatabase, new: MigrationDatabase) -> No
             code="migration-target-in-use",
             where=new.service.name,
             fix=Text(
-                f"after a cut-over, replace {old.service.name} in the application's `uses` and deploy, or --cancel",
-                f"若已切换，请替换应用 `uses` 中的 {old.service.name} 并部署，或使用 --cancel",
+                f"after a cut-over, replace {old.service.name} in the application's {key} and deploy, or --cancel",
+                f"若已切换，请替换应用 {key} 中的 {old.service.name} 并部署，或使用 --cancel",
             ),
         )
 

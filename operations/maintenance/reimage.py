@@ -28,9 +28,14 @@ from stacks import names
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.sites import call_catching_errors, connect
 from stacks.store.sharing import PushState
+from topology.derived.applications import find_application
+from topology.derived.protection import ProtectionCause, assess_own_protection
+from topology.kinds import MANAGED_APPLICATION
 from topology.model import SiteRole
 
 REBUILD_TIMEOUT_S = 1800.0
+LOCAL_DATA_CAUSES = frozenset({ProtectionCause.VOLUME, ProtectionCause.UNDECLARED, ProtectionCause.OWN_REPLICATION})
+"""The causes of a protection state with which an application may have data on its hosts' own disks."""
 _connection = cache(connect)
 
 
@@ -66,7 +71,9 @@ def find_release_mismatches(register: HostRegistry, readings: Readings) -> tuple
 def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: object) -> Iterator[Text]:
     """Yield the reasons why a host's root disk must not be erased. `reading` is the result of reading its metrics."""
     service = register.service(host)
-    if hasattr(load_kind_settings(service.kind), "DATA"):
+    if service.kind == MANAGED_APPLICATION:
+        yield from _list_application_blockers(register, host)
+    elif hasattr(load_kind_settings(service.kind), "DATA"):
         if not isinstance(reading, HostReading):
             yield Text(
                 "the host is unreachable, so the location of its data is unknown", "主机不可达，无法确认数据所在位置"
@@ -84,6 +91,17 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
     if service.kind == "etcd" and len(register.of_service(host.service)) < 3:
         yield Text(
             "the etcd cluster would lose quorum while this host is being reimaged", "缺少该主机时 etcd 将失去多数派"
+        )
+
+
+def _list_application_blockers(register: HostRegistry, host: PlannedHost) -> Iterator[Text]:
+    """Yield a reason unless the topology says that the application keeps nothing on its hosts' own disks."""
+    application = find_application(register.cloud, host.service)
+    assert application
+    if assess_own_protection(register.cloud, application).cause in LOCAL_DATA_CAUSES:
+        yield Text(
+            "the application may keep data on this host: if it does not, declare `data: needs` or `data: none`",
+            "该应用可能在此主机上保存数据：若没有，请声明 `data: needs` 或 `data: none`",
         )
 
 

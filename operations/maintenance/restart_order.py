@@ -30,9 +30,9 @@ The service may still be recovering from an earlier deployment that was killed.
 RESTART_TIMEOUT_S = 600.0
 """How long a restarted server may go without progress in booting and resyncing. Emulated servers boot for minutes."""
 NON_BLOCKING_RULES = frozenset(
-    {"S06", "S09", "S10", "S16", "S17", "S51", "S52", "S55", "S63", "S64", "S73", "S74", "S91"}
+    {"S06", "S09", "S10", "S16", "S17", "S37", "S38", "S39", "S51", "S52", "S55", "S63", "S64", "S73", "S74", "S91"}
 )
-"""Health rules that do not block a restart: those on versions, archiving, free space and maintenance.
+"""Health rules that do not block a restart: those on versions, archiving, free space, jobs and maintenance.
 
 They do not show whether replicas are in sync, and the restart may be what fixes them (a resize, for example).
 """
@@ -45,8 +45,9 @@ SWITCHOVER_STALL_S = 10.0
 class ServiceRestartState:
     """The state of a service that decides which server may restart next.
 
-    `problems` are the health findings that block a restart. `weight` is higher for servers that lead a cluster, which
-    restart later. `has_standby` is whether another server can take over from the primary.
+    `problems` are the health findings that block a restart. `weight` is higher for servers that lead a cluster or
+    run an application's single instance, which restart later. `has_standby` is whether another server can take over
+    from the primary.
     """
 
     problems: tuple[CheckResult, ...] = ()
@@ -72,6 +73,10 @@ def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> S
                 primary, has_standby = view.leaders[0].host, len(view.members) > 1
         elif isinstance(view, EtcdView) and view.leader:
             weight[view.leader] = max(1, weight.get(view.leader, 0))
+    if any(host.application.is_single_instance for host in members.running(Component.APPLICATION)):
+        # The running instance restarts last, so that the application moves only once.
+        views = (entry.view for entry in report.applications if entry.view.name == service)
+        weight |= {host: 2 for view in views for host in view.ready_instances}
     return ServiceRestartState(problems, weight, primary, has_standby)
 
 

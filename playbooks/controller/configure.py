@@ -23,6 +23,7 @@ from inventories.loading import LoadedInventory, open_inventory
 from inventories.operator_credentials import open_vault
 from inventories.ssh_keys import ssh_variables
 from inventories.vault import Vault
+from playbooks.controller.application_data import plan_data_changes
 from playbooks.controller.configured import (
     CONFIGURED_HOSTS_FILE,
     ConfiguredHosts,
@@ -73,7 +74,8 @@ def configure(
 
     Raises:
         TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
-        GateRefused: another command is running, a running cloud's secrets are missing, or the user did not confirm.
+        GateRefused: another command is running, a running cloud's secrets are missing, the topology drops an
+            application's data, or the user did not confirm.
     """
     state_dir = get_state_directory(load_cloud(source).name, os.environ)
     with lock_cloud(state_dir, "govcloud deploy", terminal.note) as (stop, push_state):
@@ -128,13 +130,18 @@ class _ConfigurePass:
 
     def run(self, source: Path) -> tuple[HostResult, ...]:
         """Configure the selected hosts and return the result of each."""
+        data = plan_data_changes(self._loaded.cloud, self._loaded.home, self._options.retire_data)
+        data.require_allowed()
         entries = self._store.read()
         credentials = self._credentials(entries) if self._loaded.deployed.servers else None
         selection = select_hosts(self._loaded, credentials, self._plays, entries, self._options)
         if not selection.changed or credentials is None:
+            if credentials:
+                data.save(self._loaded.home)
             return host_results(self._loaded, selection, RawRunResults({}, {}, frozenset()))
         self._require_bundle(source)
         self._confirm(selection)
+        data.save(self._loaded.home)  # before any host can create the data
         refresh, note = self._options.refresh, self._terminal.note
         login_errors = check_logins(
             self._loaded, selection.changed, entries, self._stop, self._world.host_access, refresh=refresh, note=note

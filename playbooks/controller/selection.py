@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from govcloud.errors import GovcloudError, OutsideFailed, WrongUsage
 from govcloud.text import Text
+from inventories.application_secrets import build_secret_variables
 from inventories.credentials import CloudSecrets
 from inventories.loading import LoadedInventory
 from playbooks.controller.bundle.sums import CHECKSUM_FILE, file_sha256
@@ -24,6 +26,7 @@ class ConfigureOptions:
     Hosts in `again` are also configured on the next run, because they will have been resized by then.
     Hosts in `skip` are excluded. `secrets_only` refuses to run if other changes are waiting to be deployed.
     `renew` names the secrets to rotate, and `stages` is the number of rotation stages that may be rolled out.
+    `retire_data` names the databases and S3 accounts that the topology may drop.
     """
 
     limit: tuple[str, ...] = ()
@@ -36,6 +39,7 @@ class ConfigureOptions:
     secrets_only: bool = False
     renew: tuple[str, ...] = ()
     stages: int = 0
+    retire_data: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -107,11 +111,15 @@ def _limit_targets(loaded: LoadedInventory) -> Mapping[str, Sequence[str]]:
 def _host_digests(loaded: LoadedInventory, credentials: CloudSecrets, plays: Sequence[Play]) -> dict[str, str]:
     groups = groups_by_host(loaded.inventory.groups)
     bundle = _bundle_digest(loaded)
+    secrets: dict[str, str] = {}  # by managed application; an operator can change them without changing the topology
+    for by_application in build_secret_variables(loaded.cloud, credentials.passwords).values():
+        for name, value in by_application.items():
+            secrets[name] = secrets.get(name, "") + json.dumps(value, sort_keys=True)
     return {
         host: host_digest(
             variables,
             (play.digest for play in plays if play.targets(groups[host])),
-            credentials.hosts[host].certificate,
+            credentials.hosts[host].certificate + secrets.get(loaded.registry.by_name[host].service, ""),
             bundle,
         )
         for host, variables in loaded.inventory.variables.items()

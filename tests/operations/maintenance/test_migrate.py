@@ -8,11 +8,13 @@ from unittest.mock import Mock
 
 import pytest
 
-from govcloud.errors import OutcomeUnknown, OutsideFailed
+from govcloud.errors import OutcomeUnknown, OutsideFailed, WrongUsage
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from operations.maintenance import migrate
 from tests.lab.serve.year import YEAR
+from tests.playbooks.application_databases import build_topology
+from tests.stacks import small
 from tests.stacks.store.operators import CLOUD, Operator
 from topology.load import load_cloud
 
@@ -55,3 +57,16 @@ def test_failed_copy_gets_a_hint_that_fits_its_outcome(monkeypatch):
         hints.add(raised.value.fix.en)
 
     assert len(hints - {"--put-back"}) == 2
+
+
+def test_application_with_two_databases_must_name_one():
+    """An application with one database stands for it, and a database name always does."""
+    data = build_topology({"one": {}, "two": {}})
+    data["departments"]["roads"]["applications"]["two"]["needs"]["log"] = {"database": "citizen-db"}
+    cloud = small.cloud(data)
+
+    assert migrate.find_source_database(cloud, "roads-one")[:2] == ("citizen-db", "roads_one_db")
+    assert migrate.find_source_database(cloud, "roads_two_log")[2] == "departments.roads.applications.two.needs.log"
+    for name in ("roads-two", "unknown"):
+        with pytest.raises(WrongUsage, match="roads_two_log"):
+            migrate.find_source_database(cloud, name)

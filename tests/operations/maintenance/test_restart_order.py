@@ -11,11 +11,17 @@ import pytest
 
 from dr_drills.failover.observe.progress import ProgressWatch
 from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.text import Text
+from health.probes.application_agent import InstanceReading, InstanceState
 from health.probes.etcd import read_etcd
 from health.probes.patroni import read_patroni
 from health.probes.repository import read_repository
+from health.status.applications import ApplicationStatusView
 from health.status.readings import Readings
-from health.status.report import RULES, evaluate_health
+from health.status.report import RULES, EvaluatedApplication, HealthReport, evaluate_health
+from health.verdicts import CheckResult, Verdict
+from inventories.derive import derive_inventory
+from inventories.fleet import Fleet
 from operations.maintenance import restart_order
 from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.restart_order import (
@@ -28,7 +34,9 @@ from operations.maintenance.restart_order import (
 from tests.dr_drills import city
 from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY, patroni, swapped, well
 from tests.dr_drills.error_codes import raises_code
+from tests.inventories import clouds
 from topology.derived.links import link_names
+from topology.derived.protection import list_protection
 
 DATABASES = (PRIMARY, STANDBY, REMOTE)
 STOPPED = swapped(read_patroni, {STANDBY: patroni(STANDBY, state="stopped")})
@@ -155,3 +163,22 @@ def test_service_is_waited_for_after_its_last_server() -> None:
     stop = Event()
     stop.set()
     assert ScriptedCoordinator(build_restart_state(STOPPED))("citizen-db", DATABASES, stop) == ""
+
+
+@pytest.mark.parametrize(("rule", "blocks"), [("S32", True), ("S37", False), ("S38", False)])
+def test_running_single_instance_restarts_last(rule: str, *, blocks: bool) -> None:
+    """An instance that is not ready blocks the restart, but a failed job or a full database does not."""
+    data = clouds.topology()
+    keys = {"template": "office", "tier": "critical", "run": "one", "program": {"units": ["a.service"]}}
+    data["departments"]["roads"]["applications"] = {"cases": keys | {"needs": {"db": {"database": "citizen-db"}}}}
+    hosts = clouds.hosts(data)
+    holder, standby = (host.name for host in hosts.of_service("roads-cases"))
+    readings = {holder: InstanceReading(InstanceState.READY), standby: InstanceReading(InstanceState.STANDBY)}
+    view = ApplicationStatusView(list_protection(hosts.cloud)[-1], readings=readings)
+    finding = CheckResult(rule, Verdict.FAIL, view.name, "", Text("failed", "失败"))
+    report = HealthReport((), (EvaluatedApplication(view, (finding,)),))
+
+    state = extract_restart_state(report, Fleet.from_variables(derive_inventory(hosts).variables), view.name)
+
+    assert choose_next_server([holder, standby], state) == standby
+    assert (state.primary, bool(state.problems)) == ("", blocks)

@@ -16,6 +16,7 @@ from inventories.ansible import SshTarget
 from inventories.runtime import file_system_type
 from playbooks.controller import configure as configure_module
 from playbooks.controller import login
+from playbooks.controller.application_data import DataPlan, StoredData, read_data_record
 from playbooks.controller.configure import ConfigureBackends, configure
 from playbooks.controller.configured import ConfiguredHosts, HostConfigStatus
 from playbooks.controller.events import AnsibleEvent, PlayStarted, RunFinished, TaskOutcome, TaskResult
@@ -326,3 +327,19 @@ def test_secret_in_a_failure_reason_is_redacted(home: StateDirectory) -> None:
 
     assert told[0] not in repr(report.document())
     assert "password [secret] is too long" in report.messages[0].what.en
+
+
+def test_dropped_data_stops_configuration_until_named(home: StateDirectory) -> None:
+    """No host is touched, and the data counts as retired only after a confirmed run."""
+    dropped = StoredData("database", "citizen-db", "gone_db", "petitions-gone", "db")
+    DataPlan(record=(dropped,)).save(home)
+    ansible, named = FakeAnsible(), frozenset({dropped.name})
+    for options in (ConfigureOptions(yes=True), ConfigureOptions(retire_data=named)):
+        with pytest.raises(GateRefused):
+            run_configure(ansible, options, FakeConsole(answer=False))
+    assert (ansible.runs, read_data_record(home)) == ([], (dropped,))
+
+    run_configure(ansible, ConfigureOptions(yes=True, retire_data=named))
+
+    assert [data.name for data in read_data_record(home) if data.is_retired] == [dropped.name]
+    assert run_configure(ansible).exit_code == 0

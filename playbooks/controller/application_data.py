@@ -1,0 +1,182 @@
+"""Records which databases and S3 accounts were deployed, and refuses a topology that drops one unnoticed.
+
+A renamed application derives new storage names and would start with no data, so the operator must say what is meant.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterator
+from dataclasses import asdict, dataclass, replace
+from typing import Any
+
+from govcloud.errors import GateRefused, InputInvalid, WrongUsage
+from govcloud.files import write_atomically
+from govcloud.home import StateDirectory
+from govcloud.text import Text
+from stacks.rollout.stack_index import known_stacks
+from topology.derived.applications import list_applications
+from topology.model import Cloud
+
+APPLICATION_DATA_FILE = "application-data.json"
+"""The name of the record in the cloud's state directory."""
+KIND_NAMES = {"database": Text("database", "数据库"), "account": Text("S3 account", "S3 账户")}
+OUTCOME_DESCRIPTIONS = {
+    "refused": Text("no longer declared: needs --retire-data", "不再声明：需要 --retire-data"),
+    "retired": Text("retired: the data is kept, but nobody can log in", "停用：数据保留，但无法再登录"),
+    "adopted": Text("used with the data that it already holds", "连同其已有数据继续使用"),
+}
+
+
+@dataclass(frozen=True)
+class StoredData:
+    """A database, or the S3 account of a bucket or folder, and the need that uses it or last used it."""
+
+    kind: str
+    service: str
+    name: str
+    application: str
+    need: str
+    is_retired: bool = False
+
+    @property
+    def location(self) -> tuple[str, str]:
+        return self.service, self.name
+
+
+@dataclass(frozen=True)
+class DataChange:
+    """What a deployment does with existing data. `outcome` is a key of OUTCOME_DESCRIPTIONS."""
+
+    data: StoredData
+    outcome: str
+
+    def document(self) -> dict[str, Any]:
+        facts = {key: value for key, value in asdict(self.data).items() if key != "is_retired"}
+        return {**facts, "outcome": self.outcome}
+
+
+@dataclass(frozen=True)
+class DataPlan:
+    """The changes to existing data, and the record as it will be after the deployment."""
+
+    changes: tuple[DataChange, ...] = ()
+    record: tuple[StoredData, ...] = ()
+
+    @property
+    def refusal(self) -> GateRefused | None:
+        """The error for the data that the topology drops and the operator has not named, if there is any."""
+        dropped = [change.data for change in self.changes if change.outcome == "refused"]
+        declared = {data.name: data.service for data in self.record if not data.is_retired}
+        return _build_refusal(dropped, declared) if dropped else None
+
+    def require_allowed(self) -> None:
+        if refusal := self.refusal:
+            raise refusal
+
+    def save(self, home: StateDirectory) -> None:
+        """Write the record. The caller must hold the cloud's lock."""
+        path = home.folder / APPLICATION_DATA_FILE
+        if self.record != read_data_record(home):
+            write_atomically(path, json.dumps([asdict(data) for data in self.record], indent=1))
+
+
+def list_declared_data(cloud: Cloud) -> Iterator[StoredData]:
+    for application in list_applications(cloud):
+        for need in application.list_needs("database", "bucket", "folder"):
+            kind = "database" if need.kind == "database" else "account"
+            yield StoredData(kind, need.service or "", need.storage_name, application.name, need.key)
+
+
+def read_data_record(home: StateDirectory) -> tuple[StoredData, ...]:
+    """Return the data that earlier deployments created. Raises InputInvalid if the record is damaged."""
+    path = home.folder / APPLICATION_DATA_FILE
+    try:
+        return tuple(StoredData(**row) for row in json.loads(path.read_text(encoding="utf-8")))
+    except FileNotFoundError:
+        return ()
+    except (ValueError, TypeError) as error:
+        raise InputInvalid(
+            Text("the record of the applications' data is damaged", "应用数据的记录已损坏"),
+            code="application-data-record-corrupt",
+            where=str(path),
+            fix=Text(
+                "restore the file from a backup; or make sure that no application was renamed or removed since the last"
+                " deployment, and delete the file",
+                "请从备份恢复该文件；或确认上次部署后没有应用被改名或移除，再删除该文件",
+            ),
+        ) from error
+
+
+def forget_destroyed_data(home: StateDirectory) -> None:
+    """Delete the record of a cloud that has no stacks any more. The caller must hold the cloud's lock."""
+    path = home.folder / APPLICATION_DATA_FILE
+    if path.exists() and not known_stacks(home):
+        path.unlink()
+
+
+def plan_data_changes(cloud: Cloud, home: StateDirectory, retire: Collection[str] = ()) -> DataPlan:
+    """Compare the declared data with the record. `retire` has the names that the operator allows to be dropped.
+
+    Data of a service that is no longer declared is left out: deleting that service's servers needs its own consent.
+    Raises WrongUsage if a name in `retire` is not that of dropped data.
+    """
+    declared = {data.location: data for data in list_declared_data(cloud)}
+    stored = read_data_record(home)
+    recorded = [data for data in stored if data.service in cloud.services] if stored and known_stacks(home) else []
+    changes, kept = [], []
+    for data in recorded:
+        if (user := declared.get(data.location)) is None:
+            kept.append(replace(data, is_retired=True))
+            if not data.is_retired:
+                changes.append(DataChange(data, "retired" if data.name in retire else "refused"))
+        elif user != data:
+            changes.append(DataChange(user, "adopted"))
+    undeclared = {data.name for data in stored if data.location not in declared}
+    if unknown := sorted(set(retire) - undeclared):
+        raise _build_unknown_name_error(unknown[0], sorted(undeclared))
+    return DataPlan(tuple(changes), (*declared.values(), *kept))
+
+
+def _build_unknown_name_error(name: str, undeclared: list[str]) -> WrongUsage:
+    listed = ", ".join(undeclared) or "-"
+    return WrongUsage(
+        Text(
+            f"{name} is not a deployed database or S3 account that the topology no longer declares",
+            f"{name} 不是已部署且拓扑中不再声明的数据库或 S3 账户",
+        ),
+        code="retire-data-unknown",
+        where="--retire-data",
+        fix=Text(
+            f"remove the need from the topology first; the names that can be retired are: {listed}",
+            f"请先从拓扑中移除该需求；可停用的名称：{listed}",
+        ),
+    )
+
+
+def _build_refusal(dropped: list[StoredData], declared: dict[str, str]) -> GateRefused:
+    first, options = dropped[0], " ".join(dict.fromkeys(f"--retire-data {data.name}" for data in dropped))
+    listed = [(KIND_NAMES[data.kind], f"{data.name} ({data.application}, {data.service})") for data in dropped]
+    keep = Text(
+        f"if the application or need was renamed, write `name: {first.name}` in the need to keep using its data",
+        f"若只是应用或需求改名，请在该需求中写 `name: {first.name}` 以继续使用其数据",
+    )
+    if target := declared.get(first.name):
+        how = "`govcloud migrate`" if first.kind == "database" else "an S3 client"
+        keep = Text(
+            f"{first.name} would start empty in {target}: declare {first.service} again and copy the data with {how}",
+            f"{first.name} 在 {target} 中将是空的：请改回 {first.service}，并先复制其数据",
+        )
+    return GateRefused(
+        Text(
+            f"the topology no longer declares {', '.join(f'the {kind.en} {name}' for kind, name in listed)}; nothing"
+            " was changed",
+            f"拓扑中不再声明{'、'.join(f'{kind.zh} {name}' for kind, name in listed)}；未做任何修改",
+        ),
+        code="application-data-undeclared",
+        where=first.application,
+        fix=Text(
+            f"{keep.en}. To stop using the data, which is kept, deploy with {options}",
+            f"{keep.zh}。如需停用（数据仍保留），请在部署时加上 {options}",
+        ),
+    )
