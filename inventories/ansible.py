@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from inventories.applications import APPLICATIONS_VARIABLE
 from inventories.connections import HostRoute
 from inventories.derive import Inventory
 
@@ -53,9 +54,9 @@ def render_static_inventory(inventory: Inventory, targets: Mapping[str, SshTarge
 
 def render_host_variables(inventory: Inventory, targets: Mapping[str, SshTarget], host: str) -> dict[str, Any]:
     """Return the output of an inventory script's `--host`: the variables of one host."""
-    marked: dict[str, Any] = mark_unsafe(
-        {**connection_variables(inventory, targets[host], host), **inventory.variables[host]}
-    )
+    # No role reads the applications' probes, and Ansible would interpret a key such as `__ansible_vault` in one.
+    variables = {name: value for name, value in inventory.variables[host].items() if name != APPLICATIONS_VARIABLE}
+    marked: dict[str, Any] = mark_unsafe({**connection_variables(inventory, targets[host], host), **variables})
     return marked
 
 

@@ -21,6 +21,7 @@ RENEW_DAYS = 60
 NO_ETCD = "no-etcd.invalid"
 """A dummy DNS name added to the certificates of hosts that must not access etcd; etcd's CA rejects this name."""
 _BACKDATE = timedelta(days=1)
+_CLIENT_AUTH = ExtendedKeyUsageOID.CLIENT_AUTH
 
 
 @dataclass(frozen=True)
@@ -54,12 +55,18 @@ def create_ca(cloud: str, now: datetime) -> CertificatePair:
 
 
 def issue_certificate(
-    ca: CertificatePair, common_name: str, names: Iterable[str], now: datetime, days: int = HOST_DAYS
+    ca: CertificatePair,
+    common_name: str,
+    names: Iterable[str],
+    now: datetime,
+    days: int = HOST_DAYS,
+    *,
+    server_only: bool = False,
 ) -> CertificatePair:
-    """Issue a certificate for client and server authentication; `names` are its host names and IP addresses."""
+    """Issue a certificate for server and, by default, client authentication; `names` are host names and addresses."""
     signer, issuer = _load_signing_key(ca), x509.load_pem_x509_certificate(ca.certificate.encode())
     key = ec.generate_private_key(ec.SECP256R1())
-    uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
+    uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, *([] if server_only else [_CLIENT_AUTH])])
     certificate_draft = (
         _certificate_builder(_common_name(common_name), issuer.subject, key.public_key(), now, days)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
@@ -87,6 +94,53 @@ def derive_etcd_ca(ca: CertificatePair) -> str:
         x509.NameConstraints(None, [x509.DNSName(NO_ETCD)]), critical=True
     )
     return _to_pem_pair(certificate_draft.sign(signer, hashes.SHA256(), ecdsa_deterministic=True), signer).certificate
+
+
+def derive_log_ca(ca: CertificatePair) -> str:
+    """Return the certificate of the log CA: the CA's key under another name, which only the log receivers trust.
+
+    The result is deterministic, because the receivers are restarted whenever it changes.
+    """
+    original, signer = x509.load_pem_x509_certificate(ca.certificate.encode()), _load_signing_key(ca)
+    name = _name_log_ca(original)
+    certificate_draft = _certificate_builder(
+        name, name, signer.public_key(), original.not_valid_before_utc + _BACKDATE, CA_DAYS, 1
+    )
+    for extension in original.extensions:
+        certificate_draft = certificate_draft.add_extension(extension.value, extension.critical)
+    return _to_pem_pair(certificate_draft.sign(signer, hashes.SHA256(), ecdsa_deterministic=True), signer).certificate
+
+
+def derive_log_certificate(ca: CertificatePair, host_certificate: str) -> str:
+    """Return the client certificate with which a host ships its logs if its own certificate is for servers only.
+
+    It has the key, name and lifetime of the host's certificate, and is issued by the log CA.
+    """
+    host, signer = x509.load_pem_x509_certificate(host_certificate.encode()), _load_signing_key(ca)
+    issuer = _name_log_ca(x509.load_pem_x509_certificate(ca.certificate.encode()))
+    certificate = (
+        x509.CertificateBuilder()
+        .subject_name(host.subject)
+        .issuer_name(issuer)
+        .public_key(host.public_key())
+        .serial_number(host.serial_number)
+        .not_valid_before(host.not_valid_before_utc)
+        .not_valid_after(host.not_valid_after_utc)
+        .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
+        .add_extension(x509.ExtendedKeyUsage([_CLIENT_AUTH]), critical=False)
+        .sign(signer, hashes.SHA256(), ecdsa_deterministic=True)
+    )
+    return certificate.public_bytes(serialization.Encoding.PEM).decode()
+
+
+def _name_log_ca(ca: x509.Certificate) -> x509.Name:
+    return _common_name(f"log CA {ca.fingerprint(hashes.SHA256()).hex()[:16]}")
+
+
+def is_server_only(certificate: str) -> bool:
+    """Return whether a PEM certificate cannot be used for client authentication."""
+    parsed = x509.load_pem_x509_certificate(certificate.encode())
+    return _CLIENT_AUTH not in parsed.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
 
 
 def days_left(certificate: str, now: datetime) -> float:

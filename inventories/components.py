@@ -50,10 +50,14 @@ class PeerHost:
 
 @dataclass(frozen=True)
 class AppDatabase:
-    """An application's database in a PostgreSQL cluster, and the account that owns it."""
+    """An application's database in a PostgreSQL cluster, and the account that owns it.
+
+    `secret_name` is the name of the account's password among the cloud's passwords; empty if it is the account's name.
+    """
 
     name: str
     owner: str
+    secret_name: str = ""
 
 
 @dataclass(frozen=True)
@@ -147,7 +151,10 @@ class PatroniView(ComponentView):
 
     @property
     def databases(self) -> tuple[AppDatabase, ...]:
-        return tuple(AppDatabase(entry["name"], entry["owner"]) for entry in self._variables["patroni_databases"])
+        return tuple(
+            AppDatabase(entry["name"], entry["owner"], entry.get("secret_name", ""))
+            for entry in self._variables["patroni_databases"]
+        )
 
 
 class EtcdMemberView(ComponentView):

@@ -9,6 +9,7 @@ from enum import StrEnum
 from typing import Any
 from zlib import crc32
 
+from inventories import application_secrets
 from inventories.ansible import mark_unsafe
 from inventories.certificates import (
     HOST_DAYS,
@@ -18,6 +19,9 @@ from inventories.certificates import (
     create_ca,
     days_left,
     derive_etcd_ca,
+    derive_log_ca,
+    derive_log_certificate,
+    is_server_only,
     is_signed_by,
     issue_certificate,
     read_alt_names,
@@ -26,8 +30,11 @@ from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.dns import service_domain
-from inventories.settings.object_store import app_account_name, buckets_by_account, secret_name
+from inventories.settings.object_store import app_account_name, secret_name, secret_names_by_account
 from stacks.passwords import generate_password
+from topology.derived.application_traffic import list_naming_services
+from topology.derived.applications import PROBE_DATABASE, find_application, list_needs_of_service
+from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.object_store import find_app_store
 
 DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")
@@ -106,11 +113,12 @@ def refresh_secrets(registry: HostRegistry, before: CloudSecrets | None, now: da
     """
     old = before or CloudSecrets(create_ca(registry.cloud.name, now), {}, {})
     hosts = {
-        host.name: _keep_if_valid(old.hosts.get(host.name), old.authority, certificate_names(registry, host), now)
+        host.name: _keep_if_valid(registry, old, host, now)
         or issue_host_certificate(registry, old.authority, host, now)
         for host in registry.hosts
     }
-    return replace(old, hosts=hosts, passwords=_fill_passwords(_list_accounts(registry, before), old.passwords))
+    known = {**old.passwords, **application_secrets.generate_missing_secrets(registry.cloud, old.passwords)}
+    return replace(old, hosts=hosts, passwords=_fill_passwords(_list_accounts(registry, before), known))
 
 
 def issue_host_certificate(
@@ -119,16 +127,28 @@ def issue_host_certificate(
     """Issue a host certificate. Expiry is staggered by site, so that a missed renewal affects one site first."""
     earlier = list(registry.cloud.sites).index(host.site) * SITE_SPREAD_DAYS
     earlier += crc32(host.name.encode()) % HOST_SPREAD_DAYS
-    return issue_certificate(authority, host.name, certificate_names(registry, host), now, HOST_DAYS - earlier)
+    names, server_only = certificate_names(registry, host), _is_department_host(registry, host)
+    return issue_certificate(authority, host.name, names, now, HOST_DAYS - earlier, server_only=server_only)
+
+
+def _is_department_host(registry: HostRegistry, host: PlannedHost) -> bool:
+    """Return whether a department's code runs on a host as root, so that the platform must not trust it as a client."""
+    return registry.service(host).kind == MANAGED_APPLICATION
 
 
 def certificate_names(registry: HostRegistry, host: PlannedHost) -> tuple[str, ...]:
-    """Return the names in a host's certificate: its own and, for an application, the service's DNS name."""
-    service_names = (
-        (f"{host.service}.{service_domain(registry.cloud)}",) if registry.service(host).kind == "app" else ()
-    )
+    """Return the names in a host's certificate: its own, and its service's DNS name if that has one."""
     etcd_marker = () if is_etcd_client(registry, host) else (NO_ETCD,)
-    return (host.name, "localhost", host.address, "127.0.0.1", *service_names, *etcd_marker)
+    return (host.name, "localhost", host.address, "127.0.0.1", *_list_service_names(registry, host), *etcd_marker)
+
+
+def _list_service_names(registry: HostRegistry, host: PlannedHost) -> tuple[str, ...]:
+    cloud = registry.cloud
+    if _is_department_host(registry, host):
+        application = find_application(cloud, host.service)
+        return (application.build_dns_name(cloud),) if application and application.is_routed else ()
+    has_name = registry.service(host).kind == "app" or list_naming_services(cloud, host.service)
+    return (f"{host.service}.{service_domain(cloud)}",) if has_name else ()
 
 
 def _list_accounts(registry: HostRegistry, before: CloudSecrets | None) -> Iterator[str]:
@@ -136,8 +156,10 @@ def _list_accounts(registry: HostRegistry, before: CloudSecrets | None) -> Itera
     yield from (*DATABASE_ACCOUNTS, PATRONI_API_ACCOUNT, BACKUP_PASSPHRASE_NAME)
     yield from (sql_identifier(app) for app in registry.cloud.of_kind("app"))
     for store in registry.cloud.of_kind("object-store"):
-        yield from (secret_name(store, account) for account in buckets_by_account(registry.cloud, store))
+        yield from secret_names_by_account(registry.cloud, store).values()
     databases = tuple(registry.cloud.of_kind("postgresql"))
+    if not all(list_dependents(registry.cloud, database, "app") for database in databases):
+        yield application_secrets.PROBE_SECRET_NAME
     for database in databases[1:] if before is None else databases:
         # An existing cluster keeps its original passwords; a cluster exists if its hosts already have certificates.
         if before is None or not any(host.name in before.hosts for host in registry.of_service(database)):
@@ -148,8 +170,11 @@ def _database_passwords(registry: HostRegistry, credentials: CloudSecrets, datab
     """Return the passwords that the servers of a database service receive."""
     known = credentials.passwords
     account_passwords = {account: known.get(f"{database}.{account}") or known[account] for account in DATABASE_ACCOUNTS}
-    owners = map(sql_identifier, list_dependents(registry.cloud, database, "app"))
+    owners = [sql_identifier(app) for app in list_dependents(registry.cloud, database, "app")]
     return {
+        # The platform's accounts follow, so that an application can never choose one of their passwords.
+        **{need.storage_name: known[need.secret_name] for need in list_needs_of_service(registry.cloud, database)},
+        **({} if owners else {PROBE_DATABASE: known[application_secrets.PROBE_SECRET_NAME]}),
         **account_passwords,
         PATRONI_API_ACCOUNT: known[PATRONI_API_ACCOUNT],
         **{name: known[name] for name in owners},
@@ -179,29 +204,41 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
             "base_tls": {
                 name: {"certificate": pair.certificate, "key": pair.key} for name, pair in credentials.hosts.items()
             },
+            "base_log_ca": "".join(map(derive_log_ca, credentials.authorities)),
+            "base_log_certificates": {
+                name: derive_log_certificate(credentials.authority, pair.certificate)
+                for name, pair in credentials.hosts.items()
+                if is_server_only(pair.certificate)
+            },
             "database_passwords": {
                 name: _database_passwords(registry, credentials, name) for name in cloud.of_kind("postgresql")
             },
             "app_passwords": {name: credentials.passwords[sql_identifier(name)] for name in cloud.of_kind("app")},
             "object_store_passwords": {
                 name: {
-                    account: credentials.passwords[secret_name(name, account)]
-                    for account in buckets_by_account(cloud, name)
+                    account: credentials.passwords[secret]
+                    for account, secret in secret_names_by_account(cloud, name).items()
                 }
                 for name in cloud.of_kind("object-store")
             },
             "backup_passphrase": credentials.passwords[BACKUP_PASSPHRASE_NAME],
+            **application_secrets.build_secret_variables(cloud, credentials.passwords),
         }
     )
     return variables
 
 
 def list_secret_strings(credentials: CloudSecrets) -> tuple[str, ...]:
-    """Return the strings that must never appear in output: all passwords, and the secret lines of each private key."""
+    """Return the strings that must never appear in output: all passwords, and the secret lines of each private key.
+
+    The longest come first: replacing a short secret inside a longer one would leave the rest of that one readable.
+    """
     keys = (
         line for pair in (*credentials.authorities, *credentials.hosts.values()) for line in private_key_lines(pair.key)
     )
-    return (*credentials.passwords.values(), *credentials.other_passwords.values(), *keys)
+    forms = (form for entry in credentials.passwords.items() for form in application_secrets.list_secret_forms(*entry))
+    found = (*credentials.passwords.values(), *credentials.other_passwords.values(), *keys, *forms)
+    return tuple(sorted(found, key=len, reverse=True))
 
 
 def private_key_lines(key: str) -> Iterable[str]:
@@ -210,13 +247,16 @@ def private_key_lines(key: str) -> Iterable[str]:
 
 
 def _keep_if_valid(
-    pair: CertificatePair | None, authority: CertificatePair, names: tuple[str, ...], now: datetime
+    registry: HostRegistry, old: CloudSecrets, host: PlannedHost, now: datetime
 ) -> CertificatePair | None:
-    """Return the certificate if it is still valid for these names and CA and not due for renewal, otherwise None."""
-    if pair is None or set(read_alt_names(pair.certificate)) != set(names):
+    """Return a host's certificate if it still has the right names, uses and CA and is not due for renewal."""
+    pair = old.hosts.get(host.name)
+    if pair is None or set(read_alt_names(pair.certificate)) != set(certificate_names(registry, host)):
+        return None
+    if is_server_only(pair.certificate) != _is_department_host(registry, host):
         return None
     is_current = RENEW_DAYS <= days_left(pair.certificate, now) <= HOST_DAYS + 1
-    return pair if is_current and is_signed_by(pair.certificate, authority.certificate) else None
+    return pair if is_current and is_signed_by(pair.certificate, old.authority.certificate) else None
 
 
 def _fill_passwords(accounts: Iterable[str], known: Mapping[str, str]) -> dict[str, str]:

@@ -6,6 +6,7 @@ from typing import Any
 
 from inventories.hosts import HostRegistry
 from stacks.fixed_ips import fixed_addresses
+from topology.addressing.server_slots import name_address_owner
 from topology.derived.applications import DeclaredApplication
 from topology.derived.hostnames import server_name
 from topology.kinds.dns import get_write_port, list_proxied_databases
@@ -58,9 +59,9 @@ def list_instances(registry: HostRegistry, application: DeclaredApplication) -> 
 def _list_self_managed_servers(registry: HostRegistry, application: DeclaredApplication) -> list[tuple[str, str, str]]:
     cloud = registry.cloud
     zone = cloud.templates[application.spec.template].zone
-    servers = []
+    owner, servers = name_address_owner(application.key), []
     for site in cloud.sites_of(application.department):
         planned = fixed_addresses(cloud, registry.addresses, application.department, zone, site)
-        for number in range(1, cloud.count_instances(application.spec, site) + 1):
-            servers.append((f"{server_name(application.name, number)}.{site}", site, planned[application.name, number]))
+        numbers = range(1, cloud.count_instances(application.spec, site) + 1)
+        servers += [(f"{server_name(application.name, n)}.{site}", site, planned[owner, n]) for n in numbers]
     return servers

@@ -12,6 +12,7 @@ from datetime import datetime
 
 from govcloud.errors import GateRefused
 from govcloud.text import Text
+from inventories.application_secrets import is_application_secret
 from inventories.certificates import create_ca, days_left
 from inventories.credentials import (
     BACKUP_PASSPHRASE_NAME,
@@ -71,7 +72,7 @@ def begin_renewal(registry: HostRegistry, old: CloudSecrets, secrets: Collection
         {
             name: generate_password()
             for name in old.passwords
-            if name != BACKUP_PASSPHRASE_NAME and "passwords" in secrets
+            if "passwords" in secrets and name != BACKUP_PASSPHRASE_NAME and not is_application_secret(name)
         },
         generate_ssh_key() if "ssh-key" in secrets else None,
     )

@@ -1,4 +1,4 @@
-"""Assigns fixed IP addresses to the servers of services such as PostgreSQL."""
+"""Assigns fixed IP addresses to the servers of services such as PostgreSQL, and of routed applications."""
 
 from __future__ import annotations
 
@@ -14,24 +14,27 @@ from topology.model import Cloud
 def fixed_addresses(
     cloud: Cloud, addresses: AddressPlan, department: str, zone: str, site: str
 ) -> Mapping[tuple[str, int], str]:
-    """Return the fixed IP of each server that runs one of a department's services in one network zone at a site.
+    """Return the fixed IP of each server of a department that has one, in one network zone at a site.
 
-    The keys are (service name, server number).
+    The keys are (service name, server number). A self-managed application is named by `name_address_owner`.
 
     Raises InputInvalid if the subnet reserves fewer addresses than there are servers.
     """
     subnet = addresses.subnet(zone, site, department)
     reserved = fixed_range(subnet)
-    wanted = servers_by_subnet(cloud).get((department, zone, site), [])
+    wanted = servers_by_subnet(cloud, addresses.ledger.servers, department).get((department, zone, site), [])
     if len(wanted) > len(reserved):
         raise InputInvalid(
             Text(
-                f"{len(wanted)} service servers need a fixed IP, but {subnet} reserves only {len(reserved)} addresses",
-                f"服务需要 {len(wanted)} 台服务器，但子网 {subnet} 只保留 {len(reserved)} 个地址",
+                f"{len(wanted)} servers need a fixed IP, but {subnet} reserves only {len(reserved)} addresses",
+                f"{len(wanted)} 台服务器需要固定地址，但子网 {subnet} 只保留 {len(reserved)} 个地址",
             ),
             code="fixed-addresses-exhausted",
             where=f"{site}.{department}",
-            fix=Text("place fewer servers, or move a service to another department", "请减少服务器或改属其他部门"),
+            fix=Text(
+                "place fewer servers, or move a service or application to another zone or department",
+                "请减少服务器，或把某个服务或应用改到其他网络区或部门",
+            ),
         )
     offsets = assign_slots(wanted, len(reserved), addresses.ledger.servers)
     return {(server.service, server.number): str(reserved.first + offsets[server.key]) for server in wanted}

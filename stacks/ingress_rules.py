@@ -7,7 +7,8 @@ from dataclasses import dataclass
 
 from stacks.inputs import IngressRuleInput
 from topology.addressing.addresses import AddressPlan
-from topology.addressing.server_slots import servers_by_subnet
+from topology.derived.application_traffic import NAMED_ZONE, get_service_zone, list_self_managed_ingress
+from topology.derived.applications import DeclaredApplication
 from topology.derived.service_kind import (
     ANY,
     DEPARTMENT,
@@ -36,6 +37,12 @@ def declared_ingress(openings: Iterable[Opening]) -> tuple[KindIngressRule, ...]
 def service_ingress(cloud: Cloud, name: str) -> tuple[KindIngressRule, ...]:
     """Return the ingress rules of a service: those its kind (such as PostgreSQL) needs, plus its `openings`."""
     return (*list_ingress_rules(cloud, name), *declared_ingress(cloud.services[name].openings))
+
+
+def application_ingress(cloud: Cloud, application: DeclaredApplication) -> tuple[KindIngressRule, ...]:
+    """Return the ingress rules of a self-managed application: its template's `openings`, plus those for its `port`."""
+    openings = cloud.templates[application.spec.template].openings
+    return (*list_self_managed_ingress(cloud, application), *declared_ingress(openings))
 
 
 def shared_ingress_rules(cloud: Cloud, site: str) -> tuple[IngressRuleInput, ...]:
@@ -78,11 +85,11 @@ def _source_prefixes(
         return (None,)
     if source.startswith(SERVICE):
         name = source.removeprefix(SERVICE)
-        return tuple(
-            str(addresses.subnet(zone, site, department))
-            for (department, zone, site), servers in servers_by_subnet(cloud).items()
-            if any(server.service == name for server in servers)
-        )
+        service, zone = cloud.services[name], get_service_zone(cloud, name)
+        sites = tuple(site for site, count in service.placement.items() if count)
+        return tuple(str(addresses.subnet(zone, site, service.department)) for site in sites)
+    if source.startswith(NAMED_ZONE):
+        return tuple(map(str, cloud.ranges_of(source.removeprefix(NAMED_ZONE))))
     if source == DEPARTMENT:
         sites = cloud.sites_of(location.department)
         return tuple(str(addresses.subnet(location.zone, site, location.department)) for site in sites)

@@ -94,7 +94,7 @@ class SecurityGroup:
 
 @dataclass(frozen=True)
 class ServerInput:
-    """One server. `address` is fixed for a service server, and None if OpenStack allocates it."""
+    """One server. `address` is fixed for a service or routed application, and None if OpenStack allocates it."""
 
     name: str
     address: str | None

@@ -26,8 +26,11 @@ from stacks.inputs import (
     ServerSet,
 )
 from topology.addressing.addresses import AddressPlan, allocation_pool, gateway_address
+from topology.addressing.server_slots import name_address_owner
+from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.hostnames import server_name
-from topology.model import Application, Cloud, Department, DutyName, FlavorSize, Service, Site
+from topology.kinds import MANAGED_APPLICATION
+from topology.model import Cloud, Department, DutyName, FlavorSize, Service, Site
 
 PORTS_PER_SERVER = 2
 SPARE_PORTS = 50
@@ -65,7 +68,9 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
 
 
 def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> DepartmentInputs:
-    """Return the inputs of one department's stack at one site. They do not depend on other departments.
+    """Return the inputs of one department's stack at one site.
+
+    They depend on other departments only through ingress rules, which admit the users of this department's servers.
 
     Raises InputInvalid if two servers would have the same name, a service has no free address, or a server needs a
     floating IP and there is no edge zone.
@@ -74,7 +79,7 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
     edge = next((name for name, zone in cloud.zones.items() if zone.kind == "edge"), None)
     zones = department_zones(cloud, department)
     services = _services(cloud, department)
-    sets = (*_application_sets(cloud, owner, department, site), *_service_sets(cloud, addresses, services, site))
+    sets = (*_application_sets(cloud, addresses, department, site), *_service_sets(cloud, addresses, services, site))
     _require_unique_names(sets, f"{site}.{department}")
     _require_edge_zone(sets, edge, f"{site}.{department}")
     return DepartmentInputs(
@@ -151,14 +156,11 @@ def _access(cloud: Cloud, site: Site) -> tuple[RoleAssignmentInput, ...]:
 
 
 def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> Iterator[SecurityGroup]:
-    for name, application in sorted(cloud.departments[department].applications.items()):
-        template = cloud.templates[application.template]
-        needs = ingress_rules.declared_ingress(template.openings)
-        rules = ingress_rules.resolve_ingress_rules(
-            needs, cloud, addresses, ServerLocation(site, department, template.zone)
-        )
-        if rules:
-            yield SecurityGroup(_application_group(department, name), rules)
+    for application in _list_self_managed(cloud, department):
+        location = ServerLocation(site, department, cloud.templates[application.spec.template].zone)
+        needs = ingress_rules.application_ingress(cloud, application)
+        if rules := ingress_rules.resolve_ingress_rules(needs, cloud, addresses, location):
+            yield SecurityGroup(application.name, rules)
     for name, service in sorted(_services(cloud, department).items()):
         rules = ingress_rules.resolve_ingress_rules(
             ingress_rules.service_ingress(cloud, name),
@@ -175,38 +177,40 @@ def base_group_name(cloud: str) -> str:
     return f"{cloud}.base"
 
 
-def _application_group(department: str, application: str) -> str:
-    return f"{department}-{application}"
-
-
 def _service_group(service: str) -> str:
     return f"service.{service}"
 
 
-def _application_sets(cloud: Cloud, owner: Department, department: str, site: str) -> Iterator[ServerSet]:
-    for name, application in sorted(owner.applications.items()):
-        yield _application_set(cloud, department, name, application, site)
+def _list_self_managed(cloud: Cloud, department: str) -> list[DeclaredApplication]:
+    """Return a department's self-managed applications by name. A managed application is built as a service."""
+    applications = sorted(cloud.departments[department].applications.items())
+    return [DeclaredApplication(department, key, spec) for key, spec in applications if spec.program is None]
 
 
-def _application_set(cloud: Cloud, department: str, name: str, application: Application, site: str) -> ServerSet:
-    template = cloud.templates[application.template]
-    base = f"{department}-{name}"
-    count = cloud.servers_of(application, site)
-    opened = (_application_group(department, name),) if template.openings else ()
-    return ServerSet(
-        name=base,
-        application=name,
-        service=None,
-        service_kind=None,
-        tier=application.tier,
-        zone=template.zone,
-        flavor=names.flavor_name(cloud.name, template.flavor),
-        image=template.image,
-        groups=(base_group_name(cloud.name), *opened),
-        volume_gb=template.volume_gb,
-        floating=template.floating,
-        servers=tuple(ServerInput(server_name(base, n), None) for n in range(1, count + 1)),
-    )
+def _application_sets(cloud: Cloud, addresses: AddressPlan, department: str, site: str) -> Iterator[ServerSet]:
+    applications = _list_self_managed(cloud, department)
+    zones = dict.fromkeys(cloud.templates[application.spec.template].zone for application in applications)
+    planned = {zone: fixed_addresses(cloud, addresses, department, zone, site) for zone in zones}
+    for application in applications:
+        template, owner = cloud.templates[application.spec.template], name_address_owner(application.key)
+        opened = (application.name,) if template.openings or application.is_routed else ()
+        yield ServerSet(
+            name=application.name,
+            application=application.key,
+            service=None,
+            service_kind=None,
+            tier=application.spec.tier,
+            zone=template.zone,
+            flavor=names.flavor_name(cloud.name, template.flavor),
+            image=template.image,
+            groups=(base_group_name(cloud.name), *opened),
+            volume_gb=template.volume_gb,
+            floating=template.floating,
+            servers=tuple(
+                ServerInput(server_name(application.name, number), planned[template.zone].get((owner, number)))
+                for number in range(1, cloud.servers_of(application.spec, site) + 1)
+            ),
+        )
 
 
 def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Service], site: str) -> Iterator[ServerSet]:
@@ -216,9 +220,10 @@ def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Serv
         opened = (_service_group(name),) if ingress_rules.service_ingress(cloud, name) else ()
         planned = fixed_addresses(cloud, addresses, service.department, zone, site)
         hosts = [server_name(f"{name}-{site}", n) for n in range(1, count + 1)]
+        application = find_application(cloud, name) if service.kind == MANAGED_APPLICATION else None
         yield ServerSet(
             name=name,
-            application=None,
+            application=application.key if application else None,
             service=name,
             service_kind=service.kind,
             tier=service.tier,
@@ -227,7 +232,7 @@ def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Serv
             image=service.image,
             groups=(base_group_name(cloud.name), *opened),
             volume_gb=service.volume_gb,
-            floating=False,
+            floating=application is not None and cloud.templates[application.spec.template].floating,
             servers=tuple(ServerInput(host, planned[name, n]) for n, host in enumerate(hosts, 1)),
             entered=cloud.sites[site].access.floating,
         )

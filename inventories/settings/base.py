@@ -6,9 +6,18 @@ from typing import Any
 
 from inventories.fences import fence_table_name, render_fence_rules, site_networks
 from inventories.hosts import HostRegistry, PlannedHost
+from topology.kinds import MANAGED_APPLICATION
+from topology.kinds.object_store import PEER_PORTS
 from topology.language.releases import RELEASES
 from topology.model import SiteRole
 from topology.review.parties import is_reserved_account
+
+PATRONI_PORT, PGBACKREST_PORT = 8008, 8432
+PLATFORM_PORTS = {
+    "postgresql": (PATRONI_PORT, PGBACKREST_PORT),
+    "object-store": (*PEER_PORTS.values(), PGBACKREST_PORT),
+}
+"""The ports, by service kind, that no application's server may reach. etcd's ports have a list of their own."""
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -53,7 +62,20 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
         **({"base_management_here": [str(site.access.management)]} if site.access.management else {}),
         "base_fences": _fence_rules(registry, host),
         **_time_server_variables(registry, host),
+        **_platform_port_variables(registry, host),
     }
+
+
+def _platform_port_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    """Return the ports of a host that only the platform's hosts and operators may reach, and those hosts' addresses.
+
+    The allowed hosts are listed, because OpenStack chooses the addresses of most self-managed servers.
+    """
+    ports = PLATFORM_PORTS.get(registry.service(host).kind)
+    if not ports:
+        return {}
+    platform = [other.address for other in registry.hosts if registry.service(other).kind != MANAGED_APPLICATION]
+    return {"base_platform_ports": list(ports), "base_platform_addresses": platform}
 
 
 def _fence_rules(registry: HostRegistry, host: PlannedHost) -> dict[str, str]:

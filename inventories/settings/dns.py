@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from inventories.applications import APPLICATIONS_VARIABLE
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import haproxy
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
+from inventories.settings.named_applications import describe_applications, list_dns_records
 from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.model import Cloud, SiteRole
 
@@ -17,6 +19,7 @@ ETCD_CLIENT = True
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = registry.service(host)
+    records, applications = list_dns_records(registry, host.service), describe_applications(registry, host.service)
     return {
         "dns_address": host.address,
         "dns_domain": service_domain(registry.cloud),
@@ -24,6 +27,8 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "dns_check_interval": DNS_CHECK_SECONDS,
         "dns_servers": [other.peer for other in registry.of_service(host.service)],
         "dns_names": [_name_settings(registry, app) for app in list_dependents(registry.cloud, host.service, "app")],
+        **({"dns_application_names": records} if records else {}),
+        **({APPLICATIONS_VARIABLE: applications} if applications else {}),
         **haproxy.variables(registry, host),
     }
 

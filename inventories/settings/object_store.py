@@ -8,6 +8,8 @@ from inventories.dependencies import find_dependency
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import backup
 from inventories.settings.disk import DataDirectory
+from topology.derived.application_traffic import list_store_databases
+from topology.derived.applications import list_needs_of_service
 from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model, list_store_apps
 from topology.model import Cloud, SiteRole
 
@@ -16,6 +18,9 @@ DATA = DataDirectory("/var/lib/pgbackrest", ("pgbackrest",))
 OPERATOR_ACCOUNT, CHECKS_BUCKET = "operator", "checks"
 """The account and the bucket that smoke tests and drills use."""
 SCANS_BUCKET = "scans"
+DATA_BUCKET = "data"
+"""The bucket of every account that an application's `bucket` or `folder` need has."""
+BYTES_PER_GIB = 1024**3
 PATRONI_PORT = 8008
 
 
@@ -34,6 +39,17 @@ def secret_name(store: str, account: str) -> str:
 
 def buckets_by_account(cloud: Cloud, store: str) -> dict[str, str]:
     """Return the bucket of each account of an object store."""
+    needed = {need.storage_name: DATA_BUCKET for need in list_needs_of_service(cloud, store)}
+    return needed | _list_platform_buckets(cloud, store)
+
+
+def secret_names_by_account(cloud: Cloud, store: str) -> dict[str, str]:
+    """Return the name of each account's S3 secret key among the cloud's passwords."""
+    needed = {need.storage_name: need.secret_name for need in list_needs_of_service(cloud, store)}
+    return needed | {account: secret_name(store, account) for account in _list_platform_buckets(cloud, store)}
+
+
+def _list_platform_buckets(cloud: Cloud, store: str) -> dict[str, str]:
     return {
         OPERATOR_ACCOUNT: CHECKS_BUCKET,
         **{app_account_name(app): SCANS_BUCKET for app in list_store_apps(cloud, store)},
@@ -42,6 +58,8 @@ def buckets_by_account(cloud: Cloud, store: str) -> dict[str, str]:
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     databases = [_database_settings(database) for database in find_takeover_databases(registry, host)]
+    needs = list_needs_of_service(registry.cloud, host.service)
+    quotas = {need.storage_name: (need.spec.size_gb or 0) * BYTES_PER_GIB for need in needs}
     return {
         "object_store_cluster": f"{registry.cloud.name}/{host.service}",
         "object_store_port": PORT,
@@ -50,6 +68,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "object_store_quorum": build_replica_model(registry.cloud, host.service).quorum,
         "object_store_servers": [_server_settings(registry, other) for other in registry.of_service(host.service)],
         "object_store_buckets": buckets_by_account(registry.cloud, host.service),
+        **({"object_store_quotas": quotas} if quotas else {}),
         **({"object_store_databases": databases} if databases else {}),
         **backup.server_variables(registry, host),
     }
@@ -59,17 +78,19 @@ def find_takeover_databases(registry: HostRegistry, host: PlannedHost) -> list[P
     """Return the database hosts that an object store server at a DR site watches to detect a DR failover.
 
     These are the databases of the store's applications or, if there are none, those that back up to the store.
-    Only hosts in the same site and zone qualify, because Patroni is reachable only from its own zone.
+    Only hosts at the same site qualify. They must also be in the same zone, unless a department's application needs
+    them: only then is Patroni's port opened to the store.
     """
     cloud = registry.cloud
     if cloud.sites[host.site].role is not SiteRole.DR:
         return []
+    needed = list_store_databases(cloud, host.service)
     local = [
         database
         for database in registry.of_kind("postgresql")
-        if (database.site, database.zone) == (host.site, host.zone)
+        if database.site == host.site and (database.zone == host.zone or database.service in needed)
     ]
-    of_apps = {name for app in list_store_apps(cloud, host.service) for name in cloud.services[app].uses}
+    of_apps = needed | {name for app in list_store_apps(cloud, host.service) for name in cloud.services[app].uses}
     return [database for database in local if database.service in of_apps] or [
         database for database in local if find_dependency(cloud, database.service, "object-store") == host.service
     ]

@@ -29,6 +29,8 @@ class ServerEffect(StrEnum):
     RESIZES = "resizes"
     """The server is stopped, given another flavor, and started."""
     REPLACES = "replaces"
+    READDRESSES = "readdresses"
+    """The server's port gets another IP address, which the guest learns only from DHCP."""
     OPENS = "opens"
     CLOSES = "closes"
     REFUSED = "refused"
@@ -96,6 +98,17 @@ EFFECT_RULES = (
         Text("the address of a running server cannot change", "运行中的服务器不能更改地址"),
         lambda old, new: 0 < abs(address_offset(old, new)) < FIXED_HOSTS - 1,
         "address",
+    ),
+    EffectRule(
+        "fix-address",
+        PORT,
+        "fixedIps",
+        ServerEffect.READDRESSES,
+        Text(
+            "given a fixed IP address: unreachable until they are restarted or renew their DHCP lease",
+            "改用固定地址：重启或续订 DHCP 租约之前无法访问",
+        ),
+        lambda old, new: bool(new.address) and not old.address,
     ),
     EffectRule("resize", INSTANCE, "flavorId", ServerEffect.RESIZES, _ACTION_DESCRIPTIONS["resize"]),
     EffectRule("power", INSTANCE, "powerState", ServerEffect.RESTARTS, Text("stopped or started", "停止或启动")),

@@ -20,6 +20,8 @@ from stacks.store.folder import TEMPORARY_SUFFIXES
 from stacks.store.lease import Note
 from stacks.store.sharing import backend_url, pull_state
 from topology.addressing.ledger import ledger_path
+from topology.derived.applications import list_applications
+from topology.derived.program_files import read_program_files
 from topology.language.source import read_sources
 
 TOPOLOGY_FOLDER = "topology"
@@ -78,6 +80,10 @@ def _topology_files(workspace: Workspace) -> Iterator[tuple[str, bytes]]:
         name = os.path.relpath(path, folder)
         if path.is_file() and path.stat().st_size <= _MAX_FILE_BYTES and not name.startswith(".."):
             yield name, path.read_bytes()
+    for application in list_applications(workspace.cloud):
+        if program := application.spec.program:
+            for file in read_program_files(folder, program):
+                yield f"{program.files}/{file.source_name}", file.content
 
 
 def join_backend(address: str, folder: Path, environ: Mapping[str, str], note: Note) -> JoinReport:

@@ -10,12 +10,13 @@ import pytest
 from inventories.components import Component, ComponentView, PeerHost
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet, Host
-from tests.inventories import clouds
+from tests.inventories import application_clouds, clouds
 from tests.inventories.recorded import quanzhou
 
 BUNDLE = Path("/cache/bundle")
 VIEWS = {
     Component.APP: "app",
+    Component.APPLICATION: "application",
     Component.DNS: "dns",
     Component.ETCD: "etcd",
     Component.FAILOVER_AGENT: "failover_agent",
@@ -35,13 +36,14 @@ def fleet() -> Fleet:
 
 @pytest.fixture(scope="module")
 def full_fleet() -> Fleet:
-    """Return a small cloud with every optional feature: monitoring, a pooler, scans, daily backups and a volume."""
-    topology = clouds.topology(
+    """Return a small cloud with every optional feature, such as monitoring, a pooler, volumes and applications."""
+    topology = application_clouds.topology(
         citizen_db=clouds.service("postgresql", tier="critical", sync="city", pooler="session", volume_gb=20),
         permits=clouds.service("app", uses=["files"]),
         watch=clouds.service("monitoring", webhook="http://pager.example/"),
     )
     topology["tiers"]["critical"]["full_backup"] = "daily"
+    topology["departments"]["roads"]["applications"]["tracker"]["run"] = "one"
     inventory = derive_inventory(clouds.hosts(topology), BUNDLE, {"citizen-db-east-1": "volume-1"})
     return Fleet.from_variables(inventory.variables)
 
@@ -99,8 +101,8 @@ def test_running_selects_hosts_with_any_of_the_components(fleet: Fleet) -> None:
 
 
 def test_fleet_has_every_host_and_site(fleet: Fleet) -> None:
-    """Quanzhou has eighteen hosts at three sites."""
-    assert len(fleet.hosts) == 18
+    """Quanzhou has eighteen platform hosts at three sites."""
+    assert len(fleet.hosts) - len(fleet.running(Component.APPLICATION)) == 18
     assert fleet.sites == ("donghai", "anxi", "changle")
 
 

@@ -34,7 +34,7 @@ def gateway_address(subnet: IPv4Network) -> IPv4Address:
 
 
 def fixed_range(subnet: IPv4Network) -> AddressRange:
-    """Return the addresses after the gateway that are reserved for service servers: .2 to .9."""
+    """Return the addresses after the gateway that are reserved for fixed IP addresses: .2 to .9."""
     return AddressRange(subnet.network_address + 2, subnet.network_address + _count_reserved(subnet))
 
 
@@ -147,7 +147,7 @@ def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> Address
 
 def _assign_server_slots(cloud: Cloud, held: AddressLedger) -> dict[str, int]:
     found: dict[str, int] = {}
-    for (_, zone, _), servers in servers_by_subnet(cloud).items():
+    for (_, zone, _), servers in servers_by_subnet(cloud, held.servers).items():
         if zone in cloud.zones:
             capacity = len(fixed_range(IPv4Network((0, cloud.zones[zone].subnet_prefix))))
             found |= assign_slots(servers, capacity, held.servers)

@@ -25,7 +25,7 @@ _MERGE_HINT = Text(
 )
 _HEAD = "# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md\n"
 _NUMBER = re.compile(r"0|[1-9][0-9]{0,8}")
-_SERVER = r"([a-z0-9-]+/){4}[0-9]+"
+_SERVER = r"([a-z0-9-]+/){3}(application\.)?[a-z0-9-]+/[0-9]+"
 _SECTIONS: dict[str, tuple[str, ...]] = {
     "ledger": ("version", "sites", "departments", "retired", "servers"),
     "ledger.retired": ("sites", "departments"),
@@ -44,9 +44,11 @@ def render_ledger(ledger: AddressLedger) -> str:
             "sites": dict(sorted(ledger.retired_sites.items())),
             "departments": dict(sorted(ledger.retired_departments.items())),
         },
-        **({"servers": dict(sorted(ledger.servers.items()))} if ledger.servers else {}),
     }
-    return _HEAD + yaml.dump(content, Dumper=yaml.CSafeDumper, sort_keys=False, default_flow_style=False)
+    text = _HEAD + yaml.dump(content, Dumper=yaml.CSafeDumper, sort_keys=False, default_flow_style=False)
+    # PyYAML would spread an entry with a key of more than 128 characters over two lines, which merge badly.
+    servers = "".join(f"  {key}: {slot}\n" for key, slot in sorted(ledger.servers.items()))
+    return f"{text}servers:\n{servers}" if servers else text
 
 
 def parse_ledger(text: str, file: str) -> tuple[AddressLedger, LedgerPositions]:

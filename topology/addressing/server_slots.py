@@ -1,11 +1,11 @@
-"""Assigns each server of a service a slot: the index of its fixed IP address within its subnet.
+"""Assigns each server of a service or routed application a slot: the index of its fixed IP address within its subnet.
 
 The address ledger file records the slot for as long as the server exists.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import NamedTuple
 
@@ -13,7 +13,10 @@ from topology.model import Cloud
 
 
 class ServerIdentity(NamedTuple):
-    """Identifies one server of a service. `department`, `zone` and `site` together identify its subnet."""
+    """Identifies one server with a fixed IP address. `department`, `zone` and `site` together identify its subnet.
+
+    For a server of a self-managed application, `service` is the result of `name_address_owner`.
+    """
 
     department: str
     zone: str
@@ -40,15 +43,44 @@ def find_free_slot(name: str, capacity: int, taken: Container[int]) -> int:
     return next(number for number in ((start + step) % capacity for step in range(capacity)) if number not in taken)
 
 
-def servers_by_subnet(cloud: Cloud) -> dict[tuple[str, str, str], list[ServerIdentity]]:
-    """Return the service servers by department, zone and site, in the order of the file."""
+def name_address_owner(application_key: str) -> str:
+    """Return the name under which a self-managed application holds addresses. No service can have this name."""
+    return f"application.{application_key}"
+
+
+def servers_by_subnet(
+    cloud: Cloud, held: Container[str] = (), department: str | None = None
+) -> dict[tuple[str, str, str], list[ServerIdentity]]:
+    """Return the servers with fixed IP addresses by department, zone and site, for one department or for all.
+
+    The servers of services come first, in the order of the file. `held` has the keys that the ledger records.
+    """
     default = next((name for name, zone in cloud.zones.items() if zone.kind == "tenant"), "")
     found: dict[tuple[str, str, str], list[ServerIdentity]] = {}
     for name, service in cloud.services.items():
-        for site, count in service.placement.items():
+        for site, count in service.placement.items() if department in {None, service.department} else ():
             subnet = (service.department, service.zone or default, site)
             found.setdefault(subnet, []).extend(ServerIdentity(*subnet, name, number) for number in range(1, count + 1))
+    for owner in cloud.departments if department is None else (department,):
+        for server in _list_self_managed_servers(cloud, owner, held):
+            found.setdefault((server.department, server.zone, server.site), []).append(server)
     return found
+
+
+def _list_self_managed_servers(cloud: Cloud, department: str, held: Container[str]) -> Iterator[ServerIdentity]:
+    """Yield the servers of a department's self-managed applications that are routed, or were routed earlier.
+
+    Neutron leaves a port its address when none is specified any more, so the slot is taken until the server is removed.
+    """
+    for key, application in cloud.departments[department].applications.items():
+        if application.template not in cloud.templates:
+            continue
+        zone = cloud.templates[application.template].zone
+        for site in cloud.sites_of(department):
+            for number in range(1, cloud.servers_of(application, site) + 1):
+                server = ServerIdentity(department, zone, site, name_address_owner(key), number)
+                if application.port is not None or server.key in held:
+                    yield server
 
 
 def assign_slots(servers: Sequence[ServerIdentity], capacity: int, held: Mapping[str, int]) -> dict[str, int]:

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
+from topology.derived import application_traffic as traffic
+from topology.derived.applications import HTTPS_PORT, find_dns_service, list_applications
 from topology.derived.dependencies import find_candidates
-from topology.derived.service_kind import ANY, MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
+from topology.derived.service_kind import ANY, MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceKindSpec
 from topology.diagnostics.rules import Problem
+from topology.kinds import MANAGED_APPLICATION
 from topology.language.values import duration
 from topology.model import Cloud
 from topology.review.context import ReviewContext, warning_rule
@@ -15,13 +18,20 @@ from topology.review.context import ReviewContext, warning_rule
 FIRST_PORT = 5000
 PORTS_PER_DATABASE = 2
 FIRST_POOL_PORT = 6432
+STATUS_PORT = 7000
 
 
 def list_proxied_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
-    """Return the databases that a `dns` service's proxy routes to, in file order.
+    """Return the databases that a `dns` service's proxy routes to, in the order of their ports.
 
-    These are the databases in the service's `uses` (by default all databases), plus those that its applications use.
+    These are the databases in the service's `uses` (by default all databases), those of its `app` services, and those
+    that its departments' applications need.
     """
+    declared = _list_declared_databases(cloud, entrance)
+    return tuple(dict.fromkeys((*declared, *traffic.list_needed_services(cloud, entrance, "postgresql"))))
+
+
+def _list_declared_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     wanted = set(find_candidates(cloud, entrance, "postgresql"))
     for app in cloud.of_kind("app"):
         if entrance in find_candidates(cloud, app, "dns"):
@@ -29,16 +39,26 @@ def list_proxied_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     return tuple(name for name in cloud.of_kind("postgresql") if name in wanted)
 
 
+def _get_port_index(cloud: Cloud, entrance: str, database: str) -> int:
+    """Return the position of a database's ports.
+
+    Every other database has a position after the declared ones, whether or not an application needs it. Adding or
+    removing an application therefore moves no port.
+    """
+    ordered = dict.fromkeys((*_list_declared_databases(cloud, entrance), *cloud.of_kind("postgresql")))
+    return list(ordered).index(database)
+
+
 def get_write_port(cloud: Cloud, entrance: str, database: str) -> int:
     """Return the proxy port for a database's primary. The next port routes to its replicas."""
-    return FIRST_PORT + PORTS_PER_DATABASE * list_proxied_databases(cloud, entrance).index(database)
+    return FIRST_PORT + PORTS_PER_DATABASE * _get_port_index(cloud, entrance, database)
 
 
 def get_pool_port(cloud: Cloud, entrance: str, database: str) -> int | None:
     """Return the proxy port for the connection pooler of a database's primary, or None if it has no pooler."""
     if cloud.services[database].pooler == "none":
         return None
-    return FIRST_POOL_PORT + list_proxied_databases(cloud, entrance).index(database)
+    return FIRST_POOL_PORT + _get_port_index(cloud, entrance, database)
 
 
 def _list_proxy_ingress(cloud: Cloud, entrance: str) -> Iterator[KindIngressRule]:
@@ -51,16 +71,32 @@ def _list_proxy_ingress(cloud: Cloud, entrance: str) -> Iterator[KindIngressRule
         if pooled := get_pool_port(cloud, entrance, database):
             yield KindIngressRule("tcp", pooled, ZONE, "the site's route to the connection pooler")
             yield KindIngressRule("tcp", pooled, MANAGEMENT, "smoke tests of the connection pooler")
+    needed = traffic.list_needed_services(cloud, entrance, "postgresql")
+    for database in needed:
+        users = (one for one in traffic.list_users(cloud, database) if find_dns_service(cloud, one) == entrance)
+        port = get_write_port(cloud, entrance, database)
+        yield from traffic.admit_applications(cloud, users, port, traffic.get_service_zone(cloud, entrance))
+    if needed:
+        yield KindIngressRule("tcp", STATUS_PORT, SERVICE + entrance, "health checks for the databases' DNS names")
+
+
+def _list_routed_application_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRule]:
+    """Yield the rules that open a managed application to the applications that need it."""
+    if cloud.services[service].kind == MANAGED_APPLICATION:
+        yield from traffic.admit_applications(cloud, traffic.list_dependent_applications(cloud, service), HTTPS_PORT)
 
 
 def _find_ttl_above_rto(context: ReviewContext) -> Iterator[Problem]:
     services = context.cloud.services
-    served: dict[str, list[str]] = {name: [name] for name in context.cloud.of_kind("dns")}
+    served = {name: [service.tier] for name, service in context.cloud.of_kind("dns").items()}
     for app, _, other in context.needs:
-        served.get(other, []).append(app)
-    for name, apps in served.items():
+        served.get(other, []).append(services[app].tier)
+    for application in list_applications(context.cloud):
+        if application.is_routed:
+            served.get(find_dns_service(context.cloud, application) or "", []).append(application.spec.tier)
+    for name, tiers in served.items():
         service = services[name]
-        rtos = [tier.rto for tier in (context.tier(services[app].tier) for app in apps) if tier]
+        rtos = [tier.rto for tier in map(context.tier, tiers) if tier]
         if rtos and service.ttl >= min(rtos):
             message = Text(
                 f"clients may use a lost site's address for {duration(service.ttl)}, "
@@ -71,17 +107,13 @@ def _find_ttl_above_rto(context: ReviewContext) -> Iterator[Problem]:
 
 
 KIND = ServiceKindSpec(
-    needs=(
-        ServiceDependency(
-            "app", Text("a dns service routes clients to applications", "dns 服务将客户端路由到应用"), many=True
-        ),
-    ),
     ingress=(
         KindIngressRule("udp", 53, ANY, "the entrance answers everyone"),
         KindIngressRule("tcp", 53, ANY, "answers too long for UDP"),
-        KindIngressRule("tcp", 7000, MANAGEMENT, "status of the proxy"),
+        KindIngressRule("tcp", STATUS_PORT, MANAGEMENT, "status of the proxy"),
     ),
     ingress_of=_list_proxy_ingress,
+    ingress_at=_list_routed_application_ingress,
     drilled=True,
     reviews=(
         warning_rule(

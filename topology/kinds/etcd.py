@@ -8,6 +8,8 @@ from itertools import combinations
 from govcloud.text import Text
 from topology.assess.failure_state import EtcdModel, ServerSlot
 from topology.assess.hosts import HostGroup, get_full_placement, group_hosts
+from topology.derived import application_traffic as traffic
+from topology.derived.dependencies import find_candidates
 from topology.derived.distances import round_trips
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
 from topology.derived.timings import MAX_ELECTION_MS, compute_etcd_timings
@@ -75,12 +77,19 @@ def _build_failure_model(cloud: Cloud, name: str) -> tuple[EtcdModel, Mapping[Se
     return EtcdModel(members), group_hosts("store", name, members)
 
 
+def _list_proxy_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
+    databases = (one for one in cloud.of_kind("postgresql") if name in find_candidates(cloud, one, "etcd"))
+    proxies = dict.fromkeys(proxy for one in databases for proxy in traffic.list_naming_services(cloud, one))
+    yield from traffic.admit_other_zones(cloud, name, proxies, (2379,), "the proxies read the leader lease")
+
+
 KIND = ServiceKindSpec(
     ingress=(
         KindIngressRule("tcp", 2379, ZONE, "clients of the consensus store"),
         KindIngressRule("tcp", 2380, ZONE, "members at the other sites"),
         KindIngressRule("tcp", 2379, MANAGEMENT, "status, and plans that compare and fence"),
     ),
+    ingress_of=_list_proxy_ingress,
     drilled=True,
     shape=_build_failure_model,
     down=Text("etcd has lost its quorum", "成员不足多数"),

@@ -13,6 +13,7 @@ from topology.review.context import ReviewContext, warning_rule
 PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
 MONITORED_PORTS = {
     "app": (443, 8080),
+    "application": (443,),
     "dns": (7000,),
     "etcd": (2379,),
     "monitoring": (PROMETHEUS, ALERTMANAGER, GOSSIP),

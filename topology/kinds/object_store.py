@@ -8,6 +8,7 @@ from govcloud.text import Text
 from topology.assess.failure_models import ObjectStoreModel
 from topology.assess.failure_state import ServerSlot
 from topology.assess.hosts import HostGroup, get_full_placement, group_hosts
+from topology.derived import application_traffic as traffic
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
 from topology.model import Cloud
 
@@ -34,6 +35,10 @@ def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
     first = next((zone for zone, one in cloud.zones.items() if one.kind == "tenant"), ZONE)
     for app in list_store_apps(cloud, name):
         yield KindIngressRule("tcp", PORT, cloud.services[app].zone or first, "apps that keep scans here")
+    zone = traffic.get_service_zone(cloud, name)
+    yield from traffic.admit_applications(cloud, traffic.list_users(cloud, name), PORT, zone)
+    dns_services = traffic.list_naming_services(cloud, name)
+    yield from traffic.admit_other_zones(cloud, name, dns_services, (PORT,), "health checks for its DNS name")
 
 
 def build_replica_model(cloud: Cloud, name: str) -> ObjectStoreModel:

@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.assess.databases import DatabaseModel, count_etcd_voters
 from topology.assess.failure_state import EtcdModel, ServerSlot
 from topology.assess.hosts import HostGroup, get_full_placement, get_placement, group_hosts
+from topology.derived import application_traffic as traffic
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import MIN_RTO, MIN_TTL, SAFE_RTO, compute_patroni_timings
@@ -175,10 +176,16 @@ def _find_release_mismatches(context: ReviewContext) -> Iterator[Problem]:
             yield Problem(("services", user), message, fix)
 
 
-def _list_pooler_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
-    if cloud.services[name].pooler != "none":
+def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
+    has_pooler = cloud.services[name].pooler != "none"
+    if has_pooler:
         yield KindIngressRule("tcp", POOLER_PORT, ZONE, "the proxies reach the connection pooler")
         yield KindIngressRule("tcp", POOLER_PORT, MANAGEMENT, "status logs in to the connection pooler")
+    proxied_ports = (5432, 8008, 2379, *([POOLER_PORT] if has_pooler else []))
+    proxies = traffic.list_naming_services(cloud, name)
+    yield from traffic.admit_other_zones(cloud, name, proxies, proxied_ports, "the proxies of its applications")
+    stores = (store for store in cloud.of_kind("object-store") if name in traffic.list_store_databases(cloud, store))
+    yield from traffic.admit_other_zones(cloud, name, stores, (8008,), "object stores watch for a DR takeover")
 
 
 KIND = ServiceKindSpec(
@@ -197,7 +204,7 @@ KIND = ServiceKindSpec(
         KindIngressRule("tcp", 8008, MANAGEMENT, "status, and plans that promote"),
         KindIngressRule("tcp", 2379, MANAGEMENT, "status, and plans that promote"),
     ),
-    ingress_of=_list_pooler_ingress,
+    ingress_of=_list_ingress,
     keeps_data=True,
     drilled=True,
     shape=build_database_model,

@@ -1,6 +1,9 @@
 ---
 base_groups: []
 base_fences: {}
+base_platform_ports: []
+base_platform_addresses: []
+base_log_certificates: {}
 base_clock_limit_seconds: 5
 base_time_servers: []
 base_management_here: []

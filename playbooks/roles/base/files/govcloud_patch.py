@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 # Records the previous versions and the start time. It exists until the host is known to be healthy.
+APPLICATION_AGENT = Path("/usr/local/sbin/govcloud-application")
 JOURNAL = Path("/var/lib/govcloud/patch.json")
 LOCK = Path("/run/govcloud-patch.lock")
 REBOOT = Path("/run/reboot-required")
@@ -79,7 +80,8 @@ def restart_stale_units(journal: dict[str, Any]) -> None:
     run("systemctl", "daemon-reexec")
     if journal["units"]:
         run("systemctl", "reset-failed", *journal["units"])
-        run("systemctl", "restart", *journal["units"])
+        # An application's agent may have stopped a single-instance program meanwhile, and only the agent may start it.
+        run("systemctl", "try-restart" if APPLICATION_AGENT.exists() else "restart", *journal["units"])
 
 
 def write_journal(journal: dict[str, Any]) -> None:

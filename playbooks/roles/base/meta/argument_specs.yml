@@ -35,6 +35,10 @@ argument_specs:
       base_management: {type: str, default: "", description: The network operators come from.}
       base_management_here: {type: list, elements: str, default: [], description: Where they come from at this site alone.}
       base_fences: {type: dict, default: {}, description: "The fence against each other site: nftables rules by table."}
+      base_platform_ports: {type: list, elements: int, default: [], description: Ports that applications must not reach.}
+      base_platform_addresses: {type: list, elements: str, default: [], description: The hosts that may reach them.}
+      base_log_ca: {type: str, description: "The CA certificate (PEM) that only log receivers trust."}
+      base_log_certificates: {type: dict, default: {}, description: "The log shipping certificate (PEM) of each host that has no client certificate."}
       base_ca: {type: str, required: true, description: The cloud's CA certificate (PEM).}
       base_tls: {type: dict, required: true, description: "Certificate and key (PEM) by host name; secret."}
       base_clock_limit_seconds: {type: int, default: 5, description: How far a host's clock may be off.}

@@ -2,7 +2,7 @@
 - name: Configure names, certificates and package sources
   ansible.builtin.import_tasks: identity.yml
   vars:
-    base_first_files: "{{ base_identity_files + base_source_files + (base_index_files if base_repositories else []) }}"
+    base_first_files: "{{ base_identity_files + base_log_files + base_source_files + (base_index_files if base_repositories else []) }}"
 # This follows the first task, so that the duration of the SSH login does not count as clock skew.
 - name: Refuse a wrong clock
   ansible.builtin.import_tasks: clock.yml

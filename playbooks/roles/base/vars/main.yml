@@ -22,6 +22,10 @@ base_identity_files:
     run: [update-ca-certificates, --fresh]
   - {path: /etc/govcloud/tls/host.crt, content: "{{ base_tls[base_host].certificate }}"}
   - {path: /etc/govcloud/tls/host.key, content: "{{ base_tls[base_host].key }}", mode: "0640", group: govcloud-tls}
+# An application's host is no TLS client of the platform. Its certificate for log shipping is accepted by nothing else.
+base_log_files: >-
+  {{ ([{'path': '/etc/govcloud/tls/log.crt', 'content': base_log_certificates[base_host]}] if base_host in base_log_certificates else [])
+     + ([{'path': '/etc/govcloud/tls/log-ca.crt', 'content': base_ca ~ base_log_ca}] if monitoring_address is defined else []) }}
 # The files of the first task. A repository host gets only the names and certificates until it serves packages.
 base_first_files: "{{ base_identity_files }}"
 base_bundle: "{{ hostvars[base_repositories[0].name].repository_bundle }}{{ base_release.folder }}"
@@ -64,7 +68,8 @@ base_system_files:
   - path: /etc/nftables.conf
     content: "{{ lookup('ansible.builtin.template', 'nftables.conf.j2') }}"
     check: [/usr/sbin/nft, -c, -f, "%s"]
-    restart: nftables
+    # A reload is one transaction. A restart would flush all rules, fences included, and restart the object store.
+    run: [systemctl, reload-or-restart, nftables]
   - path: /etc/chrony/conf.d/govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'chrony.conf.j2') }}"
     restart: chrony

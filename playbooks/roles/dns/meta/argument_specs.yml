@@ -26,8 +26,15 @@ argument_specs:
         elements: dict
         required: true
         description: Service names, each with its groups of addresses; the first group with a healthy address answers.
-        options:
+        options: &checked
           name: {type: str, required: true, description: The name in the zone.}
+          scheme: {type: str, choices: [http, https], description: The protocol of the health check; http if omitted.}
           port: {type: int, required: true, description: The port of the health check.}
           path: {type: str, required: true, description: Its path; 200 is healthy.}
           groups: {type: list, elements: list, required: true, description: Lists of addresses.}
+      dns_application_names:
+        type: list
+        elements: dict
+        default: []
+        description: The same for the departments' applications, and for the databases and object stores that they need.
+        options: *checked

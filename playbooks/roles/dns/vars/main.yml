@@ -1,6 +1,7 @@
 ---
+dns_records: "{{ dns_names + dns_application_names }}"
 # There are no zone transfers, so the serial only has to differ between versions of the zone.
-dns_serial: "{{ ([dns_servers, dns_hosts, dns_names, dns_ttl] | to_json | hash('sha256'))[:7] | int(base=16) + 1 }}"
+dns_serial: "{{ ([dns_servers, dns_hosts, dns_records, dns_ttl] | to_json | hash('sha256'))[:7] | int(base=16) + 1 }}"
 dns_files:
   - {path: /etc/powerdns/pdns.conf, content: "{{ lookup('ansible.builtin.template', 'pdns.conf.j2') }}"}
   - {path: /etc/powerdns/named.conf, content: "{{ lookup('ansible.builtin.template', 'named.conf.j2') }}"}

@@ -17,6 +17,7 @@ argument_specs:
           connections: {type: int, required: true, description: Client connections that each server accepts}
           pool_port: {type: int, description: Port to the connection pooler of the primary}
           pool_clients: {type: int, description: Clients that the pooler accepts}
+          health_path: {type: str, description: Path on the status port that answers 200 while writes are routed}
           city_scope: {type: str, required: true, description: Cluster of the active sites}
           city: {type: list, elements: dict, required: true, description: "Its nodes: name, address, site"}
           city_etcd: {type: list, elements: dict, required: true, description: "Its etcd: name and address of each member"}

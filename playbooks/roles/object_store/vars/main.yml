@@ -26,6 +26,7 @@ object_store_settings:
   servers: "{{ object_store_servers }}"
   ports: "{{ object_store_ports }}"
   buckets: "{{ object_store_buckets }}"
+  quotas: "{{ object_store_quotas }}"
   reserve_percent: "{{ object_store_reserve_percent }}"
   databases: "{{ object_store_databases | items2dict(key_name='name', value_name='tunnel') }}"
 object_store_files:

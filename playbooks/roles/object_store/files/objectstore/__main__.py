@@ -46,7 +46,7 @@ def list_processes(settings: Settings) -> Iterator[tuple[str, Callable[[], objec
         for job, daemon in daemons.items():
             yield f"{server}-{job}", partial(run_daemon, daemon, path, f"{server}-{job}")
     yield "rsync", partial(os.execv, "/usr/bin/rsync", RSYNC)
-    yield BUCKETS, partial(create_buckets, settings.buckets)
+    yield BUCKETS, partial(create_buckets, settings.buckets, settings.quotas)
 
 
 def start(run: Callable[[], object]) -> int:

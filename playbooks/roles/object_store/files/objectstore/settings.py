@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from hashlib import sha256
 from pathlib import Path
 
@@ -32,6 +32,7 @@ class Settings:
     """The object store's settings on this server. `name` is this server; `buckets` maps accounts to buckets.
 
     `databases` maps the database hosts whose promotion marks a takeover to their tunnels; empty outside a DR site.
+    `quotas` maps the applications' accounts to their limits in bytes; 0 means no limit.
     """
 
     name: str
@@ -41,6 +42,7 @@ class Settings:
     reserve_percent: int
     databases: Mapping[str, str]
     alone: bool
+    quotas: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def own(self) -> Server:

@@ -1,0 +1,76 @@
+"""The secrets of the departments' applications: which exist, how they are generated, and which hosts receive them."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from secrets import token_hex
+from typing import Any
+
+from stacks.passwords import generate_password
+from topology.derived.applications import PROBE_DATABASE, ResolvedNeed, list_applications
+from topology.model import Cloud
+
+PROBE_SECRET_NAME = f"application/{PROBE_DATABASE}"
+LOGIN_PASSWORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{15,127}")
+"""The form of a database password or S3 secret key. It is written unquoted into the platform's configuration files."""
+GENERATED_SECRET_BYTES = 32
+SHORTEST_SECRET_LINE = 8
+"""Shorter lines of a multi-line secret, such as a closing brace, are too common to be redacted on their own."""
+# An object store may itself be named `application`. The names of its accounts are `operator`, or contain a hyphen.
+_APPLICATION_SECRET_NAME = re.compile(r"application/(?!operator$)\w+|application-certificate/.+\..+")
+_PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END", re.DOTALL)
+
+
+def is_application_secret(name: str) -> bool:
+    """Return whether one of the cloud's passwords belongs to an application, which exempts it from rotation."""
+    return _APPLICATION_SECRET_NAME.fullmatch(name) is not None
+
+
+def generate_secret(need: ResolvedNeed) -> str:
+    return token_hex(GENERATED_SECRET_BYTES) if need.kind == "secret" else generate_password()
+
+
+def generate_missing_secrets(cloud: Cloud, known: Mapping[str, str]) -> dict[str, str]:
+    """Return a new value, by secret name, for each need that should have one and has none that is usable."""
+    needs = (need for application in list_applications(cloud) for need in application.list_needs())
+    return {need.secret_name: generate_secret(need) for need in needs if _is_missing(need, known.get(need.secret_name))}
+
+
+def _is_missing(need: ResolvedNeed, value: str | None) -> bool:
+    if need.service:
+        # The need may have been a given secret earlier, whose value is arbitrary text.
+        return not LOGIN_PASSWORD.fullmatch(value or "")
+    return need.spec.secret == "generated" and not value  # noqa: S105 - the kind of the secret, not its value
+
+
+def build_secret_variables(cloud: Cloud, passwords: Mapping[str, str]) -> dict[str, Any]:
+    """Return the Ansible variables with the secrets and own certificates of the managed applications."""
+    managed = [application for application in list_applications(cloud) if application.is_managed]
+    return {
+        "application_secrets": {
+            one.name: {
+                need.key: passwords[need.secret_name]
+                for need in one.list_needs("database", "bucket", "folder", "secret")
+                if need.secret_name in passwords
+            }
+            for one in managed
+        },
+        "application_certificates": {
+            one.name: passwords[one.certificate_secret_name]
+            for one in managed
+            if one.spec.domain and one.certificate_secret_name in passwords
+        },
+    }
+
+
+def list_secret_forms(name: str, value: str) -> Iterator[str]:
+    """Yield the other forms in which a secret may appear in a message: escaped, or as single lines."""
+    if escaped := {json.dumps(value)[1:-1], repr(value)[1:-1]} - {value}:
+        yield from sorted(escaped)
+    if "\n" in value:
+        is_chain = name.startswith("application-certificate/")
+        secret_part = "".join(_PRIVATE_KEY.findall(value)) if is_chain else value
+        lines = (line.strip() for line in secret_part.splitlines())
+        yield from (line for line in lines if len(line) >= SHORTEST_SECRET_LINE and not line.startswith("-----"))

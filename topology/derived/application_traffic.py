@@ -1,0 +1,111 @@
+"""The connections that the departments' applications cause, and the ingress rules that admit them.
+
+Rules name whole zones instead of the applications' subnets. Their number then does not grow with the number of
+applications, and adding an application rarely changes the stack of the platform's department.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import lru_cache
+
+from topology.derived.applications import DeclaredApplication, find_dns_service, list_applications
+from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule
+from topology.model import Cloud
+
+NAMED_ZONE = "zone:"
+"""The prefix of an ingress rule's source that names a zone, which may have the same name as another kind of source."""
+
+
+@dataclass(frozen=True)
+class _CloudIdentity:
+    """A cache key for a cloud, which is frozen but not hashable. Holding the cloud keeps its id from being reused."""
+
+    id: int
+    cloud: Cloud = field(compare=False)
+
+
+@lru_cache(maxsize=2)
+def _index_needs(key: _CloudIdentity) -> Mapping[tuple[str, str], Mapping[str, DeclaredApplication]]:
+    """Return the applications, by name, that need each ("service", NAME) and ("application", NAME).
+
+    Every managed application is a service, so a search for each service would take quadratic time.
+    """
+    index: dict[tuple[str, str], dict[str, DeclaredApplication]] = {}
+    for application in list_applications(key.cloud):
+        for need in application.list_needs():
+            for kind, name in (("service", need.service), ("application", need.spec.application)):
+                if name:
+                    index.setdefault((kind, name), {})[application.name] = application
+    return index
+
+
+def _list_needing(cloud: Cloud, kind: str, name: str) -> tuple[DeclaredApplication, ...]:
+    return tuple(_index_needs(_CloudIdentity(id(cloud), cloud)).get((kind, name), {}).values())
+
+
+def get_service_zone(cloud: Cloud, service: str) -> str:
+    """Return a service's zone, which defaults to the first tenant zone in the file."""
+    return cloud.services[service].zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
+
+
+def list_users(cloud: Cloud, service: str) -> tuple[DeclaredApplication, ...]:
+    """Return the applications that keep data in a database or object store service."""
+    return _list_needing(cloud, "service", service)
+
+
+def list_needed_services(cloud: Cloud, dns_service: str, kind: str) -> tuple[str, ...]:
+    """Return the services of a kind that hold data of a `dns` service's applications, in file order."""
+    return tuple(
+        name
+        for name in cloud.of_kind(kind)
+        if any(find_dns_service(cloud, application) == dns_service for application in list_users(cloud, name))
+    )
+
+
+def list_naming_services(cloud: Cloud, service: str) -> tuple[str, ...]:
+    """Return the `dns` services that publish `SERVICE.CLOUD.internal` for a database or object store service."""
+    found = (find_dns_service(cloud, application) for application in list_users(cloud, service))
+    return tuple(name for name in dict.fromkeys(found) if name and name in cloud.services)
+
+
+def list_store_databases(cloud: Cloud, store: str) -> set[str]:
+    """Return the database services of the applications that keep buckets or folders in an object store."""
+    return {need.service or "" for one in list_users(cloud, store) for need in one.list_needs("database")}
+
+
+def admit_applications(
+    cloud: Cloud, applications: Iterable[DeclaredApplication], port: int, open_zone: str = ""
+) -> Iterator[KindIngressRule]:
+    """Yield the rules that open a port to the zones of these applications, except a zone that it is open to anyway."""
+    zones = dict.fromkeys(cloud.templates[application.spec.template].zone for application in applications)
+    yield from (
+        KindIngressRule("tcp", port, NAMED_ZONE + zone, "applications that need it")
+        for zone in zones
+        if zone != open_zone
+    )
+
+
+def admit_other_zones(
+    cloud: Cloud, service: str, clients: Iterable[str], ports: Iterable[int], reason: str
+) -> Iterator[KindIngressRule]:
+    """Yield the rules that open ports of a service to those of the client services that are in another zone."""
+    distant = [client for client in clients if get_service_zone(cloud, client) != get_service_zone(cloud, service)]
+    yield from (KindIngressRule("tcp", port, SERVICE + client, reason) for port in ports for client in distant)
+
+
+def list_dependent_applications(cloud: Cloud, name: str) -> tuple[DeclaredApplication, ...]:
+    """Return the applications that need the application with this cloud-wide name."""
+    return _list_needing(cloud, "application", name)
+
+
+def list_self_managed_ingress(cloud: Cloud, application: DeclaredApplication) -> Iterator[KindIngressRule]:
+    """Yield the rules that a routed self-managed application needs in addition to its template's `openings`."""
+    port = application.spec.port
+    if port is None:
+        return
+    yield KindIngressRule("tcp", port, MANAGEMENT, "status, smoke tests and drills")
+    for checker in filter(None, (find_dns_service(cloud, application), *cloud.of_kind("monitoring"))):
+        yield KindIngressRule("tcp", port, SERVICE + checker, "health checks")
+    yield from admit_applications(cloud, list_dependent_applications(cloud, application.name), port)
