@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from commands.assess_tables import GRADES, make_columns
+from commands.assess_tables import GRADES, Titles, make_columns
 from commands.durations import add_write_outage
 from govcloud.console import Cell, Table
 from govcloud.text import Text
 from topology.assess.components import ComponentKind, FailureComponent
-from topology.assess.labels import abbreviate_names, label_component
+from topology.assess.labels import abbreviate_names, abbreviate_titles, label_component
+from topology.assess.protection_summary import summarize_protection
 
 if TYPE_CHECKING:
     from topology.assess.comparison import TopologyComparison
 
 JSON = dict[str, Any]
+_NEW = Text("new", "新增")
 _RESOURCE_COLUMNS = {
     "servers": Text("servers", "服务器"),
     "floating": Text("floating addresses", "浮动地址"),
@@ -39,17 +41,29 @@ def summarize_change(document: JSON) -> Text:
 
 
 def change_tables(since: TopologyComparison) -> Iterator[Table]:
-    """Yield the tables of what a topology change alters: failure outcomes, servers, and resource usage per site."""
+    """Yield the tables of what a topology change alters: protection, failure outcomes, servers, and resource usage."""
     document, gains = since.document(), tuple(_RESOURCE_COLUMNS.values())
+    titles = since.after.assessment.titles
+    columns = make_columns(("applications", "before", "after", "reason"), ("应用", "原为", "现为", "原因"))
+    yield Table(columns, tuple(_protection_rows(since)))
     columns = make_columns(("failure", "tier", "before", "after", "services"), ("故障", "等级", "原为", "现为", "对象"))
-    yield Table(columns, tuple(_verdict_rows(document["verdicts"])))
+    yield Table(columns, tuple(_verdict_rows(document["verdicts"], titles)))
     columns = make_columns(("servers", "site", "count", "impact"), ("服务器", "中心", "台数", "影响"))
     yield Table(columns, tuple(_server_rows(document["servers"])))
     rows = ((site, *(f"{row[name]:+,}" for name in _RESOURCE_COLUMNS)) for site, row in document["gains"].items())
     yield Table((Text("resource change at", "资源增减"), *gains), tuple(rows))
 
 
-def _verdict_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
+def _protection_rows(since: TopologyComparison) -> Iterator[tuple[Cell, ...]]:
+    """Yield the rows of applications whose protection changed. Applications that changed alike share a row."""
+    alike: dict[tuple[Text, Text, Text], list[str]] = {}
+    for before, after, _ in since.protection_changes:
+        key = before.label if before else _NEW, after.state.label, after.reason
+        alike.setdefault(key, []).append(after.application.name)
+    yield from ((abbreviate_titles(names, since.after.assessment.titles), *key) for key, names in alike.items())
+
+
+def _verdict_rows(rows: Sequence[JSON], titles: Titles) -> Iterator[tuple[Cell, ...]]:
     """Yield one row per failure whose assessed outcome changed. Failures that changed alike share a row."""
     alike: dict[tuple[Any, ...], list[Text]] = {}
     for row in rows:
@@ -62,9 +76,9 @@ def _verdict_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
         yield (
             Text(*label),
             tier,
-            GRADES[before] if before else Text("new", "新增"),
+            GRADES[before] if before else _NEW,
             GRADES[after],
-            abbreviate_names(names),
+            abbreviate_titles(names, titles),
         )
 
 
@@ -83,10 +97,12 @@ def _server_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
         )
 
 
-def list_change_notes(document: JSON) -> Iterator[Text]:
-    """Yield notes on what is broken even without a failure, on renumbered subnets, and on drills to repeat."""
+def list_change_notes(since: TopologyComparison) -> Iterator[Text]:
+    """Yield notes on what is not protected or does not work at all, on renumbered subnets, and on drills to repeat."""
+    document, assessment = since.document(), since.after.assessment
+    yield from summarize_protection(assessment.protection, assessment.titles)
     if unhealthy := document["unwell"]:
-        names = abbreviate_names(unhealthy)
+        names = abbreviate_titles(unhealthy, assessment.titles)
         yield Text(
             f"services not working even without any failure: {names.en}", f"没有任何故障时也无法工作：{names.zh}"
         )

@@ -26,7 +26,10 @@ _STAMPS = {
 }
 MAP_LABELS = {
     "ROLES": {"active": Text("active", "双活"), "dr": Text("DR", "灾备")},
-    "STATES": {"lost": Text("causes outage", "导致中断"), "hit": Text("manual decision", "须人工决策")},
+    "STATES": {
+        "lost": Text("causes outage", "导致中断"),
+        "hit": Text("manual decision or unknown", "须人工决策或未知"),
+    },
 }
 _GRADE_TO_MAP_STATE = {"broken": "lost", "down": "lost", "unknown": "hit", "person": "hit"}
 
@@ -81,7 +84,7 @@ def render_page(report: AssessmentReport, lang: str, changes: Sequence[Text | Ta
         matrix=build_matrix(document),
         looks=IMPACT_LABELS,
         signs=IMPACT_SYMBOLS,
-        tables=[table for table in assess_tables(report) if table.rows],
+        tables=[table for table in assess_tables(report, with_all_applications=True) if table.rows],
         not_assessed=report.not_assessed,
         digest=report.digest,
     )

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from commands.assess_tables import label_failures
+from commands.assess_tables import Titles, label_failures
 from commands.durations import format_duration
 from govcloud.text import Text
-from topology.assess.labels import abbreviate_names
+from topology.assess.labels import abbreviate_titles
 
 JSON = Mapping[str, Any]
 IMPACT_LABELS = {
@@ -32,6 +32,7 @@ class ImpactColumn(NamedTuple):
     name: str
     tier: str
     members: tuple[str, ...]
+    title: Text
 
 
 class ImpactCell(NamedTuple):
@@ -61,30 +62,49 @@ def build_matrix(document: JSON) -> ImpactMatrix:
     order = {tier: number for number, tier in enumerate(document["tiers"])}
     judged = [one for one in document["subjects"] if one["judged"]]
     judged.sort(key=lambda one: order.get(one["tier"], len(order)))
-    columns = tuple(ImpactColumn(one["name"], one["tier"] or "–", tuple(one["members"])) for one in judged)
+    titles = {one["name"]: Text(**one["label"]) for one in document["applications"]}
+    columns = tuple(
+        ImpactColumn(one["name"], one["tier"] or "–", tuple(one["members"]), abbreviate_titles([one["name"]], titles))
+        for one in judged
+    )
     tiers = [column.tier for column in columns]
     return ImpactMatrix(
         tuple((tier, tiers.count(tier)) for tier in dict.fromkeys(tiers)),
         columns,
-        tuple(_build_rows(document["failures"], columns)),
+        tuple(_build_rows(document["failures"], columns, titles)),
     )
 
 
-def _build_rows(failures: Sequence[JSON], columns: Sequence[ImpactColumn]) -> Iterator[ImpactRow]:
+def _build_rows(failures: Sequence[JSON], columns: Sequence[ImpactColumn], titles: Titles) -> Iterator[ImpactRow]:
     """Yield the rows of the impact matrix. Failures that affect every service in the same way share a row."""
     alike: dict[tuple[Any, ...], list[JSON]] = {}
     for failure in failures:
-        hit = {one["subject"]: one for one in failure["outcomes"]}
-        cells = tuple(_build_cell(hit.get(column.name)) for column in columns)
-        kind = failure["parts"][0]["kind"]
-        apart = f"{kind} {len(alike)}" if kind in _OWN_ROW_KINDS else "line" if kind in _LINK_KINDS else kind
-        alike.setdefault((apart, cells), []).append(failure)
+        part = failure["parts"][0]
+        if part.get("service") == "":
+            # An application's own server affects only its own column, so those with the same grade fit in one row.
+            key: tuple[Any, ...] = ("own server", failure["grade"])
+        else:
+            kind = part["kind"]
+            apart = f"{kind} {len(alike)}" if kind in _OWN_ROW_KINDS else "line" if kind in _LINK_KINDS else kind
+            key = (apart, _build_cells([failure], columns))
+        alike.setdefault(key, []).append(failure)
     members = {column.name: column.members for column in columns}
-    for (_, cells), some in alike.items():
+    for some in alike.values():
+        cells = _build_cells(some, columns)
         look = max((cell.look for cell in cells), key=list(IMPACT_LABELS).index, default="calm")
         yield ImpactRow(
-            label_failures([failure["parts"] for failure in some]), look, cells, tuple(_list_reasons(some, members))
+            label_failures([failure["parts"] for failure in some], titles),
+            look,
+            cells,
+            tuple(_list_reasons(some, members, titles)),
         )
+
+
+def _build_cells(failures: Sequence[JSON], columns: Sequence[ImpactColumn]) -> tuple[ImpactCell, ...]:
+    """Return a row's cells, each with the longest outage that any of the failures causes."""
+    outcomes = (one for failure in failures for one in failure["outcomes"])
+    hit = {one["subject"]: one for one in sorted(outcomes, key=lambda one: one["seconds"] or 0)}
+    return tuple(_build_cell(hit.get(column.name)) for column in columns)
 
 
 def _build_cell(outcome: JSON | None) -> ImpactCell:
@@ -94,10 +114,12 @@ def _build_cell(outcome: JSON | None) -> ImpactCell:
     return ImpactCell(look, format_duration(outcome["seconds"]) if look == "kept" else IMPACT_SYMBOLS[look])
 
 
-def _list_reasons(failures: Sequence[JSON], members: Mapping[str, Sequence[str]]) -> Iterator[tuple[Text, Text]]:
+def _list_reasons(
+    failures: Sequence[JSON], members: Mapping[str, Sequence[str]], titles: Titles
+) -> Iterator[tuple[Text, Text]]:
     hit: dict[Text, dict[str, None]] = {}
     for failure in failures:
         for one in failure["outcomes"]:
             if one["subject"] in members and _build_cell(one).look != "calm":
                 hit.setdefault(Text(**one["why"]), {}).update(dict.fromkeys(members[one["subject"]]))
-    yield from ((abbreviate_names(list(names)), why) for why, names in hit.items())
+    yield from ((abbreviate_titles(list(names), titles), why) for why, names in hit.items())

@@ -58,11 +58,12 @@ def build_validation_result(command: str, checked: Checked, subject: str = "") -
         (str(finding.severity), finding.id, str(finding.place), finding.message, finding.fix)
         for finding in checked.findings
     )
+    applications = [one.document() | {"topology": path} for path, one in checked.protection]
     return AnalysisResult(
         command=command,
         subject=subject,
         exit_code=int(checked.failed),
-        document=build_document(checked),
+        document=build_document(checked) | {"applications": applications},
         suites=build_suites(checked),
         rules=RULES,
         failing_severities=checked.no,
@@ -192,7 +193,7 @@ def build_change_result(
     from topology.assess.findings import ASSESS_RULES, list_failure_findings
 
     document = since.document()
-    first, tables, last = summarize_change(document), tuple(change_tables(since)), tuple(list_change_notes(document))
+    first, tables, last = summarize_change(document), tuple(change_tables(since)), tuple(list_change_notes(since))
     return AnalysisResult(
         command="assess",
         subject=repository_relative_path(str(path)),

@@ -10,6 +10,8 @@ from pathlib import Path
 from govcloud.errors import TopologyInvalid
 from govcloud.text import Text
 from topology.addressing.ledger import load_address_plan
+from topology.assess.protection_summary import summarize_protection
+from topology.derived.protection import Protection, label_applications
 from topology.diagnostics.findings import Finding, Place, Severity
 from topology.language.source import find_symlinked_folders, printable_path
 from topology.language.text_rules import SYMLINKED_FOLDER
@@ -27,7 +29,7 @@ class Checked:
     """The result of validation. `topologies` holds (display path, findings) pairs in the order given.
 
     `accepted` are the findings that the topologies suppress; `unseen` describes what was not checked. With `strict`,
-    warnings also fail validation.
+    warnings also fail validation. `protection` holds (display path, protection) for every application.
     """
 
     topologies: tuple[tuple[str, tuple[Finding, ...]], ...]
@@ -35,6 +37,7 @@ class Checked:
     unseen: tuple[Text, ...] = ()
     remarks: tuple[Text, ...] = ()
     strict: bool = False
+    protection: tuple[tuple[str, Protection], ...] = ()
 
     @property
     def findings(self) -> list[Finding]:
@@ -57,18 +60,27 @@ def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None 
         InputInvalid: a path cannot be read at all.
     """
     topologies, accepted, unseen, remarks = [], list[Acceptance](), dict[Text, None](), list[Text]()
+    protection = list[tuple[str, Protection]]()
     for path in dict.fromkeys(paths):
         reviewed, acceptances = _validate_one(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
         topologies.append((printable_path(path), (*_find_symlinked_folders(path), *reviewed.findings)))
         accepted += acceptances
         unseen |= dict.fromkeys(one.what for one in reviewed.unseen)
-        remarks += reviewed.remarks
-    return Checked(tuple(topologies), tuple(accepted), tuple(unseen), tuple(remarks), strict)
+        remarks += (*reviewed.remarks, *_describe_protection(path, reviewed.protection))
+        protection += ((printable_path(path), one) for one in reviewed.protection)
+    return Checked(tuple(topologies), tuple(accepted), tuple(unseen), tuple(remarks), strict, tuple(protection))
+
+
+def _describe_protection(path: Path, protection: tuple[Protection, ...]) -> Iterator[Text]:
+    """Yield a remark for each state that is not a pass. Remarks never fail validation."""
+    name = printable_path(path)
+    for line in summarize_protection(protection, label_applications([one.application for one in protection])):
+        yield Text(f"{name}: {line.en}", f"{name}：{line.zh}")
 
 
 def _validate_one(path: Path, today: date) -> tuple[ReviewResult, tuple[Acceptance, ...]]:
     """Return the errors of a topology or its address ledger; if both are valid, return its design review."""
-    reading = read(path)
+    reading = read(path, with_programs=True)
     if reading.cloud is None:
         return ReviewResult(reading.findings, (_REVIEW_SKIPPED,)), ()
     try:
@@ -78,7 +90,9 @@ def _validate_one(path: Path, today: date) -> tuple[ReviewResult, tuple[Acceptan
     folder = path if path.is_dir() else path.parent
     reviewed = review_topology(reading.cloud, folder, reading.places)
     unseen = frozenset(rule for one in reviewed.unseen for rule in one.rules)
-    findings, accepted = apply_acceptances(reviewed.findings, reading.cloud.accepted, reading.places, today, unseen)
+    findings, accepted = apply_acceptances(
+        (*reading.findings, *reviewed.findings), reading.cloud.accepted, reading.places, today, unseen
+    )
     in_order = tuple(sorted(findings, key=lambda finding: (finding.place, finding.id, finding.path)))
     return replace(reviewed, findings=in_order), accepted
 

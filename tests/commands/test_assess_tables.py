@@ -10,6 +10,7 @@ import pytest
 
 import cli
 from commands.registration import run_cli
+from tests.topology.protection_town import MANAGED, write_cloud
 from tests.topology.town import write_town
 
 QUANZHOU = Path(__file__).parents[2] / "topology" / "quanzhou.yaml"
@@ -43,7 +44,7 @@ def test_assess_of_the_example_starts_with_a_summary(capsys: pytest.CaptureFixtu
     assert run_cli(cli.app, ["assess", str(QUANZHOU)]) == 1
     output = capsys.readouterr()
 
-    assert output.out.splitlines()[0] == "quanzhou survives 157 of 158 single failures automatically"
+    assert output.out.splitlines()[0].startswith("quanzhou survives 38 of 159 single failures automatically")
     assert "GB/T 20988-2007" in output.out
     assert "not assessed: " in output.out
     assert "RTO or RPO" in output.err
@@ -89,16 +90,10 @@ def test_assess_uses_drill_reports_as_evidence(home: Path, capsys: pytest.Captur
 
 
 def test_assess_with_all_objectives_met_exits_0(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """With one more DR server, losing the only active site leaves time for a manual decision."""
-    portal = (
-        "portal: {template: small, tier: standard, count: 2}",
-        "portal: {template: small, tier: standard, count: 2, dr_count: 1}",
-    )
-    kept = write_town(tmp_path, portal)
+    """A protected application with a DR server survives the loss of the city after a manual decision."""
+    code, document = run_assess(capsys, str(write_cloud(tmp_path, permits=MANAGED)))
 
-    code, document = run_assess(capsys, str(kept))
-
-    assert (code, document["singles"]["person"], document["singles"]["down"]) == (0, 3, 0)
+    assert (code, document["singles"]["person"], document["singles"]["down"]) == (0, 1, 0)
 
 
 def test_assess_of_invalid_topology_lists_its_errors(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

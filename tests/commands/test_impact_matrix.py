@@ -22,17 +22,22 @@ def row_styles(row: str) -> dict[str, str]:
 
 
 def test_matrix_distinguishes_site_loss_from_city_loss() -> None:
-    """Losing one site interrupts only databases; losing the city stops services that run nowhere else."""
+    """Losing one site is a pass only for services and protected applications; losing the city stops services that run nowhere else."""
     site, city = row_styles("site donghai"), row_styles("city quanzhou")
 
-    assert {name for name, look in site.items() if look == "kept"} == {"citizen-db", "certificates"}
-    assert set(site.values()) == {"kept", "calm"}
+    assert {name for name, look in site.items() if look == "kept"} == {
+        "citizen-db",
+        "certificates",
+        "petitions-hotline",
+    }
+    assert {name for name, look in site.items() if look == "calm"} == {"entrance", "packages", "files"}
+    assert site["government-services-queue"] == "unknown"
     assert (city["citizen-db"], city["government-services-queue"], city["entrance"]) == ("broken", "down", "calm")
 
 
 def test_matrix_sorts_by_tier_and_omits_etcd() -> None:
     """An etcd cluster is assessed through the databases that depend on it."""
-    assert flagship().tiers == (("critical", 6), ("important", 5), ("standard", 1))
+    assert flagship().tiers == (("critical", 7), ("important", 10), ("standard", 3))
     assert "quorum" not in {column.name for column in flagship().columns}
 
 
@@ -40,6 +45,6 @@ def test_matrix_rows_contain_every_failure_once() -> None:
     """Each site has a row, failures without impact share one, and every impact has a reason."""
     names = [row.name.en for row in flagship().rows]
 
-    assert len(names) == len(set(names)) == 8
+    assert len(names) == len(set(names)) == 12
     assert all(bool(row.reasons) == (row.look != "calm") for row in flagship().rows)
     assert list(IMPACT_LABELS) == list(IMPACT_SYMBOLS)

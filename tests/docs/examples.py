@@ -52,12 +52,17 @@ def _row(name: str, shows: str) -> tuple[str, ...]:
 
 def _survives(cloud: Cloud) -> str:
     found = serialize_assessment(assess_cloud(cloud, {}))
-    singles = found["singles"]
-    ends = [row["parts"] for row in found["failures"] if row["grade"] != "kept"]
+    singles, judged = found["singles_if_verified"], {one["name"] for one in found["subjects"] if one["judged"]}
+    ends = [
+        row["parts"]
+        for row in found["failures"]
+        if any(one["subject"] in judged and one["grade_if_verified"] != "kept" for one in row["outcomes"])
+    ]
     lost = [f"the {parts[0]['kind']} {parts[0]['name']}" for parts in ends if parts[0]["kind"] != "host"]
     alone = sum(map(_servers, (parts[0] for parts in ends if parts[0]["kind"] == "host")))
     lost += [f"any of {alone:,} non-redundant servers"] * bool(alone)
-    return f"{singles['kept']:,} of {singles['total']:,}; not the loss of {', or of '.join(lost)}"
+    confirmed = found["singles"]["kept"]
+    return f"{singles['kept']:,} of {singles['total']:,} ({confirmed:,}); not the loss of {', or of '.join(lost)}"
 
 
 def _servers(host: dict[str, Any]) -> int:

@@ -22,15 +22,21 @@ def load_cases(name: str) -> list[dict[str, Any]]:
 
 
 def write_quanzhou(folder: Path, changes: dict[str, Any]) -> Path:
-    """Write the modified topology and its images into a folder. None deletes a value; `+` appends to a list."""
+    """Write the modified topology, its images and its program files into a folder. None deletes a value; `+` appends to a list."""
     data = copy.deepcopy(QUANZHOU_DATA)
-    # List items are deleted from the end, so that the indexes of the remaining changes stay valid.
-    for path, value in sorted(changes.items(), key=lambda change: _sort_key(*change)):
-        _apply_change(data, path.split("."), value)
-    shutil.copytree(ROOT / "topology" / "images", folder / "images", dirs_exist_ok=True)
+    apply_changes(data, changes)
+    for name in ("images", "apps"):
+        shutil.copytree(ROOT / "topology" / name, folder / name, dirs_exist_ok=True)
     target = folder / "quanzhou.yaml"
     target.write_text(json.dumps(data, ensure_ascii=False, indent=1), encoding="utf-8")
     return target
+
+
+def apply_changes(data: dict[str, Any], changes: dict[str, Any]) -> None:
+    """Set the values at the given dotted paths of a topology."""
+    # List items are deleted from the end, so that the indexes of the remaining changes stay valid.
+    for path, value in sorted(changes.items(), key=lambda change: _sort_key(*change)):
+        _apply_change(data, path.split("."), value)
 
 
 def _sort_key(path: str, value: Any) -> tuple[bool, list[str]]:

@@ -59,8 +59,10 @@ def test_every_review_rule_has_a_boundary_case() -> None:
 
 @pytest.mark.parametrize("path", list_shipped_topologies(), ids=lambda path: path.stem)
 def test_shipped_topology_passes_the_review(path: Path) -> None:
-    """The examples have no findings."""
-    assert validate([path]).findings == []
+    """The only findings are the warnings for unreplicated volumes, in the examples that docs/examples.md names."""
+    has_volumes = path.stem in {"guizhou", "jinan", "ouhai", "zhoushan"}
+
+    assert {finding.id for finding in validate([path]).findings} == ({"T575"} if has_volumes else set())
 
 
 def test_symlinked_image_is_checked_by_its_target(tmp_path: Path) -> None:
@@ -88,7 +90,7 @@ def test_review_without_systemd_reports_schedules_as_unchecked(tmp_path: Path, m
 
     checked = validate([path_with_bad_schedule])
 
-    assert checked.findings == []
+    assert [finding.id for finding in checked.findings] == ["T129"]  # the note on the hotline's job
     assert ["systemd-analyze" in skipped.en for skipped in checked.unseen] == [True]
     assert any(checked.unseen[0].en in line.en for line in list_notes(checked))
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 
+from govcloud.text import Text
 from topology.assess.capacity import CloudCapacity, SpareCapacity
 from topology.assess.components import FailureEffect, list_failure_effects
 from topology.assess.counts import FailureCounter, GradeCounts
@@ -12,6 +14,7 @@ from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.outage_phases import MeasuredDurations
 from topology.assess.search import FailureKey, FailureSearch, SubjectResults
 from topology.assess.subjects import AssessedSubject, list_subjects
+from topology.derived.protection import Protection, label_applications, list_protection
 from topology.model import Cloud, SiteRole
 
 SubjectOutcome = tuple[AssessedSubject, GradedOutcome]
@@ -26,6 +29,7 @@ class Assessment:
     `inoperable` lists subjects that do not work even without a failure; they are excluded from the failure analysis.
     `spare_capacity` gives the spare capacity after each site failure, by index into `effects`.
     `city_lost` gives the outcomes when all active sites are lost.
+    `singles_if_verified` counts the single failures as if every application worked as declared.
     """
 
     cloud: Cloud = field(repr=False)
@@ -37,6 +41,13 @@ class Assessment:
     doubles: GradeCounts
     spare_capacity: Mapping[int, SpareCapacity]
     city_lost: tuple[SubjectOutcome, ...]
+    protection: tuple[Protection, ...] = field(repr=False)
+    singles_if_verified: GradeCounts
+
+    @cached_property
+    def titles(self) -> Mapping[str, Text]:
+        """The display name of each application: its title, followed by its name if the title is not unique."""
+        return label_applications([one.application for one in self.protection])
 
     @property
     def violations(self) -> tuple[tuple[FailureKey, AssessedSubject, GradedOutcome], ...]:
@@ -50,7 +61,15 @@ class Assessment:
 
     def outcomes(self, key: FailureKey) -> Iterator[SubjectOutcome]:
         """Yield each service or application group that is exposed to one failure, with the outcome for it."""
-        return ((found.subject, found.singles[key]) for found in self.findings if key in found.singles)
+        return iter(self._outcomes_by_failure.get(key, ()))
+
+    @cached_property
+    def _outcomes_by_failure(self) -> dict[FailureKey, list[SubjectOutcome]]:
+        outcomes: dict[FailureKey, list[SubjectOutcome]] = {}
+        for found in self.findings:
+            for key, graded in found.singles.items():
+                outcomes.setdefault(key, []).append((found.subject, graded))
+        return outcomes
 
     @property
     def shared_failures(self) -> tuple[FailureKey, ...]:
@@ -75,7 +94,8 @@ def assess_cloud(cloud: Cloud, measured: MeasuredDurations | None = None) -> Ass
     """
     effects, known = list_failure_effects(cloud), measured or {}
     search = FailureSearch(cloud, effects, known)
-    placed = list_subjects(cloud)
+    protection = list_protection(cloud)
+    placed = list_subjects(cloud, protection)
     now = [(subject, search.grade_baseline(subject)) for subject in placed]
     subjects = tuple(subject for subject, graded in now if graded.grade < Grade.UNKNOWN)
     findings = tuple(search.grade_all_failures(subject) for subject in subjects)
@@ -90,6 +110,8 @@ def assess_cloud(cloud: Cloud, measured: MeasuredDurations | None = None) -> Ass
         counter.count_doubles(),
         {number: capacity.compute_spare_without(effect.sites) for number, effect in enumerate(effects) if effect.sites},
         _assess_city_loss(cloud, search, subjects),
+        protection,
+        counter.count_singles_if_verified(),
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -15,11 +15,12 @@ from topology.assess.capacity import CloudCapacity, ResourceAmounts
 from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.document import serialize_counts
 from topology.assess.evidence import DrillEvidence
-from topology.assess.grading import Grade
+from topology.assess.grading import Grade, GradedOutcome
+from topology.assess.protection_changes import ProtectionChange, list_protection_changes
 from topology.assess.repeat_drills import list_drills_to_repeat
 from topology.assess.search import FailureKey
 from topology.assess.server_changes import ServerChange, list_server_changes, serialize_write_pause
-from topology.assess.subjects import APPLICATION
+from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.model import Cloud
 from topology.review.context import ReviewContext
 
@@ -27,12 +28,15 @@ ANY_OWN_SERVER = FailureComponent(ComponentKind.HOST, "")
 """Stands for the failure of any one of an application's own servers."""
 NameAndTier = tuple[str, str]
 """The name of a service or application, and its tier."""
+OutcomesByPart = dict[FailureComponent, dict[NameAndTier, GradedOutcome]]
 
 
 class GradeChange(NamedTuple):
     """A change, between two topology revisions, in how well services or applications of one tier survive a failure.
 
     `part` is the failed component. `before` is None if the earlier revision has no grade to compare with.
+    `regression` is the new grade if the outcome has become worse, and otherwise None. It disregards whether an
+    application is verified, which is compared separately.
     """
 
     part: FailureComponent
@@ -40,6 +44,7 @@ class GradeChange(NamedTuple):
     before: Grade | None
     after: Grade
     names: tuple[str, ...]
+    regression: Grade | None = None
 
 
 class MovedSubnet(NamedTuple):
@@ -79,12 +84,19 @@ class TopologyComparison:
 
         A newly added service or application is included only if it fares worse than anything in its tier did before.
         """
-        return tuple(_compare_grades(_collect_grades(self.before.assessment), _collect_grades(self.after.assessment)))
+        before, after = _collect_grades(self.before.assessment), _collect_grades(self.after.assessment)
+        declared = frozenset(one.after.application.name for one in self.protection_changes if one.declares_data)
+        return tuple(_compare_grades(before, after, declared))
+
+    @cached_property
+    def protection_changes(self) -> tuple[ProtectionChange, ...]:
+        """The applications whose protection changes, and the new applications that are not protected."""
+        return tuple(list_protection_changes(self.before.assessment, self.after.assessment))
 
     @property
     def worse(self) -> tuple[GradeChange, ...]:
         """The failures that a service or application survives less well after the topology change than before."""
-        return tuple(one for one in self.verdicts if one.before is None or one.before < one.after)
+        return tuple(one for one in self.verdicts if one.regression is not None)
 
     @cached_property
     def servers(self) -> tuple[ServerChange, ...]:
@@ -111,7 +123,8 @@ class TopologyComparison:
     @property
     def exit_code(self) -> int:
         """The exit code: 1 if the change causes or worsens an RTO or RPO violation, 6 if it might, otherwise 0."""
-        worst = max((one.after for one in self.worse), default=Grade.KEPT)
+        grades = (*(one.regression for one in self.worse), *(one.grade for one in self.protection_changes))
+        worst = max(filter(None, grades), default=Grade.KEPT)
         if self.newly_inoperable or worst >= Grade.BROKEN:
             return AnswerNo.exit_code
         return OutcomeUnknown.exit_code if worst is Grade.UNKNOWN else 0
@@ -139,6 +152,7 @@ class TopologyComparison:
             "singles": {name: serialize_counts(side.assessment.singles) for name, side in sides.items()},
             "doubles": {name: serialize_counts(side.assessment.doubles) for name, side in sides.items()},
             "verdicts": [_serialize_grade_change(one) for one in self.verdicts],
+            "protection": [one.document() for one in self.protection_changes],
             "unwell": list(self.newly_inoperable),
             "servers": [
                 {"act": one.act.id, "meaning": one.act.meaning._asdict(), "path": one.owner, "site": one.site}
@@ -158,50 +172,57 @@ def _list_inoperable(assessment: Assessment) -> Iterator[str]:
 def _serialize_grade_change(one: GradeChange) -> dict[str, Any]:
     part = {"kind": str(one.part.kind), "name": one.part.name}
     before = None if one.before is None else one.before.name.lower()
-    return {"part": part, "tier": one.tier, "before": before, "after": one.after.name.lower(), "names": list(one.names)}
+    grades = {"before": before, "after": one.after.name.lower()}
+    return {"part": part, "tier": one.tier, **grades, "names": list(one.names), "worse": one.regression is not None}
 
 
-def _collect_grades(assessment: Assessment) -> dict[FailureComponent, dict[NameAndTier, Grade]]:
-    """Return, for each failed component, the grade of every graded service and application that has a tier."""
-    found: dict[FailureComponent, dict[NameAndTier, Grade]] = {}
+def _collect_grades(assessment: Assessment) -> OutcomesByPart:
+    """Return, for each failed component, the outcome for every graded service and application that has a tier."""
+    found: OutcomesByPart = {}
     for key in assessment.shared_failures:
         own = {
-            (name, subject.tier): graded.grade
+            (name, subject.tier): graded
             for subject, graded in assessment.outcomes(key)
-            if subject.is_graded and subject.tier
+            if subject.is_graded and subject.tier and not is_own_server(key, subject)
             for name in subject.members
         }
         if isinstance(key, int):
             found |= dict.fromkeys(assessment.effects[key].parts, own)
         else:
             found |= dict.fromkeys((FailureComponent(ComponentKind.HOST, name) for name in key.names), own)
-    found[ANY_OWN_SERVER] = {
-        (name, one.subject.tier): max(graded.grade for key, graded in one.singles.items() if not _is_shared(key))
-        for one in assessment.findings
-        if one.subject.kind == APPLICATION and one.subject.tier
-        for name in one.subject.members
-    }
+    found[ANY_OWN_SERVER] = {}
+    for one in assessment.findings:
+        if one.subject.kind == APPLICATION and one.subject.tier:
+            outcomes = (graded for key, graded in one.singles.items() if is_own_server(key, one.subject))
+            worst = max(outcomes, key=lambda graded: (graded.grade_if_verified, graded.grade))
+            found[ANY_OWN_SERVER] |= {(name, one.subject.tier): worst for name in one.subject.members}
     return found
 
 
-def _is_shared(key: FailureKey) -> bool:
-    return isinstance(key, int) or bool(key.service)
+def is_own_server(key: FailureKey, subject: AssessedSubject) -> bool:
+    """Return whether the subject is a department's application, and the failure is that of one of its servers."""
+    return subject.kind == APPLICATION and not isinstance(key, int) and key.service in {"", subject.name}
 
 
-def _compare_grades(
-    before: Mapping[FailureComponent, dict[NameAndTier, Grade]],
-    after: Mapping[FailureComponent, dict[NameAndTier, Grade]],
-) -> Iterator[GradeChange]:
-    for part, grades in after.items():
+def _compare_grades(before: OutcomesByPart, after: OutcomesByPart, declared: Collection[str]) -> Iterator[GradeChange]:
+    """Yield the changed grades. `declared` names the applications whose data the change puts under protection.
+
+    What such an application can lose was not known before, so a known loss is not a regression. An outage still is.
+    """
+    for part, outcomes in after.items():
         known = before.get(part, {})
         usual: dict[str, Grade] = {}
-        for (_, tier), grade in known.items():
-            usual[tier] = max(grade, usual.get(tier, Grade.KEPT))
-        changed: dict[tuple[str, Grade | None, Grade], list[str]] = {}
-        for who, grade in grades.items():
-            if grade != known.get(who, min(grade, usual.get(who[1], Grade.KEPT))):
-                changed.setdefault((who[1], known.get(who), grade), []).append(who[0])
-        yield from (GradeChange(part, *change, tuple(names)) for change, names in changed.items())
+        for (_, tier), graded in known.items():
+            usual[tier] = max(graded.grade_if_verified, usual.get(tier, Grade.KEPT))
+        changed: dict[tuple[str, Grade | None, Grade, Grade | None], list[str]] = {}
+        for (name, tier), graded in outcomes.items():
+            old, now = known.get((name, tier)), graded.grade_if_verified
+            is_worse = now > (old.grade_if_verified if old else usual.get(tier, Grade.KEPT))
+            regression = now if is_worse and (name not in declared or now is Grade.DOWN) else None
+            if regression or (old and old.grade != graded.grade):
+                changed.setdefault((tier, old.grade if old else None, graded.grade, regression), []).append(name)
+        for (tier, old_grade, grade, regression), names in changed.items():
+            yield GradeChange(part, tier, old_grade, grade, tuple(names), regression)
 
 
 def compute_usage_changes(before: Cloud, after: Cloud) -> dict[str, dict[str, int]]:

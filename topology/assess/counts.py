@@ -45,6 +45,20 @@ class FailureCounter:
                 counts[found.singles[key].grade] += self._count_failures(key) * len(found.subject.members)
         return counts
 
+    def count_singles_if_verified(self) -> GradeCounts:
+        """Return how many single failures there would be of each grade if every application worked as declared."""
+        counts: GradeCounts = Counter()
+        shared = dict.fromkeys(self._shared, Grade.KEPT)
+        for found in self._judged:
+            for key, graded in found.singles.items():
+                if _is_application_host(key):
+                    counts[graded.grade_if_verified] += self._count_failures(key) * len(found.subject.members)
+                else:
+                    shared[key] = max(graded.grade_if_verified, shared[key])
+        for key, grade in shared.items():
+            counts[grade] += self._count_failures(key)
+        return counts
+
     def count_doubles(self) -> GradeCounts:
         """Return how many pairs of failures there are of each grade.
 

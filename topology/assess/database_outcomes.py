@@ -24,11 +24,36 @@ class Survival(IntEnum):
 
 
 class DataLoss(StrEnum):
-    """The loss of acknowledged writes: none, those not yet replicated, or unknown."""
+    """The loss of acknowledged writes, best first: none, unknown, those not yet replicated, or a whole volume."""
 
     NONE = "none"
-    UNSENT = "unsent"
     UNKNOWN = "unknown"
+    UNSENT = "unsent"
+    UNREPLICATED = "unreplicated"
+
+    @property
+    def rank(self) -> int:
+        return _LOSS_RANKS[self]
+
+
+_LOSS_RANKS = {loss: rank for rank, loss in enumerate(DataLoss)}
+
+
+class FailureOutcome(NamedTuple):
+    """One possible outcome of failures for a service or an application.
+
+    `serves` lists the sites that serve clients afterwards, and `leader` is the site of its database's primary.
+    `quorum` is whether its etcd cluster has a quorum, or None if it does not depend on etcd.
+    `data_survival` is how the databases and object stores of a department's application survive.
+    """
+
+    survival: Survival
+    serves: tuple[str, ...] = ()
+    leader: str = ""
+    loss: DataLoss = DataLoss.NONE
+    phases: tuple[OutagePhase, ...] = ()
+    quorum: bool | None = None
+    data_survival: Survival = Survival.UNTOUCHED
 
 
 class DatabaseOutcome(NamedTuple):

@@ -8,7 +8,7 @@ from typing import Any
 from topology.assess.assessment import Assessment, SubjectOutcome
 from topology.assess.capacity import SpareCapacity
 from topology.assess.counts import GradeCounts
-from topology.assess.database_outcomes import Survival
+from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.grading import Grade
 from topology.assess.outage_phases import apply_measured_durations, describe_phase
 from topology.assess.reasons import explain_outcome
@@ -28,9 +28,14 @@ def serialize_assessment(assessment: Assessment) -> JSON:
     return {
         "cloud": assessment.cloud.name,
         "singles": serialize_counts(assessment.singles),
+        "singles_if_verified": serialize_counts(assessment.singles_if_verified),
         "doubles": serialize_counts(assessment.doubles),
         "tiers": sorted(tiers, key=lambda name: (tiers[name].rto, tiers[name].rpo)),
         "subjects": [serialize_subject(found.subject) for found in assessment.findings],
+        "applications": [
+            one.document() | {"label": assessment.titles[one.application.name]._asdict()}
+            for one in assessment.protection
+        ],
         "unwell": [serialize_inoperable(assessment, pair) for pair in assessment.inoperable],
         "failures": list(_serialize_failures(assessment)),
         "pairs": [row for found in assessment.findings for row in _serialize_pairs(assessment, found)],
@@ -50,7 +55,8 @@ def serialize_subject(one: AssessedSubject) -> JSON:
         if hosts.service in {"", one.name}:
             sites[slot.site] = sites.get(slot.site, 0) + hosts.size
     fields = {"name": one.name, "kind": one.kind, "tier": one.tier, "judged": one.is_graded}
-    return {**fields, "members": list(one.members), "sites": sites}
+    protection = str(one.protection.state) if one.protection else None
+    return {**fields, "members": list(one.members), "sites": sites, "protection": protection}
 
 
 def serialize_inoperable(assessment: Assessment, pair: SubjectOutcome) -> JSON:
@@ -61,10 +67,12 @@ def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
     """Return the outcome of a failure for one service or application group as JSON values.
 
     `seconds` is the predicted outage without operator decision time; `usual_seconds` is the outage seen in drills.
+    `loss` is `unsent` for all writes that were not replicated; `volume_lost` adds that these are a whole volume.
     """
     one, graded = pair
     prediction, measured = graded.prediction, assessment.measured
     tier = assessment.cloud.tiers[one.tier] if one.tier else None
+    is_volume_lost = prediction.loss is DataLoss.UNREPLICATED
     phases = [
         {"id": phase.id, "seconds": round(phase.seconds, 1), "usual_seconds": round(phase.usual, 1)}
         for phase in apply_measured_durations(prediction.phases, measured)
@@ -72,11 +80,13 @@ def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
     return {
         "subject": one.name,
         "grade": graded.grade.name.lower(),
+        "grade_if_verified": graded.grade_if_verified.name.lower(),
         "survival": prediction.survival.name.lower(),
         "serves": list(prediction.serves),
         "leaders": list(graded.leaders),
         "quorum": prediction.quorum,
-        "loss": str(prediction.loss),
+        "loss": str(DataLoss.UNSENT if is_volume_lost else prediction.loss),
+        "volume_lost": is_volume_lost,
         "seconds": None if graded.seconds is None else round(graded.seconds, 1),
         "usual_seconds": None if graded.usual is None else round(graded.usual, 1),
         "terms": phases,

@@ -1,6 +1,6 @@
 """The simplified models of services on which failures are simulated.
 
-A model holds server counts per site but no names, so identically placed services share one result.
+A model holds server counts per site but not its owner's name, so identically placed services share one result.
 """
 
 from __future__ import annotations
@@ -25,10 +25,9 @@ class AppModel(NamedTuple):
 
 
 class ServerPoolModel(NamedTuple):
-    """The failure model of interchangeable servers. DR site servers serve only after an operator redirects users."""
+    """The failure model of a service whose servers are interchangeable."""
 
     active: Placement
-    dr: Placement = ()
 
 
 class ObjectStoreModel(NamedTuple):
@@ -46,4 +45,64 @@ class ObjectStoreModel(NamedTuple):
         return (self.copies + 1) // 2
 
 
-FailureModel = DatabaseModel | EtcdModel | AppModel | ServerPoolModel | ObjectStoreModel
+class DnsModel(NamedTuple):
+    """The DNS servers of an application, which are also its database proxies. `active` are those at active sites.
+
+    `delay_s` is how long clients may keep using the address of a failed server.
+    """
+
+    role: str
+    servers: Placement
+    active: Placement
+    delay_s: int
+
+
+class NeededDatabase(NamedTuple):
+    """A database service that an application needs. `roles` pairs the application's server roles with the model's."""
+
+    name: str
+    model: DatabaseModel
+    roles: tuple[tuple[str, str], ...]
+
+
+class NeededStore(NamedTuple):
+    """An object store that holds an application's buckets or folders. `role` is the role of its servers."""
+
+    name: str
+    model: ObjectStoreModel
+    role: str
+
+
+class ApplicationServers(NamedTuple):
+    """The servers of one application, and the names of what they need.
+
+    `needed_roles` are the roles of the servers of the applications that it needs. `single_start_s` is the time limit
+    for the program's start if only one instance runs at a time (`run: one`), and otherwise None.
+    """
+
+    role: str
+    active: Placement
+    dr: Placement
+    dns: DnsModel | None
+    databases: tuple[str, ...]
+    stores: tuple[str, ...]
+    needed_roles: tuple[str, ...]
+    is_managed: bool
+    is_routed: bool
+    single_start_s: int | None
+    has_unreplicated_volume: bool
+
+
+class ApplicationModel(NamedTuple):
+    """The model of a department's application.
+
+    `servers` lists the applications that it needs, directly or not, in start order, and last the application itself.
+    `databases` and `stores` are the services that hold the data of any of them.
+    """
+
+    servers: tuple[ApplicationServers, ...]
+    databases: tuple[NeededDatabase, ...]
+    stores: tuple[NeededStore, ...]
+
+
+FailureModel = DatabaseModel | EtcdModel | AppModel | ApplicationModel | ServerPoolModel | ObjectStoreModel

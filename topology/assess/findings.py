@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.assess.assessment import Assessment, SubjectOutcome
-from topology.assess.comparison import ANY_OWN_SERVER, TopologyComparison
+from topology.assess.comparison import ANY_OWN_SERVER, TopologyComparison, is_own_server
 from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.grading import Grade
-from topology.assess.labels import abbreviate_names, label_component, label_effect, label_hosts
+from topology.assess.labels import abbreviate_titles, label_component, label_effect, label_hosts
 from topology.assess.reasons import explain_outcome
 from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import Path, ValidationRule
@@ -64,7 +64,7 @@ def list_failure_findings(
 ) -> Iterator[FailureFindings]:
     """Yield every single failure with its findings; with `since`, only findings for outcomes that became worse."""
     finder = _FindingBuilder(assessment, places, since)
-    yield FailureFindings((NOTHING_FAILED,), tuple(finder.list_inoperable()))
+    yield FailureFindings((NOTHING_FAILED,), (*finder.list_inoperable(), *finder.list_protection_regressions()))
     for key in assessment.shared_failures:
         outcomes = tuple(assessment.outcomes(key))
         if isinstance(key, int):
@@ -72,13 +72,18 @@ def list_failure_findings(
         else:
             parts, failure = (
                 tuple(FailureComponent(ComponentKind.HOST, name) for name in key.names),
-                label_hosts(key, outcomes[0][0]),
+                label_hosts(key, outcomes[0][0], assessment.titles),
             )
-        yield FailureFindings(tuple(map(label_component, parts)), tuple(finder.findings(outcomes, parts, failure)))
+        findings = (
+            finding
+            for one in outcomes
+            for finding in finder.findings([one], (ANY_OWN_SERVER,) if is_own_server(key, one[0]) else parts, failure)
+        )
+        yield FailureFindings(tuple(map(label_component, parts)), tuple(findings))
     for found in assessment.findings:
         for key, graded in found.singles.items():
             if not isinstance(key, int) and not key.service:
-                failure = label_hosts(key, found.subject)
+                failure = label_hosts(key, found.subject, assessment.titles)
                 yield FailureFindings(
                     (failure,), tuple(finder.findings([(found.subject, graded)], (ANY_OWN_SERVER,), failure))
                 )
@@ -98,8 +103,10 @@ class _FindingBuilder:
         """Yield the findings that a failure causes, one per service or group of identically placed applications."""
         for subject, graded in outcomes:
             names = [name for name in subject.members if self._should_report(name, parts)]
-            if names and subject.is_graded and graded.grade is not Grade.KEPT:
-                rule = _BY_GRADE[graded.grade] if subject.tier else NO_OBJECTIVE
+            # A comparison judges a lack of protection once per application, not again for each failure.
+            grade = graded.grade_if_verified if self.since else graded.grade
+            if names and subject.is_graded and grade is not Grade.KEPT:
+                rule = _BY_GRADE[grade] if subject.tier else NO_OBJECTIVE
                 yield self._finding(rule, (subject, graded), failure, names)
 
     def list_inoperable(self) -> Iterator[Finding]:
@@ -110,15 +117,25 @@ class _FindingBuilder:
                 rule = INOPERABLE if subject.tier or self.since else NO_OBJECTIVE
                 yield self._finding(rule, (subject, graded), NOTHING_FAILED, names)
 
+    def list_protection_regressions(self) -> Iterator[Finding]:
+        """Yield a finding for each application whose lack of protection fails the topology change."""
+        for change in self.since.protection_changes if self.since else ():
+            if change.grade is not Grade.KEPT:
+                after, title = change.after, change.after.application.title
+                message = Text(f"{title.en}: {after.reason.en}", f"{title.zh}：{after.reason.zh}")
+                yield self.places.make_key_finding(_BY_GRADE[change.grade], after.application.path, message)
+
     def _finding(self, rule: ValidationRule, outcome: SubjectOutcome, failure: Text, names: Sequence[str]) -> Finding:
         subject, graded = outcome
         reason = explain_outcome(subject, graded, self.assessment.cloud.tiers[subject.tier] if subject.tier else None)
+        if title := self.assessment.titles.get(names[0]):
+            reason = Text(f"{title.en}: {reason.en}", f"{title.zh}：{reason.zh}")
         message = Text(f"{failure.en}: {reason.en}", f"{failure.zh}：{reason.zh}")
         if len(names) > 1:
-            also = abbreviate_names(names[1:])
+            also = abbreviate_titles(names[1:], self.assessment.titles)
             message = Text(f"{message.en} (also {also.en})", f"{message.zh}（{also.zh} 同此）")
         path = self._owners[names[0]]
-        return rule.make_finding(self.places.key(path), path, message)
+        return self.places.make_key_finding(rule, path, message)
 
     def _should_report(self, name: str, parts: Sequence[FailureComponent]) -> bool:
         return self._worse is None or any((part, name) in self._worse for part in parts)
@@ -138,4 +155,4 @@ class _FindingBuilder:
             for name, department in cloud.departments.items()
             for application in department.applications
         }
-        return applications | {name: ("services", name) for name in cloud.services}
+        return applications | {name: ("services", name) for name in cloud.declared_services}

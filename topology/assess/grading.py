@@ -6,9 +6,8 @@ from collections.abc import Collection
 from enum import IntEnum
 from typing import NamedTuple
 
-from topology.assess.database_outcomes import DataLoss, Survival
+from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
 from topology.assess.outage_phases import MeasuredDurations, apply_measured_durations
-from topology.assess.outcomes import FailureOutcome
 from topology.derived.timings import MAX_LAG_SECONDS, SAFE_RTO
 from topology.model import Tier
 from topology.planning.city_rules import AWAIT_LEASE
@@ -35,6 +34,7 @@ class GradedOutcome(NamedTuple):
     `seconds` is the predicted outage without operator decision time, or None if the topology does not determine it.
     It includes time for manual checks; `usual` is the outage seen in drills.
     `leaders` lists the sites that may host the primary afterwards; if there are several, the previous primary stays.
+    `before_protection` is set if the grade is lower only because the application is not protected.
     """
 
     grade: Grade
@@ -44,6 +44,12 @@ class GradedOutcome(NamedTuple):
     lossy: bool = False
     leaders: tuple[str, ...] = ()
     usual: float | None = None
+    before_protection: Grade | None = None
+
+    @property
+    def grade_if_verified(self) -> Grade:
+        """The grade if every application works as declared, and loses nothing that the topology does not show."""
+        return self.grade if self.before_protection is None else self.before_protection
 
 
 _BY_SURVIVAL = {
@@ -66,9 +72,20 @@ def grade_worst_outcome(
     """Grade each possible outcome of a failure against the tier's RTO and RPO, and return the worst."""
     graded = max(
         (grade_outcome(prediction, tier, measured) for prediction in predictions),
-        key=lambda one: (one.grade, one.seconds or 0.0),
+        key=lambda one: (one.grade, one.seconds or 0.0, one.prediction.survival, one.prediction.loss.rank),
     )
     return graded._replace(leaders=tuple(sorted({prediction.leader for prediction in predictions} - {""})))
+
+
+def grade_as_unprotected(graded: GradedOutcome, *, keeps_data: bool) -> GradedOutcome:
+    """Return the outcome for an application that is not protected: at best unknown, if the failure affects it."""
+    prediction = graded.prediction
+    if prediction.survival is Survival.UNTOUCHED:
+        return graded
+    if keeps_data and prediction.loss is DataLoss.NONE:
+        prediction = prediction._replace(loss=DataLoss.UNKNOWN)
+    before = graded.grade if graded.grade < Grade.UNKNOWN else None
+    return graded._replace(grade=max(graded.grade, Grade.UNKNOWN), prediction=prediction, before_protection=before)
 
 
 def grade_outcome(prediction: FailureOutcome, tier: Tier | None, measured: MeasuredDurations) -> GradedOutcome:
@@ -92,6 +109,8 @@ def _exceeds_rto(seconds: float, usual: float, tier: Tier) -> Tristate:
 
 def _grade_data_loss(loss: DataLoss, tier: Tier) -> Grade:
     """Grade data loss against the RPO, assuming no more replication lag than `govcloud status` accepts as healthy."""
+    if loss is DataLoss.UNREPLICATED:
+        return Grade.BROKEN
     if loss is DataLoss.NONE or (loss is DataLoss.UNSENT and tier.rpo >= MAX_LAG_SECONDS):
         return Grade.KEPT
     return Grade.BROKEN if loss is DataLoss.UNSENT and tier.rpo == 0 else Grade.UNKNOWN

@@ -14,18 +14,22 @@ from topology.model import Cloud, Service, SiteRole
 class HostGroup(NamedTuple):
     """The interchangeable servers of one service or application at one site: `size` servers, numbered from `first`.
 
-    `service` is the service's name, or empty if the servers belong to a department's application.
+    `service` is the name of the service or application. It is empty for a self-managed application that no other
+    application needs, because the failure of its servers affects nothing else.
     """
 
     service: str
     site: str
     first: int
     size: int
+    is_self_managed: bool = False
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The host names of the servers. Valid only for a service, because the group stores no application name."""
+        """The host names of the servers. Valid only if `service` is set."""
         numbers = range(self.first, self.first + self.size)
+        if self.is_self_managed:  # its servers have the same names at every site
+            return tuple(f"{server_name(self.service, number)} ({self.site})" for number in numbers)
         return tuple(server_name(f"{self.service}-{self.site}", number) for number in numbers)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from govcloud.text import Text
 from topology.assess.components import ComponentKind, FailureComponent, FailureEffect
@@ -41,16 +41,21 @@ def label_effect(effect: FailureEffect) -> Text:
     return Text(f"{first.en} (also {en})", f"{first.zh}（{zh} 同此）")
 
 
-def label_hosts(hosts: HostGroup, subject: AssessedSubject) -> Text:
+def label_hosts(hosts: HostGroup, subject: AssessedSubject, titles: Mapping[str, Text]) -> Text:
     """Return the display name of a host failure: `server NAME`, or `any server of SERVICE at SITE` for a group."""
     if hosts.service and hosts.size == 1:
         return Text(f"server {hosts.names[0]}", f"服务器 {hosts.names[0]}")
-    owner = Text(hosts.service, hosts.service) if hosts.service else abbreviate_names(subject.members)
+    owner = abbreviate_titles((hosts.service,) if hosts.service else subject.members, titles)
     return Text(f"any server of {owner.en} at {hosts.site}", f"{hosts.site} 的任一服务器（{owner.zh}）")
 
 
 def abbreviate_names(names: Sequence[str]) -> Text:
     """Return a list of names shortened for display, such as `a, b, c and 4 more`."""
-    shown, more = names[:MAX_NAMES_SHOWN], len(names) - MAX_NAMES_SHOWN
-    en, zh = ", ".join(shown), "、".join(shown)
+    return abbreviate_titles(names, {})
+
+
+def abbreviate_titles(names: Sequence[str], titles: Mapping[str, Text], limit: int = MAX_NAMES_SHOWN) -> Text:
+    """Return a list of names shortened to `limit` entries. A name that is in `titles` is shown by its title."""
+    shown, more = [titles.get(name) or Text(name, name) for name in names[:limit]], len(names) - limit
+    en, zh = ", ".join(one.en for one in shown), "、".join(one.zh for one in shown)
     return Text(f"{en} and {more} more", f"{zh} 等 {len(names)} 项") if more > 0 else Text(en, zh)

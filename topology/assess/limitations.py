@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text
-from topology.assess.failure_models import ObjectStoreModel
-from topology.assess.subjects import APPLICATION, AssessedSubject
+from topology.assess.failure_models import ApplicationModel, ObjectStoreModel
+from topology.assess.subjects import AssessedSubject
 
 
 def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
-    """Yield a phrase for each risk that a topology cannot reveal, such as unreplicated data on application volumes."""
+    """Yield a phrase for each risk that a topology cannot reveal, such as undeclared data on application volumes."""
     placed = list(subjects)
-    applications = sum(len(one.members) for one in placed if one.kind == APPLICATION)
-    storing = sum(len(one.members) for one in placed if one.kind == APPLICATION and one.has_volumes)
+    applications = sum(len(one.members) for one in placed if _is_unrouted_application(one))
+    storing = sum(len(one.members) for one in placed if _has_declared_volume(one))
     if applications:
         yield Text(
             f"how users of {applications} applications are routed to their servers at another site",
@@ -21,8 +21,8 @@ def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
         )
     if storing:
         yield Text(
-            f"whether the data that {storing} applications keep on their own volumes is replicated to another site",
-            f"{storing} 个应用自有卷上的数据在其他中心是否有副本",
+            f"whether {storing} applications keep data on their own volumes that their `data` key does not account for",
+            f"{storing} 个应用的自有卷上是否有其 `data` 键未涵盖的数据",
         )
     if any(
         one.is_graded and isinstance(one.failure_model, ObjectStoreModel) and one.failure_model.copies == 2
@@ -32,3 +32,14 @@ def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
             "objects written to a two-replica object store while one replica is down: they have only one replica",
             "两副本对象存储在一份副本失联期间确认的对象：此时仅有一份副本",
         )
+
+
+def _is_unrouted_application(subject: AssessedSubject) -> bool:
+    model = subject.failure_model
+    return isinstance(model, ApplicationModel) and not (model.servers[-1].is_routed or model.servers[-1].is_managed)
+
+
+def _has_declared_volume(subject: AssessedSubject) -> bool:
+    """Return whether an application has volumes that are assumed, on its department's word, to be expendable."""
+    model = subject.failure_model
+    return isinstance(model, ApplicationModel) and subject.has_volumes and not model.servers[-1].has_unreplicated_volume

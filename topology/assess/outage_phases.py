@@ -29,15 +29,17 @@ class OutagePhase(NamedTuple):
     `id` is a key of OUTAGE_PHASES or the ID of a recovery step's rule.
 
     `usual_s` is the duration seen in drills if `seconds` includes a margin; 0 means the same as `seconds`.
+    With `is_time_limit`, `seconds` is the longest that the phase may take, and its usual duration is not known.
     """
 
     id: str
     seconds: float
     usual_s: float = 0.0
+    is_time_limit: bool = False
 
     @property
     def usual(self) -> float:
-        return self.usual_s or self.seconds
+        return 0.0 if self.is_time_limit else self.usual_s or self.seconds
 
 
 class PhaseDescription(NamedTuple):
@@ -50,6 +52,8 @@ class PhaseDescription(NamedTuple):
 LEASE, TAKE_OVER, STANDBY_LOSS, DNS_UPDATE = "lease", "take-over", "copy-gone", "names"
 TAKE_OVER_S = AWAIT_LEASE.predicted_s - MIN_TTL
 STANDBY_LOSS_S = 6.8
+INSTANCE_LEASE, PROGRAM_START = "instance-lease", "program-start"
+INSTANCE_LEASE_S = 15
 OUTAGE_PHASES: dict[str, PhaseDescription] = {
     LEASE: PhaseDescription(
         Text("the lease of the failed primary expires", "失效主库的租约到期"),
@@ -70,6 +74,19 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
         ),
         Text("the DNS TTL plus the 1 s health check interval", "DNS 的 TTL，加上 1 秒的健康检查间隔"),
     ),
+    INSTANCE_LEASE: PhaseDescription(
+        Text("the lease of the application's single instance expires", "应用唯一实例的租约到期"),
+        Text(
+            "the lease of `run: one` (docs/application-runtime.md)", "`run: one` 的租约（docs/application-runtime.md）"
+        ),
+    ),
+    PROGRAM_START: PhaseDescription(
+        Text("the program starts on another host", "程序在另一台主机上启动"),
+        Text(
+            "at most the program's start_timeout; only a drill can measure it",
+            "至多为程序的 start_timeout；实际时长只能由演练测得",
+        ),
+    ),
 }
 _STEP_SOURCE = Text(
     "the planner's step durations (docs/drill-reference.md)", "规划器的步骤时长（docs/drill-reference.md）"
@@ -80,6 +97,12 @@ _RULES = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows
 def list_lease_failover_phases(lease_s: int) -> tuple[OutagePhase, ...]:
     """Return the phases of an automatic failover after the primary's lease expires."""
     return OutagePhase(LEASE, lease_s), OutagePhase(TAKE_OVER, TAKE_OVER_S)
+
+
+def list_instance_takeover_phases(start_timeout_s: int) -> tuple[OutagePhase, ...]:
+    """Return the phases in which another host takes over from the single instance of an application."""
+    start = OutagePhase(PROGRAM_START, start_timeout_s, is_time_limit=True)
+    return OutagePhase(INSTANCE_LEASE, INSTANCE_LEASE_S), start
 
 
 def list_plan_phases(plan: Plan) -> tuple[OutagePhase, ...]:
@@ -93,8 +116,8 @@ def list_plan_phases(plan: Plan) -> tuple[OutagePhase, ...]:
 
 def apply_measured_durations(phases: tuple[OutagePhase, ...], measured: MeasuredDurations) -> tuple[OutagePhase, ...]:
     """Return the parts of an outage with predicted durations replaced by those measured in drills, where available."""
-    if [phase.id for phase in phases] == [LEASE, TAKE_OVER] and AWAIT_LEASE.id in measured:
-        return (OutagePhase(AWAIT_LEASE.id, measured[AWAIT_LEASE.id].seconds),)
+    if [phase.id for phase in phases[:2]] == [LEASE, TAKE_OVER] and AWAIT_LEASE.id in measured:
+        return (OutagePhase(AWAIT_LEASE.id, measured[AWAIT_LEASE.id].seconds), *phases[2:])
     return tuple(
         OutagePhase(phase.id, measured[phase.id].seconds) if phase.id in measured else phase for phase in phases
     )

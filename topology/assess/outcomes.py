@@ -2,34 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Iterator, Mapping
 
 from topology.assess import outage_phases
+from topology.assess.application_outcomes import predict_application_outcomes
 from topology.assess.connectivity import Connectivity
-from topology.assess.database_outcomes import DatabaseOutcome, DataLoss, Survival, predict_database_outcomes
+from topology.assess.database_outcomes import (
+    DatabaseOutcome,
+    DataLoss,
+    FailureOutcome,
+    Survival,
+    predict_database_outcomes,
+)
 from topology.assess.databases import DatabaseModel, DatabaseModelState, list_healthy_states, settle_states
-from topology.assess.failure_models import AppModel, FailureModel, ObjectStoreModel, ServerPoolModel
+from topology.assess.failure_models import ApplicationModel, AppModel, FailureModel, ObjectStoreModel, ServerPoolModel
 from topology.assess.failure_state import EtcdModel, FailureState, Placement, ServerSlot
 from topology.assess.outage_phases import OutagePhase
 
 FailureSequence = tuple[FailureState, ...]
 """The cumulative failure state after each successive failure; a single entry if all occur at once."""
-
-
-class FailureOutcome(NamedTuple):
-    """One possible outcome of failures for a service or an application.
-
-    `serves` lists the sites that serve clients afterwards, and `leader` is the site of its database's primary.
-    `quorum` is whether its etcd cluster has a quorum, or None if it does not depend on etcd.
-    """
-
-    survival: Survival
-    serves: tuple[str, ...] = ()
-    leader: str = ""
-    loss: DataLoss = DataLoss.NONE
-    phases: tuple[OutagePhase, ...] = ()
-    quorum: bool | None = None
 
 
 class OutcomePredictor:
@@ -70,9 +61,24 @@ class OutcomePredictor:
                     database_outcome.phases,
                     database_outcome.quorum,
                 )
+        elif isinstance(model, ApplicationModel):
+            yield from self._predict_for_application(model, path)
         else:
             for database_outcome in self._predict_database_outcomes(model.database, _filter_database_failures(path)):
                 yield _predict_for_app(model, database_outcome, path[-1])
+
+    def _predict_for_application(self, model: ApplicationModel, path: FailureSequence) -> Iterator[FailureOutcome]:
+        databases = {
+            one.name: self._predict_database_outcomes(
+                one.model, tuple(_translate_roles(failures, dict(one.roles)) for failures in path)
+            )
+            for one in model.databases
+        }
+        stores = {
+            one.name: _predict_for_object_store(one.model, _translate_roles(path[-1], {one.role: "server"}))
+            for one in model.stores
+        }
+        return predict_application_outcomes(model, databases, stores, path[-1])
 
     def _predict_database_outcomes(self, database: DatabaseModel, path: FailureSequence) -> frozenset[DatabaseOutcome]:
         if (database, path) not in self._courses:
@@ -97,10 +103,16 @@ def _filter_database_failures(path: FailureSequence) -> FailureSequence:
     )
 
 
+def _translate_roles(failures: FailureState, roles: Mapping[str, str]) -> FailureState:
+    """Return the failures as the model of one of an application's services sees them, without other services' hosts."""
+    hosts = (host._replace(role=roles[host.role]) for host in failures.failed_hosts if host.role in roles)
+    return FailureState(failures.connectivity, tuple(sorted(hosts)))
+
+
 def _predict_for_servers(model: ServerPoolModel, failures: FailureState) -> FailureOutcome:
-    active, dr = failures.list_sites_up("server", model.active), failures.list_sites_up("server", model.dr)
+    active = failures.list_sites_up("server", model.active)
     if not active:
-        return FailureOutcome(Survival.PERSON if dr else Survival.NOT, dr)
+        return FailureOutcome(Survival.NOT)
     return FailureOutcome(Survival.ITSELF if _has_failed_server(model.active, failures) else Survival.UNTOUCHED, active)
 
 

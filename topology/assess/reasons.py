@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from govcloud.text import NOTHING, Text
-from topology.assess.database_outcomes import DataLoss, Survival
-from topology.assess.failure_models import ObjectStoreModel
-from topology.assess.grading import GradedOutcome
-from topology.assess.outcomes import FailureOutcome
+from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
+from topology.assess.failure_models import ApplicationModel, ObjectStoreModel
+from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.subjects import APPLICATION, AssessedSubject
+from topology.derived.protection import ProtectionCause, ProtectionState
 from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
 from topology.derived.timings import MAX_LAG_SECONDS
 from topology.language.values import duration
@@ -22,35 +22,91 @@ _UNMEASURED = Text(
     "its primary reaches all standbys but not the etcd quorum, which other nodes reach; this has not been measured",
     "主库能连到所有备库，却连不到 etcd 多数派，而其他节点可以：此情形未经实测",
 )
+_VOLUME_LOST = Text(
+    "the data on the lost site's volumes is lost, because nothing replicates it: the RPO is not met",
+    "失效中心数据卷上的数据没有副本，随之丢失：未达到 RPO",
+)
+_DATA_SERVICE_DOWN = Text("a database or object store that it needs is down", "其依赖的数据库或对象存储已中断")
+_PROTECTION_GAPS = {
+    ProtectionCause.NO_PROBE: Text("unverified: no probe can show that it recovers", "未验证：没有探测能证明其已恢复"),
+    ProtectionCause.OWN_REPLICATION: Text(
+        "the department claims to replicate its data, which govcloud cannot check",
+        "部门声明自行复制数据，govcloud 无法核实",
+    ),
+    ProtectionCause.VOLUME: Text("unprotected: nothing replicates its volumes", "未保护：其数据卷没有副本"),
+    ProtectionCause.UNDECLARED: Text(
+        "unprotected: it does not declare where it keeps its data", "未保护：未声明数据保存在何处"
+    ),
+    ProtectionCause.SINGLE_SITE: Text("unprotected: its data is at one site only", "未保护：其数据只在一个中心"),
+}
+_DEPENDENCY_GAPS = {
+    ProtectionState.UNVERIFIED: Text("it needs an unverified application", "其依赖的应用未经验证"),
+    ProtectionState.CLAIMED: Text(
+        "it needs an application whose replication is only its department's claim", "其依赖的应用仅由部门声明自行复制"
+    ),
+    ProtectionState.UNPROTECTED: Text("it needs an unprotected application", "其依赖的应用未受保护"),
+}
 
 
 def explain_outcome(subject: AssessedSubject, graded: GradedOutcome, tier: Tier | None) -> Text:
     """Explain in a sentence what a failure does to a service or application; empty if the failure has no effect."""
     prediction = graded.prediction
+    lost_volume = _VOLUME_LOST if prediction.loss is DataLoss.UNREPLICATED else NOTHING
     if prediction.survival is Survival.NOT:
-        return _WRITES_BLOCKED if prediction.leader else _explain_outage(subject)
+        return _join_clauses(
+            _WRITES_BLOCKED if prediction.leader else _explain_outage(subject, prediction), lost_volume
+        )
     if prediction.survival is Survival.UNKNOWN:
         return _UNMEASURED
-    parts = [
-        _explain_recovery(subject, graded),
-        *([_explain_data_loss(prediction, tier)] if prediction.loss is not DataLoss.NONE else []),
-    ]
+    parts = [_explain_recovery(subject, graded), _explain_program_start(prediction), lost_volume]
+    if prediction.loss is DataLoss.UNSENT:
+        parts.append(_explain_data_loss(prediction, tier))
     if graded.late is not Tristate.NO and tier:
         parts.append(Text(f"its tier's RTO is {duration(tier.rto)}", f"等级的 RTO 为 {duration(tier.rto)}"))
-    sentences = [part for part in parts if part != NOTHING]
-    return Text("; ".join(part.en for part in sentences), "；".join(part.zh for part in sentences))
+    gap = subject.protection
+    if gap and subject.lacks_protection and graded.grade is Grade.UNKNOWN:
+        reason = _PROTECTION_GAPS.get(gap.cause) or _DEPENDENCY_GAPS[gap.state]
+        expected = _join_clauses(*parts)
+        return Text(f"{reason.en}; by design, {expected.en}", f"{reason.zh}；按设计，{expected.zh}")
+    return _join_clauses(*parts)
 
 
-def _explain_outage(subject: AssessedSubject) -> Text:
-    return (ServiceKindSpec() if subject.kind == APPLICATION else get_kind_spec(subject.kind)).down
+def _join_clauses(*parts: Text) -> Text:
+    clauses = [part for part in parts if part != NOTHING]
+    return Text("; ".join(part.en for part in clauses), "；".join(part.zh for part in clauses))
+
+
+def _explain_outage(subject: AssessedSubject, prediction: FailureOutcome) -> Text:
+    model = subject.failure_model
+    if prediction.data_survival is Survival.NOT:
+        return _DATA_SERVICE_DOWN
+    if isinstance(model, ApplicationModel) and not (model.servers[-1].dns or model.stores or len(model.servers) > 1):
+        return ServiceKindSpec().down
+    return get_kind_spec(subject.kind).down
+
+
+def _sum_time_limits(prediction: FailureOutcome) -> float:
+    return sum(phase.seconds for phase in prediction.phases if phase.is_time_limit)
+
+
+def _explain_program_start(prediction: FailureOutcome) -> Text:
+    if not (limit := _sum_time_limits(prediction)):
+        return NOTHING
+    return Text(
+        f"the program's start adds to this, which only a drill can measure (at most {limit:g} s)",
+        f"另需程序启动的时间，只能由演练测得（至多 {limit:g} 秒）",
+    )
 
 
 def _explain_recovery(subject: AssessedSubject, graded: GradedOutcome) -> Text:
-    prediction, seconds = graded.prediction, round(graded.seconds or 0)
+    prediction = graded.prediction
+    seconds = round((graded.seconds or 0) - _sum_time_limits(prediction))
     if prediction.survival is Survival.UNTOUCHED:
         return NOTHING
-    sites = " or ".join(graded.leaders or prediction.serves), "或".join(graded.leaders or prediction.serves)
-    if prediction.survival is Survival.PERSON and subject.kind == APPLICATION:
+    follows_primary = subject.kind != APPLICATION or prediction.data_survival is Survival.PERSON
+    names = graded.leaders if graded.leaders and follows_primary else prediction.serves
+    sites = " or ".join(names), "或".join(names)
+    if prediction.survival is Survival.PERSON and not follows_primary:
         return Text(
             f"only servers at {sites[0]} are left: an operator must redirect users there",
             f"仅剩 {sites[1]} 的服务器：须由人决定将用户引导至该处",
@@ -59,6 +115,11 @@ def _explain_recovery(subject: AssessedSubject, graded: GradedOutcome) -> Text:
         return Text(
             f"{sites[0]} still serves reads; writes stop until an operator allows it to write alone",
             f"{sites[1]} 仍可读取；写入停止，直到有人允许其单独写入",
+        )
+    if prediction.survival is Survival.PERSON and not seconds:
+        return Text(
+            f"its object store accepts writes again once an operator allows {sites[0]} to write alone",
+            f"须有人允许 {sites[1]} 单独写入，其对象存储才恢复写入",
         )
     if prediction.survival is Survival.PERSON:
         usual = round(graded.usual or 0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from topology.derived.applications import list_applications
 from topology.derived.service_kind import get_kind_spec
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Cloud
@@ -16,7 +17,7 @@ def list_drills_to_repeat(before: Cloud, after: Cloud, scenarios: Iterable[str])
     """Yield the scenarios whose results the change invalidates.
 
     Every scenario depends on the sites and on the databases, their dependencies and their clients. Scenarios that fail
-    a site or a link also depend on the links. No drill involves departments or their applications.
+    a site or a link also depend on the links. A department's application counts as a client if it has a probe.
     """
     services, lines = (
         _fingerprint_services(before) != _fingerprint_services(after),
@@ -29,10 +30,15 @@ def list_drills_to_repeat(before: Cloud, after: Cloud, scenarios: Iterable[str])
 
 
 def _fingerprint_services(cloud: Cloud) -> object:
-    used = {name: service for name, service in cloud.services.items() if get_kind_spec(service.kind).drilled}
+    used = {name: service for name, service in cloud.declared_services.items() if get_kind_spec(service.kind).drilled}
     tiers = {service.tier: cloud.tiers[service.tier] for service in used.values() if service.tier}
     sites = {name: (site.role, site.city, site.power) for name, site in cloud.sites.items()}
-    return {name: one.model_dump(exclude=_IRRELEVANT_KEYS) for name, one in used.items()}, tiers, sites
+    probed = {
+        one.name: (one.spec.model_dump(exclude=_IRRELEVANT_KEYS), cloud.tiers[one.spec.tier])
+        for one in list_applications(cloud)
+        if one.spec.probe
+    }
+    return {name: one.model_dump(exclude=_IRRELEVANT_KEYS) for name, one in used.items()}, tiers, sites, probed
 
 
 def _fingerprint_links(cloud: Cloud) -> object:

@@ -52,11 +52,16 @@ class AssessmentReport:
         return any(subject.is_graded and subject.tier for subject, _ in self.assessment.inoperable)
 
     @property
+    def lacks_protection(self) -> bool:
+        """Whether any application is unprotected, unverified, or protected only by its department's claim."""
+        return not all(one.is_pass for one in self.assessment.protection)
+
+    @property
     def exit_code(self) -> int:
         """The exit code: 0 if every RTO and RPO is met after any single failure, 1 if not, 6 if that is unknown."""
         if self.assessment.violations or self.has_inoperable:
             return AnswerNo.exit_code
-        return OutcomeUnknown.exit_code if self.assessment.singles[Grade.UNKNOWN] else 0
+        return OutcomeUnknown.exit_code if self.assessment.singles[Grade.UNKNOWN] or self.lacks_protection else 0
 
     @property
     def messages(self) -> Sequence[GovcloudError]:
@@ -71,6 +76,10 @@ class AssessmentReport:
             return (AnswerNo(what, code="single-failure-violates-tier"),)
         if self.exit_code:
             what = Text("the outcome of at least one single failure is unknown", "至少一种单一故障的后果未知")
+            if self.lacks_protection:
+                what = Text(
+                    f"{what.en}, and not every application is protected", f"{what.zh}，且并非所有应用都已受保护"
+                )
             return (OutcomeUnknown(what, code="failure-outcome-unknown"),)
         return ()
 
@@ -91,8 +100,9 @@ class AssessmentReport:
         for one in self.levels:
             shown = self.find_drill(one.lost)
             fields = {"missing": _serialize_results(one.missing), "unknown": _serialize_results(one.unknown)}
+            names = {"unconfirmed_by": list(one.unconfirmed_by)}
             drilled = shown.document() if shown else None
-            rows.append({**one._asdict(), "lost": str(one.lost), **fields, "drilled": drilled})
+            rows.append({**one._asdict(), "lost": str(one.lost), **fields, **names, "drilled": drilled})
         return {
             "edition": recovery_levels.EDITION,
             "in_force": {

@@ -9,13 +9,15 @@ from typing import NamedTuple
 
 from topology.assess.components import FailureEffect
 from topology.assess.connectivity import ConnectivityCache
-from topology.assess.failure_models import FailureModel, ObjectStoreModel, ServerPoolModel
-from topology.assess.failure_state import EtcdModel, FailureState, ServerSlot
-from topology.assess.grading import GradedOutcome, grade_worst_outcome
+from topology.assess.database_outcomes import Survival
+from topology.assess.databases import DatabaseModel
+from topology.assess.failure_models import ApplicationModel, AppModel, FailureModel
+from topology.assess.failure_state import FailureState, ServerSlot
+from topology.assess.grading import Grade, GradedOutcome, grade_as_unprotected, grade_worst_outcome
 from topology.assess.hosts import HostGroup
 from topology.assess.outage_phases import MeasuredDurations
 from topology.assess.outcomes import FailureSequence, OutcomePredictor
-from topology.assess.subjects import AssessedSubject
+from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.model import Cloud
 
 FailureKey = int | HostGroup
@@ -49,21 +51,35 @@ class FailureSearch:
         self._grounds = ConnectivityCache(cloud)
         self._whole = FailureState(self._grounds.compute_after())
         self._fates = OutcomePredictor(self._whole.connectivity)
+        self._grades: dict[object, dict[tuple[object, ...], GradedOutcome]] = {}
 
     def grade_baseline(self, subject: AssessedSubject) -> GradedOutcome:
         """Grade whether a service or application group works when nothing has failed."""
-        return self._grade_failures(subject, ())
+        graded = self._grade_failures(subject, ())
+        if subject.kind == APPLICATION and graded.prediction.survival < Survival.UNKNOWN:
+            return GradedOutcome(Grade.KEPT, graded.prediction)  # a lack of protection does not stop it from working
+        return graded
 
     def grade_all_failures(self, subject: AssessedSubject) -> SubjectResults:
         """Grade the outcome of every single and double failure for one service or application group."""
         units = [_Failure(number, effect=effect) for number, effect in enumerate(self._effects)]
         # Use the same order for every subject, so that each pair has a single key.
         units += [_Failure(hosts, slot=slot) for hosts, slot in sorted((h, p) for p, h in subject.host_groups.items())]
-        singles = {unit.key: self._grade_failures(subject, (unit,)) for unit in units}
+        # Applications that differ only in the names of their hosts share their grades.
+        model = subject.failure_model
+        known = self._grades.setdefault((type(model), model, subject.tier, subject.protection), {})
+
+        def grade(*failed: _Failure) -> GradedOutcome:
+            key = frozenset(unit.slot or unit.key for unit in failed), len(failed)
+            if key not in known:
+                known[key] = self._grade_failures(subject, failed)
+            return known[key]
+
+        singles = {unit.key: grade(unit) for unit in units}
         doubles: dict[FailurePair, GradedOutcome] = {}
         twice = [(unit, unit) for unit in units if isinstance(unit.key, HostGroup) and unit.key.size > 1]
         for one, other in (*combinations(units, 2), *twice):
-            graded = self._grade_failures(subject, (one, other))
+            graded = grade(one, other)
             if graded.grade > max(singles[one.key].grade, singles[other.key].grade):
                 doubles[one.key, other.key] = graded
         return SubjectResults(subject, singles, doubles)
@@ -84,12 +100,15 @@ class FailureSearch:
             for path in self._list_sequences(subject.failure_model, units)
             for prediction in self._fates.predict(subject.failure_model, path)
         }
-        return grade_worst_outcome(predictions, tier, self._learned)
+        graded = grade_worst_outcome(predictions, tier, self._learned)
+        if subject.protection and subject.lacks_protection:
+            return grade_as_unprotected(graded, keeps_data=subject.protection.keeps_data)
+        return graded
 
     def _list_sequences(self, model: FailureModel, units: Sequence[_Failure]) -> Iterator[FailureSequence]:
         end = self._build_failure_state(units)
         yield (end,)
-        if len(units) > 1 and not isinstance(model, ServerPoolModel | EtcdModel | ObjectStoreModel):
+        if len(units) > 1 and _depends_on_database(model):
             # Also try the failures in sequence: a synchronous standby that was dropped in between cannot be promoted.
             yield from (
                 (first, end)
@@ -100,3 +119,7 @@ class FailureSearch:
     def _build_failure_state(self, units: Sequence[_Failure]) -> FailureState:
         connectivity = self._grounds.compute_after(*(unit.effect for unit in units if unit.effect))
         return FailureState(connectivity, tuple(sorted(unit.slot for unit in units if unit.slot)))
+
+
+def _depends_on_database(model: FailureModel) -> bool:
+    return bool(model.databases) if isinstance(model, ApplicationModel) else isinstance(model, DatabaseModel | AppModel)

@@ -14,8 +14,8 @@ from topology.model import Cloud, SiteRole
 from topology.planning.city_rules import SWITCH
 from topology.review.context import ReviewContext, ServerSet
 
-OwnerAndSite = tuple[Path, str]
-"""The topology path of the servers' owner, and their site."""
+OwnerAndSite = tuple[Path, str, str]
+"""The topology path of the servers' owner, their site, and their service (empty for a self-managed application)."""
 
 
 @dataclass(frozen=True)
@@ -125,8 +125,8 @@ def serialize_write_pause(pause: WritePause | None) -> dict[str, bool | float | 
 
 def _format_server_name(place: OwnerAndSite, number: int) -> str:
     """Return a server's name, built from service and site, or from department and application."""
-    path, site = place
-    return server_name(f"{path[1]}-{site}" if path[0] == "services" else f"{path[1]}-{path[3]}", number)
+    path, site, service = place
+    return server_name(f"{service}-{site}" if service else f"{path[1]}-{path[3]}", number)
 
 
 def _index_server_sets(cloud: Cloud) -> dict[OwnerAndSite, ServerSet]:
@@ -136,7 +136,7 @@ def _index_server_sets(cloud: Cloud) -> dict[OwnerAndSite, ServerSet]:
     """
     sites = cloud.sites
     return {
-        (one.path, one.site): one._replace(
+        (one.path, one.site, one.service): one._replace(
             zone=f"{one.zone} {sites[one.site].openstack} {sites[one.site].availability_zone}"
         )
         for one in ReviewContext(cloud).server_sets

@@ -3,16 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import NamedTuple
 
-from topology.assess.failure_models import FailureModel, ServerPoolModel
+from topology.assess.application_models import OWN_SERVERS, ApplicationModelBuilder
+from topology.assess.failure_models import FailureModel
 from topology.assess.failure_state import ServerSlot
-from topology.assess.hosts import HostGroup, build_default_model, group_hosts
+from topology.assess.hosts import HostGroup, build_default_model
 from topology.derived.dependencies import find_candidates
+from topology.derived.protection import Protection, ProtectionCause, ProtectionState, list_protection
 from topology.derived.service_kind import get_kind_spec
-from topology.model import Cloud, SiteRole
+from topology.kinds import MANAGED_APPLICATION
+from topology.model import Cloud
 
-APPLICATION = "application"
+APPLICATION = MANAGED_APPLICATION
+"""The kind of every department's application, managed or not."""
+
+
+class SubjectProtection(NamedTuple):
+    """The protection that all applications of a group have. `keeps_data` is false if they can lose no writes."""
+
+    state: ProtectionState
+    cause: ProtectionCause
+    keeps_data: bool
 
 
 @dataclass(frozen=True)
@@ -21,7 +34,7 @@ class AssessedSubject:
 
     `members` holds their names, and `host_groups` the servers they depend on, by role and site.
     `is_graded` is false for an etcd cluster or a backup object store without a tier that databases use. Its failure is
-    graded through its effect on those databases.
+    graded through its effect on those databases. `protection` is None for a service.
     """
 
     kind: str
@@ -31,19 +44,26 @@ class AssessedSubject:
     host_groups: Mapping[ServerSlot, HostGroup]
     has_volumes: bool = False
     is_graded: bool = True
+    protection: SubjectProtection | None = None
 
     @property
     def name(self) -> str:
         return self.members[0]
 
+    @property
+    def lacks_protection(self) -> bool:
+        """Whether the subject is an application that is unprotected, unverified, or protected only by a claim."""
+        return self.protection is not None and self.protection.state is not ProtectionState.PROTECTED
 
-def list_subjects(cloud: Cloud) -> tuple[AssessedSubject, ...]:
+
+def list_subjects(cloud: Cloud, protection: tuple[Protection, ...] | None = None) -> tuple[AssessedSubject, ...]:
     """Return what is assessed: the services in file order, then the groups of identically placed applications.
 
-    Services and applications without servers are omitted.
+    Services and applications without servers are omitted. `protection` saves computing it again.
     """
-    placed = (name for name, service in cloud.services.items() if any(service.placement.values()))
-    return (*(_build_service_subject(cloud, name) for name in placed), *_group_applications(cloud))
+    placed = (name for name, service in cloud.declared_services.items() if any(service.placement.values()))
+    applications = _group_applications(cloud, list_protection(cloud) if protection is None else protection)
+    return (*(_build_service_subject(cloud, name) for name in placed), *applications)
 
 
 def _build_service_subject(cloud: Cloud, name: str) -> AssessedSubject:
@@ -62,20 +82,21 @@ def _is_database_dependency(cloud: Cloud, name: str) -> bool:
     return any(name in find_candidates(cloud, other, service.kind) for other in databases)
 
 
-def _group_applications(cloud: Cloud) -> Iterator[AssessedSubject]:
-    groups: dict[tuple[str, ServerPoolModel, bool], list[str]] = {}
-    for name, department in cloud.departments.items():
-        sites = cloud.sites_of(name)
-        for application, spec in department.applications.items():
-            counts = [(site, cloud.servers_of(spec, site)) for site in sites]
-            active = tuple((s, n) for s, n in counts if n and cloud.sites[s].role is SiteRole.ACTIVE)
-            dr = tuple((s, n) for s, n in counts if n and cloud.sites[s].role is SiteRole.DR)
-            if not active and not dr:
-                continue
-            # An application that is placed only at DR sites serves its users from there.
-            model = ServerPoolModel(active, dr) if active else ServerPoolModel(dr)
-            has_volumes = cloud.templates[spec.template].volume_gb > 0
-            groups.setdefault((spec.tier, model, has_volumes), []).append(f"{name}-{application}")
-    for (tier, model, has_volumes), members in groups.items():
-        host_groups = group_hosts("server", "", (*model.active, *model.dr))
-        yield AssessedSubject(APPLICATION, tuple(members), tier, model, host_groups, has_volumes=has_volumes)
+def _group_applications(cloud: Cloud, protection: tuple[Protection, ...]) -> Iterator[AssessedSubject]:
+    """Yield the groups of applications that fail alike. An application whose hosts have names is a group of one."""
+    builder = ApplicationModelBuilder(cloud)
+    groups: dict[object, tuple[AssessedSubject, list[str]]] = {}
+    for one in protection:
+        spec = one.application.spec
+        model, host_groups = builder.build(one.application)
+        own = tuple(hosts for slot, hosts in host_groups.items() if slot.role == OWN_SERVERS)
+        if not own:
+            continue
+        shared = SubjectProtection(one.state, one.cause, keeps_data=spec.data != "none" or len(model.servers) > 1)
+        has_volumes = cloud.templates[spec.template].volume_gb > 0
+        key = spec.tier, model, own, shared, has_volumes
+        if key not in groups:
+            subject = AssessedSubject(APPLICATION, (), spec.tier, model, host_groups, has_volumes, protection=shared)
+            groups[key] = subject, []
+        groups[key][1].append(one.application.name)
+    return (replace(subject, members=tuple(members)) for subject, members in groups.values())

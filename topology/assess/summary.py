@@ -10,7 +10,8 @@ from govcloud.text import Text
 from topology.assess import labels
 from topology.assess.assessment import Assessment, SubjectOutcome
 from topology.assess.counts import GradeCounts
-from topology.assess.grading import Grade
+from topology.assess.grading import Grade, GradedOutcome
+from topology.assess.protection_summary import summarize_protection
 from topology.assess.reasons import explain_outcome
 
 MAX_EXPLAINED = 5
@@ -30,6 +31,7 @@ def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
     if idle := tuple(one for one in assessment.inoperable if one[0].is_graded):
         yield Text("not working even without a failure:", "没有任何故障时也无法工作：")
         yield from _explain_outcomes(assessment, idle)
+    yield from summarize_protection(assessment.protection, assessment.titles)
     ended = tuple(_list_unsurvived(assessment))
     for one in islice(ended, MAX_EXPLAINED):
         known = any(graded.grade is not Grade.UNKNOWN for _, graded in one.outcomes)
@@ -48,10 +50,13 @@ def _summarize_singles(assessment: Assessment) -> Text:
     counts, name = assessment.singles, assessment.cloud.name
     kept, person, total = counts[Grade.KEPT], counts[Grade.PERSON], counts.total()
     en, zh = f"{name} survives {kept} of {total} single failures automatically", f"{name} 可自行承受"
-    return Text(
-        f"{en}, {person} more if an operator decides in time" if person else en,
-        f"{zh} {total} 种单一故障中的 {kept} 种" + (f"，另有 {person} 种须由人及时决定" if person else ""),
-    )
+    zh = f"{zh} {total} 种单一故障中的 {kept} 种"
+    if person:
+        en, zh = f"{en}, {person} more if an operator decides in time", f"{zh}，另有 {person} 种须由人及时决定"
+    if unverified := counts[Grade.UNKNOWN] - assessment.singles_if_verified[Grade.UNKNOWN]:
+        en = f"{en}; the outcome of {unverified} more is unknown until the applications that they affect are protected"
+        zh = f"{zh}；另有 {unverified} 种在所涉应用得到保护之前结果未知"
+    return Text(en, zh)
 
 
 def _summarize_doubles(counts: GradeCounts) -> Text:
@@ -63,18 +68,25 @@ def _summarize_doubles(counts: GradeCounts) -> Text:
     )
 
 
+def _needs_explanation(graded: GradedOutcome) -> bool:
+    """Return whether an outcome is bad for a reason that the summary's lines on protection do not already give."""
+    return graded.grade_if_verified >= Grade.UNKNOWN
+
+
 def _list_unsurvived(assessment: Assessment) -> Iterator[UnsurvivedFailure]:
     for key in assessment.shared_failures:
-        outcomes = tuple(one for one in assessment.outcomes(key) if one[0].is_graded and one[1].grade >= Grade.UNKNOWN)
+        outcomes = tuple(one for one in assessment.outcomes(key) if one[0].is_graded and _needs_explanation(one[1]))
         if outcomes:
             if isinstance(key, int):
                 yield UnsurvivedFailure(labels.label_effect(assessment.effects[key]), outcomes)
             else:
-                yield UnsurvivedFailure(labels.label_hosts(key, outcomes[0][0]), outcomes)
+                yield UnsurvivedFailure(labels.label_hosts(key, outcomes[0][0], assessment.titles), outcomes)
     for found in assessment.findings:
         for key, graded in found.singles.items():
-            if not isinstance(key, int) and not key.service and graded.grade >= Grade.UNKNOWN:
-                yield UnsurvivedFailure(labels.label_hosts(key, found.subject), ((found.subject, graded),))
+            if not isinstance(key, int) and not key.service and _needs_explanation(graded):
+                yield UnsurvivedFailure(
+                    labels.label_hosts(key, found.subject, assessment.titles), ((found.subject, graded),)
+                )
 
 
 def _explain_outcomes(assessment: Assessment, outcomes: tuple[SubjectOutcome, ...]) -> Iterator[Text]:
@@ -84,5 +96,5 @@ def _explain_outcomes(assessment: Assessment, outcomes: tuple[SubjectOutcome, ..
         tier = assessment.cloud.tiers[subject.tier] if subject.tier else None
         alike.setdefault(explain_outcome(subject, graded, tier), []).extend(subject.members)
     for reason, names in alike.items():
-        who = labels.abbreviate_names(names)
+        who = labels.abbreviate_titles(names, assessment.titles)
         yield Text(f"  {who.en}: {reason.en}", f"  {who.zh}：{reason.zh}")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
@@ -104,6 +105,22 @@ def list_protection(cloud: Cloud) -> tuple[Protection, ...]:
     """Return the protection of every application, in file order."""
     resolver = _ProtectionResolver(cloud)
     return tuple(resolver.resolve(application) for application in list_applications(cloud))
+
+
+def label_application(application: DeclaredApplication) -> Text:
+    """Return an application's title followed by its name, or only the name if it has no title."""
+    name, title = application.name, application.title
+    return title if title == Text(name, name) else Text(f"{title.en} ({name})", f"{title.zh}（{name}）")
+
+
+def label_applications(applications: Collection[DeclaredApplication]) -> dict[str, Text]:
+    """Return each application's display name, by name: its title, followed by its name if the title is not unique."""
+    titles = {one.name: one.title for one in applications}
+    uses = Counter(text for title in titles.values() for text in set(title))
+    return {
+        one.name: titles[one.name] if max(uses[text] for text in titles[one.name]) == 1 else label_application(one)
+        for one in applications
+    }
 
 
 def list_data_needs(application: DeclaredApplication) -> tuple[ResolvedNeed, ...]:

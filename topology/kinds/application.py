@@ -5,9 +5,21 @@ A topology cannot declare a service of this kind. The model derives one from eac
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from govcloud.text import Text
-from topology.derived.applications import HEALTH_PORT, HTTPS_PORT
+from topology.assess.application_models import ApplicationModelBuilder
+from topology.assess.failure_models import ApplicationModel
+from topology.assess.failure_state import ServerSlot
+from topology.assess.hosts import HostGroup
+from topology.derived.applications import HEALTH_PORT, HTTPS_PORT, list_applications
 from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec
+from topology.model import Cloud
+
+
+def _build_failure_model(cloud: Cloud, name: str) -> tuple[ApplicationModel, Mapping[ServerSlot, HostGroup]]:
+    return ApplicationModelBuilder(cloud).build(next(one for one in list_applications(cloud) if one.name == name))
+
 
 KIND = ServiceKindSpec(
     ingress=(
@@ -16,5 +28,6 @@ KIND = ServiceKindSpec(
         KindIngressRule("tcp", HEALTH_PORT, TENANTS, "health checks by the DNS servers and by monitoring"),
     ),
     drilled=True,
-    down=Text("none of its instances can serve clients", "没有实例能对外服务"),
+    shape=_build_failure_model,
+    down=Text("no server of it is left that can reach all that it needs", "没有剩余的服务器能连到其全部依赖"),
 )

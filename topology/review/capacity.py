@@ -9,6 +9,8 @@ from ipaddress import IPv4Network
 from govcloud.text import Text
 from topology.addressing.addresses import allocation_pool, edge_pool, fixed_range
 from topology.addressing.slots import SITE_BITS
+from topology.derived.application_traffic import list_self_managed_ingress
+from topology.derived.applications import DeclaredApplication
 from topology.derived.service_kind import list_ingress_rules
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Cloud, External
@@ -94,12 +96,13 @@ def _count_security_group_rules(cloud: Cloud, sets: Iterable[ServerSet]) -> int:
     """Return the minimum number of security group rules that these servers need."""
     total = 0
     for one in sets:
-        section, name, *rest = one.path
-        if section == "services":
-            rules = len(list_ingress_rules(cloud, str(name))) + len(set(cloud.services[str(name)].openings))
+        if one.service:
+            rules = len(list_ingress_rules(cloud, one.service)) + len(set(cloud.services[one.service].openings))
         else:
-            application = cloud.departments[str(name)].applications[str(rest[1])]
-            rules = len(set(cloud.templates[application.template].openings))
+            key = str(one.path[-1])
+            application = DeclaredApplication(one.department, key, cloud.departments[one.department].applications[key])
+            rules = len(set(cloud.templates[application.spec.template].openings))
+            rules += len(set(list_self_managed_ingress(cloud, application)))
         total += rules + DEFAULT_RULES * bool(rules)
     return total
 
@@ -198,11 +201,11 @@ def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
 def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
     """Yield a problem for each subnet size that leaves too few addresses for the declared servers.
 
-    Servers of services use a subnet's few fixed addresses; servers of applications use its allocation pool.
+    Servers of services and of managed or routed applications use a subnet's few fixed addresses; others use its pool.
     """
     address_counts: Counter[tuple[str, str, str, bool]] = Counter()
     for one in context.server_sets:
-        address_counts[one.department, one.site, one.zone, one.path[0] == "services"] += one.servers
+        address_counts[one.department, one.site, one.zone, one.has_fixed_addresses] += one.servers
     reported = set()
     for (department, site, zone, planned), count in address_counts.items():
         prefix = context.cloud.zones[zone].subnet_prefix
@@ -210,7 +213,7 @@ def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
         available = len(fixed_range(subnet) if planned else allocation_pool(subnet))
         if count > available and (department, zone, planned) not in reported:
             reported.add((department, zone, planned))
-            kind, zh = ("service servers", "服务的服务器") if planned else ("servers", "服务器")
+            kind, zh = ("servers with fixed addresses", "使用固定地址的服务器") if planned else ("servers", "服务器")
             message = Text(
                 f"{department} has {count} {kind} at {site}, but a /{prefix} has only {available} addresses for them",
                 f"{department} 在 {site} 有 {count} 台{zh}，而 /{prefix} 只能容纳 {available} 台",
@@ -221,7 +224,10 @@ def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
 _WIDER = Text(
     "use larger subnets (a smaller subnet_prefix), or fewer servers", "请扩大子网（减小 subnet_prefix），或减少服务器"
 )
-_SPREAD = Text("place fewer servers, or give a service to another department", "请减少服务器，或把某个服务划归其他部门")
+_SPREAD = Text(
+    "place fewer servers, or give a service or application to another department",
+    "请减少服务器，或把某个服务或应用划归其他部门",
+)
 
 
 def _find_undersized_edge_pools(context: ReviewContext) -> Iterator[Problem]:
@@ -232,7 +238,7 @@ def _find_undersized_edge_pools(context: ReviewContext) -> Iterator[Problem]:
         here = [one for one in context.server_sets if one.site == site]
         routers = len({(one.department, one.zone) for one in here})
         entered = context.cloud.sites[site].access.floating
-        needed = routers + sum(one.servers for one in here if one.floating or (entered and one.path[0] == "services"))
+        needed = routers + sum(one.servers for one in here if one.floating or (entered and one.service))
         if available is not None and needed > available:
             message = Text(
                 f"{site} needs {needed} external addresses ({routers} for routers), but only {available} are available",
@@ -254,7 +260,7 @@ def _count_edge_addresses(cloud: Cloud, zone: str, site: str) -> int | None:
 def _find_servers_in_edge_zones(context: ReviewContext) -> Iterator[Problem]:
     zones = context.cloud.zones
     named = [(("templates", name, "zone"), template.zone) for name, template in context.cloud.templates.items()]
-    named += [(("services", name, "zone"), service.zone or "") for name, service in context.cloud.services.items()]
+    named += [(("services", name, "zone"), one.zone or "") for name, one in context.cloud.declared_services.items()]
     for path, zone in named:
         if zone in zones and zones[zone].kind == "edge":
             message = Text(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
+from topology.derived.protection import Protection, list_protection
 from topology.diagnostics.findings import Severity
 from topology.diagnostics.rules import Path, Problem, ValidationRule
 from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
@@ -33,7 +34,11 @@ class TieredWorkload(NamedTuple):
 
 
 class ServerSet(NamedTuple):
-    """The identical servers of one application or service at one site. `path` is their owner's topology path."""
+    """The identical servers of one application or service at one site. `path` is their owner's topology path.
+
+    `service` is the name of the service or managed application, and is empty for a self-managed application.
+    `has_fixed_addresses` is false if the servers get their addresses from the subnet's allocation pool.
+    """
 
     path: Path
     department: str
@@ -44,6 +49,8 @@ class ServerSet(NamedTuple):
     volume_gb: int
     floating: bool
     tier: str | None
+    service: str = ""
+    has_fixed_addresses: bool = False
 
 
 @dataclass(frozen=True)
@@ -72,6 +79,10 @@ class ReviewContext:
         for one in self.server_sets:
             by_site[one.site].append(one)
         return {site: sum_resources(sets) for site, sets in by_site.items()}
+
+    @cached_property
+    def protection(self) -> tuple[Protection, ...]:
+        return list_protection(self.cloud)
 
     @cached_property
     def tiered_workloads(self) -> tuple[TieredWorkload, ...]:
@@ -150,7 +161,7 @@ def sum_resources(sets: Iterable[ServerSet]) -> Counter[str]:
 
 def _list_tiered_workloads(context: ReviewContext) -> Iterator[TieredWorkload]:
     cloud = context.cloud
-    for name, service in cloud.services.items():
+    for name, service in cloud.declared_services.items():
         # The placement of etcd members is checked by the quorum rules instead.
         if service.tier and service.kind != "etcd":
             path: Path = ("services", name, "placement")
@@ -158,7 +169,7 @@ def _list_tiered_workloads(context: ReviewContext) -> Iterator[TieredWorkload]:
     for name, department in cloud.departments.items():
         department_sites = cloud.sites_of(name)
         for title, application in department.applications.items():
-            sites = tuple(site for site in department_sites if cloud.servers_of(application, site))
+            sites = tuple(site for site in department_sites if cloud.count_instances(application, site))
             path = ("departments", name, "applications", title)
             yield TieredWorkload(path, application.tier, cloud.tiers[application.tier], sites)
 
@@ -173,14 +184,16 @@ def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
                     name,
                     site,
                     shape.zone,
-                    cloud.servers_of(application, site),
+                    cloud.count_instances(application, site),
                     shape.flavor,
                     shape.volume_gb,
                     shape.floating,
                     application.tier,
+                    f"{name}-{title}" if application.program else "",
+                    has_fixed_addresses=bool(application.program or application.port),
                 )
     context = ReviewContext(cloud)
-    for name, service in cloud.services.items():
+    for name, service in cloud.declared_services.items():
         for site in context.sites_of(service):
             yield ServerSet(
                 ("services", name),
@@ -192,4 +205,6 @@ def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
                 service.volume_gb,
                 False,
                 service.tier,
+                name,
+                has_fixed_addresses=True,
             )

@@ -48,7 +48,7 @@ def _list_ingress_rules(context: ReviewContext) -> Iterator[tuple[Path, tuple[Op
     """Yield the path, the declared ingress rules and the zone of each template and service."""
     for name, template in context.cloud.templates.items():
         yield ("templates", name, "openings"), template.openings, template.zone
-    for name, service in context.cloud.services.items():
+    for name, service in context.cloud.declared_services.items():
         yield ("services", name, "openings"), service.openings, context.zone(service)
 
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import combinations
 
 from govcloud.text import Text
+from topology.derived.applications import DeclaredApplication, find_dns_service, list_applications
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Problem
 from topology.language.values import duration
@@ -77,38 +78,51 @@ def _find_rpo_above_level(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_weaker_dependencies(context: ReviewContext) -> Iterator[Problem]:
-    """Yield one problem for each service whose RTO or RPO is looser than that of a service that depends on it."""
-    reported = set()
-    for name, other in _list_dependencies(context):
-        user, dependency = context.cloud.services[name], context.cloud.services[other]
-        user_tier, dependency_tier = context.tier(user.tier), context.tier(dependency.tier)
+    """Yield one problem for each service or application whose RTO or RPO is looser than that of a dependent."""
+    cloud, declared, reported = context.cloud, context.cloud.declared_services, set()
+    applications = {one.name: one for one in list_applications(cloud)}
+    for name, tier, other in _list_dependencies(context, applications.values()):
+        user_tier = context.tier(tier)
         if user_tier is None or other in reported:
             continue
-        if dependency_tier is None and dependency.kind == "postgresql":
+        if other in applications and other not in declared:
+            path, theirs, keeps_data = applications[other].path, applications[other].spec.tier, False
+        else:
+            service = cloud.services[other]
+            path, keeps_data = ("services", other), get_kind_spec(service.kind).keeps_data
+            theirs = service.tier or ""
+        if not theirs and cloud.services[other].kind == "postgresql":
             message = Text(
-                f"{other} has no tier, but {name} depends on it and has tier {user.tier}",
-                f"它未设等级，而依赖它的 {name} 等级为 {user.tier}",
+                f"{other} has no tier, but {name} depends on it and has tier {tier}",
+                f"它未设等级，而依赖它的 {name} 等级为 {tier}",
             )
             reported.add(other)
-            yield Problem(("services", other), message, Text(f"add `tier: {user.tier}`", f"请添加 `tier: {user.tier}`"))
-        elif dependency_tier and _is_weaker(user_tier, dependency_tier, data=get_kind_spec(dependency.kind).keeps_data):
+            yield Problem(path, message, Text(f"add `tier: {tier}`", f"请添加 `tier: {tier}`"))
+        elif theirs and _is_weaker(user_tier, cloud.tiers[theirs], data=keeps_data):
             message = Text(
-                f"{name} depends on {other} and has a stricter tier: {user.tier}, not {dependency.tier}",
-                f"{name} 依赖它，而等级更高：{user.tier}，而非 {dependency.tier}",
+                f"{name} depends on {other} and has a stricter tier: {tier}, not {theirs}",
+                f"{name} 依赖它，而等级更高：{tier}，而非 {theirs}",
             )
             fix = Text(
-                f"give {other} tier {user.tier} too, or lower the tier of {name}",
-                f"请同样采用 {user.tier}，或降低依赖方的等级",
+                f"give {other} tier {tier} too, or lower the tier of {name}", f"请同样采用 {tier}，或降低依赖方的等级"
             )
             reported.add(other)
-            yield Problem(("services", other, "tier"), message, fix)
+            yield Problem((*path, "tier"), message, fix)
 
 
-def _list_dependencies(context: ReviewContext) -> Iterator[tuple[str, str]]:
-    """Yield (service, dependency) for the required dependencies and for those listed in `uses`."""
-    yield from ((name, other) for name, _, other in context.needs)
-    for name, service in context.cloud.services.items():
-        yield from ((name, other) for other in service.uses if context.cloud.services[other].kind != "app")
+def _list_dependencies(
+    context: ReviewContext, applications: Iterable[DeclaredApplication]
+) -> Iterator[tuple[str, str | None, str]]:
+    """Yield (dependent, its tier, dependency) for required dependencies, `uses`, and the needs of applications."""
+    services = context.cloud.services
+    yield from ((name, services[name].tier, other) for name, _, other in context.needs)
+    for name, service in context.cloud.declared_services.items():
+        yield from ((name, service.tier, other) for other in service.uses if services[other].kind != "app")
+    for one in applications:
+        others = [need.service or need.spec.application for need in one.list_needs()]
+        if one.is_routed or one.list_needs("database"):
+            others.append(find_dns_service(context.cloud, one))
+        yield from ((one.name, one.spec.tier, other) for other in others if other)
 
 
 def _is_weaker(mine: Tier, theirs: Tier, *, data: bool) -> bool:

@@ -134,10 +134,14 @@ def _find_oversized_dr(context: ReviewContext) -> Iterator[Problem]:
         department_sites = cloud.sites_of(name)
         for title, application in department.applications.items():
             running = sum(
-                cloud.servers_of(application, site) for site in department_sites if site in context.active_sites
+                cloud.count_instances(application, site) for site in department_sites if site in context.active_sites
             )
             waiting = max(
-                (cloud.servers_of(application, site) for site in department_sites if site not in context.active_sites),
+                (
+                    cloud.count_instances(application, site)
+                    for site in department_sites
+                    if site not in context.active_sites
+                ),
                 default=0,
             )
             if waiting > running > 0:

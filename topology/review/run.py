@@ -10,12 +10,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from govcloud.text import Text
+from topology.derived.protection import Protection
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS
 from topology.kinds import SERVICE_KIND_NAMES
 from topology.language.positions import Places
 from topology.model import Cloud
+from topology.review.applications import APPLICATION_REVIEWS
 from topology.review.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.review.capacity import CAPACITY_REVIEWS
 from topology.review.context import ReviewContext, ReviewRule
@@ -34,6 +36,7 @@ REVIEW_RULES = (
     *OBJECTIVE_REVIEWS,
     *FAILOVER_REVIEWS,
     *REDUNDANCY_REVIEWS,
+    *APPLICATION_REVIEWS,
     *CAPACITY_REVIEWS,
     *INGRESS_REVIEWS,
     *PARTY_REVIEWS,
@@ -57,6 +60,7 @@ class ReviewResult:
     findings: tuple[Finding, ...]
     unseen: tuple[SkippedCheck, ...] = ()
     remarks: tuple[Text, ...] = ()
+    protection: tuple[Protection, ...] = ()
 
 
 def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> ReviewResult:
@@ -67,8 +71,8 @@ def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | 
     problems = (
         (review.rule, problem) for review in REVIEW_RULES for problem in islice(review.run(context), MAX_FINDINGS)
     )
-    findings = tuple(rule.make_finding(places.value(f.path), f.path, f.message, f.fix) for rule, f in problems)
-    return ReviewResult(findings, tuple(_list_skipped_checks(context)), tuple(_describe_next_drill(context)))
+    findings, skipped = tuple(places.make_findings(problems)), tuple(_list_skipped_checks(context))
+    return ReviewResult(findings, skipped, tuple(_describe_next_drill(context)), context.protection)
 
 
 def _list_skipped_checks(context: ReviewContext) -> Iterator[SkippedCheck]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.failure_models import ObjectStoreModel
 from topology.assess.grading import GradedOutcome
-from topology.assess.subjects import AssessedSubject
+from topology.assess.subjects import APPLICATION, AssessedSubject
+from topology.derived.protection import ProtectionCause
 from topology.planning.cluster_state import Tristate, to_tristate
 
 
@@ -22,13 +23,21 @@ def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     if isinstance(subject.failure_model, ObjectStoreModel):
         # A store at one site has no remote replica, even if the loss under evaluation does not affect that site.
         return has_standby_servers(subject, graded) if len(subject.failure_model.servers) > 1 else Tristate.NO
-    return to_tristate(None if subject.has_volumes else True)
+    if subject.protection is None:
+        return Tristate.YES
+    # What an application without a declaration keeps is not known. Any other unprotected data has no replica.
+    if subject.protection.cause in {ProtectionCause.VOLUME, ProtectionCause.SINGLE_SITE}:
+        return Tristate.NO
+    if graded.prediction.loss is DataLoss.UNREPLICATED:
+        return Tristate.NO
+    data = graded.prediction.data_survival
+    return to_tristate(None if data is Survival.UNKNOWN else data is not Survival.NOT)
 
 
 def has_no_data_loss(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether every acknowledged write of a service or application is on a replica that survives the loss."""
-    holds_data = subject.kind in {"postgresql", "object-store"}
-    if holds_data and graded.prediction.survival < Survival.UNKNOWN and graded.prediction.loss is not DataLoss.NONE:
+    holds_data = subject.kind in {"postgresql", "object-store", APPLICATION}
+    if holds_data and graded.prediction.loss in {DataLoss.UNSENT, DataLoss.UNREPLICATED}:
         return Tristate.NO
     return is_replicated(subject, graded)
 

@@ -32,7 +32,8 @@ class TierLevel(NamedTuple):
     """The highest GB/T 20988 level (`at_most`) that a tier can reach when one or all active sites are lost.
 
     `missing` lists the unmet requirements of the next level. `unknown` lists the requirements up to `at_most` that
-    cannot be verified from a topology.
+    cannot be verified from a topology. `unconfirmed_by` names the tier's applications that are not protected: while
+    there are any, not even `at_most` is confirmed.
     """
 
     tier: str
@@ -41,6 +42,7 @@ class TierLevel(NamedTuple):
     at_most: int
     missing: tuple[RequirementResult, ...]
     unknown: tuple[RequirementResult, ...]
+    unconfirmed_by: tuple[str, ...] = ()
 
 
 def grade_tiers(assessment: Assessment) -> tuple[TierLevel, ...]:
@@ -83,13 +85,16 @@ def _grade_tier(tier: str, claimed: int, lost: LossScope, outcomes: Sequence[Sub
     lowest = min((one.requirement.level for one in failed), default=max(LEVELS) + 1)
     missing = tuple(one for one in failed if one.requirement.level == lowest)
     unknown = tuple(one for one in results if one.met is Tristate.UNKNOWN and one.requirement.level < lowest)
-    return TierLevel(tier, lost, claimed, lowest - 1, missing, unknown)
+    names = (name for subject, _ in outcomes if subject.lacks_protection for name in subject.members)
+    return TierLevel(tier, lost, claimed, lowest - 1, missing, unknown, tuple(dict.fromkeys(names)))
 
 
 def _evaluate_requirement(requirement: StandardRequirement, outcomes: Sequence[SubjectOutcome]) -> RequirementResult:
     if requirement.show is None:
         return RequirementResult(requirement, Tristate.UNKNOWN, ())
     shown = [(subject, requirement.show(subject, graded)) for subject, graded in outcomes]
+    # An application that is not protected can fail a requirement, but never meets one.
+    shown = [(one, Tristate.UNKNOWN if one.lacks_protection and met is Tristate.YES else met) for one, met in shown]
     met = tristate_all(verdict for _, verdict in shown)
     if requirement.any_will_do:
         met = tristate_not(tristate_all(tristate_not(verdict) for _, verdict in shown))

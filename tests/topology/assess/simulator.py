@@ -301,8 +301,9 @@ class Simulator:
         if kind == "object-store":
             return frozenset({self._object_store_outcome(owner, self.survivors(history[-1]))})
         alive, active = self.survivors(history[-1]).alive, self.servers_of(owner, SiteRole.ACTIVE)
-        if kind == "application" and active and not alive & {*active}:
-            return frozenset({(MANUAL if alive & {*self.servers_of(owner)} else DOWN, False)})
+        if kind == "application" and not alive >= {*(active or self.servers_of(owner))}:
+            # These applications declare nothing about their data, so the effect of losing a serving server is unknown.
+            return frozenset({(UNKNOWN if alive & {*self.servers_of(owner)} else DOWN, False)})
         return frozenset({(AUTOMATIC if alive & {*self.servers_of(owner)} else DOWN, False)})
 
     def _object_store_outcome(self, owner: str, survivors: Survivors) -> tuple[int, bool]:

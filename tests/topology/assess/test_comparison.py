@@ -59,8 +59,8 @@ def test_newly_violated_objective_is_reported_with_its_failure(tmp_path: Path) -
 
     assert comparison.exit_code == 1
     assert verdict == [
-        {"part": {"kind": "city", "name": "quanzhou"}, "tier": "critical", "before": "person", "after": "down"}
-        | {"names": ["tax-filing"]}
+        {"part": {"kind": "city", "name": "quanzhou"}, "tier": "critical", "before": "broken", "after": "down"}
+        | {"names": ["tax-filing"], "worse": True}
     ]
     assert [(item.act.id, item.owner, item.site) for item in comparison.servers] == [
         ("delete", "departments.tax.applications.filing", "changle")
@@ -142,4 +142,5 @@ def test_newly_inoperable_service_is_reported() -> None:
     cloud.services["entrance"].placement.clear()
     comparison = TopologyComparison("main", baseline(), TopologyRevision(assess_cloud(cloud), baseline().addresses))
 
-    assert (comparison.newly_inoperable, comparison.exit_code) == (("certificates",), 1)
+    assert (comparison.newly_inoperable[0], comparison.exit_code) == ("certificates", 1)
+    assert {"tax-filing", "audit-analysis"} & {*comparison.newly_inoperable} == {"tax-filing"}  # it needs the proxy

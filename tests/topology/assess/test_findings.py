@@ -32,19 +32,23 @@ def test_quanzhou_findings_point_to_their_declarations() -> None:
     """Only the loss of the whole city violates objectives, and each finding points to its subject."""
     failures = list_findings_by_failure(ROOT / "topology" / "quanzhou.yaml")
     lines = (ROOT / "topology" / "quanzhou.yaml").read_text(encoding="utf-8").splitlines()
-    broken = [failure for failure in failures if failure.findings]
+    broken = [failure for failure in failures if any(finding.id == "A001" for finding in failure.findings)]
 
     assert [[name.en for name in failure.failures] for failure in broken] == [["city quanzhou"]]
-    assert {finding.id for finding in broken[0].findings} == {"A001", "A003"}
+    assert {finding.id for finding in broken[0].findings} == {"A001", "A002", "A003"}
     for finding in broken[0].findings:
         assert lines[finding.place.line - 1].strip().startswith(f"{finding.path.rpartition('.')[2]}:")
 
 
 @pytest.mark.parametrize(
     ("changes", "code", "rules"),
-    [((PORTAL, SAFE), 0, set()), ((PORTAL, PORTAL), 1, {"A001"})],
+    [
+        ((f"applications:\n      {PORTAL}", "applications: {}"), 0, set()),
+        ((PORTAL, SAFE), 6, {"A002"}),
+        ((PORTAL, PORTAL), 1, {"A001", "A002"}),
+    ],
 )
-def test_findings_are_severe_only_if_an_objective_is_violated(
+def test_findings_are_severe_only_if_an_objective_is_in_doubt(
     tmp_path: Path, changes: tuple[str, str], code: int, rules: set[str]
 ) -> None:
     """The findings agree with the exit code."""

@@ -17,9 +17,11 @@ QUICK, ALL = range(40), range(1000)
 GRADES = {AUTOMATIC: Grade.KEPT, MANUAL: Grade.PERSON, UNKNOWN: Grade.UNKNOWN, DOWN: Grade.DOWN}
 
 
-def simulate_grades(cloud: Cloud) -> tuple[Counter[Grade], Counter[Grade]]:
+def simulate_grades(
+    cloud: Cloud, build_simulator: type[Simulator] = Simulator
+) -> tuple[Counter[Grade], Counter[Grade]]:
     """Return the number of single and of double failures per grade, simulating each in every order."""
-    simulator = Simulator(cloud)
+    simulator = build_simulator(cloud)
     owners = dict.fromkeys(server.owner for server in simulator.servers)
     assessed = [o for o in owners if o not in cloud.services or cloud.services[o].kind != "etcd"]
     assessed = [o for o in assessed if all(survival < UNKNOWN for survival, _ in simulator.predict_outcomes(o, ((),)))]

@@ -1,0 +1,161 @@
+"""Predicts the outcome of failures for a department's application, which is down while anything that it needs is."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+from topology.assess import outage_phases
+from topology.assess.database_outcomes import DatabaseOutcome, DataLoss, FailureOutcome, Survival
+from topology.assess.failure_models import ApplicationModel, ApplicationServers
+from topology.assess.failure_state import FailureState, Placement, ServerSlot
+from topology.assess.outage_phases import OutagePhase
+
+Phases = tuple[OutagePhase, ...]
+
+
+class _DataOutcome(NamedTuple):
+    """The combined outcome for the databases and object stores of an application and of the applications it needs.
+
+    `usable` holds, for each entry of the model's `servers`, the sites from which all its data can be reached.
+    `leader` is the site of the data service that fares worst. `moved` names the databases that have a new primary.
+    """
+
+    usable: tuple[frozenset[str], ...]
+    survival: Survival = Survival.UNTOUCHED
+    loss: DataLoss = DataLoss.NONE
+    phases: Phases = ()
+    leader: str = ""
+    quorum: bool | None = None
+    moved: frozenset[str] = frozenset()
+
+    def combine(self, other: DatabaseOutcome | FailureOutcome, usable: Iterable[frozenset[str]]) -> _DataOutcome:
+        is_worse = (other.survival, other.loss.rank) > (self.survival, self.loss.rank)
+        return self._replace(
+            usable=tuple(usable),
+            survival=max(self.survival, other.survival),
+            loss=max(self.loss, other.loss, key=lambda loss: loss.rank),
+            phases=_choose_longest(self.phases, other.phases),
+            leader=other.leader if is_worse or not self.leader else self.leader,
+            quorum=self.quorum if other.quorum is None else other.quorum and self.quorum is not False,
+        )
+
+
+def predict_application_outcomes(
+    model: ApplicationModel,
+    databases: Mapping[str, Iterable[DatabaseOutcome]],
+    stores: Mapping[str, FailureOutcome],
+    failures: FailureState,
+) -> Iterator[FailureOutcome]:
+    """Yield an application's outcome for each combination of the possible outcomes of its data services."""
+    start = _DataOutcome(tuple(frozenset(failures.connectivity.near) for _ in model.servers))
+    for name, store in stores.items():
+        near = _list_sites_near(store.serves, failures)
+        usable = zip(model.servers, start.usable, strict=True)
+        start = start.combine(store, (sites & near if name in one.stores else sites for one, sites in usable))
+    combined = {start}
+    for name, outcomes in databases.items():
+        combined = {_add_database(model, data, name, outcome, failures) for data in combined for outcome in outcomes}
+    return (_predict_outcome(model, data, failures) for data in combined)
+
+
+def _add_database(
+    model: ApplicationModel, data: _DataOutcome, name: str, database: DatabaseOutcome, failures: FailureState
+) -> _DataOutcome:
+    usable = (
+        sites & _list_sites_near_proxy(one, database, failures) if name in one.databases else sites
+        for one, sites in zip(model.servers, data.usable, strict=True)
+    )
+    has_moved = database.survival is Survival.PERSON or any(p.id == outage_phases.LEASE for p in database.phases)
+    is_relevant = has_moved and any(one.single_start_s and name in one.databases for one in model.servers)
+    combined = data.combine(database, (sites - database.fenced for sites in usable))
+    return combined._replace(moved=data.moved | {name}) if is_relevant else combined
+
+
+def _list_sites_near_proxy(
+    servers: ApplicationServers, database: DatabaseOutcome, failures: FailureState
+) -> frozenset[str]:
+    """Return the sites that reach a proxy that can discover and reach the primary."""
+    proxies = failures.list_sites_up(servers.dns.role, servers.dns.servers) if servers.dns else ()
+    working = database.discoverable_from & _list_sites_near((database.leader,), failures)
+    return _list_sites_near(working.intersection(proxies), failures)
+
+
+def _list_sites_near(sites: Iterable[str], failures: FailureState) -> frozenset[str]:
+    return frozenset[str]().union(*(failures.connectivity.near.get(site, ()) for site in sites))
+
+
+def _predict_outcome(model: ApplicationModel, data: _DataOutcome, failures: FailureState) -> FailureOutcome:
+    lost_volume = any(
+        one.has_unreplicated_volume and any(site not in failures.connectivity.near for site, _ in one.active)
+        for one in model.servers
+    )
+    loss = DataLoss.UNREPLICATED if lost_volume else data.loss
+    if data.survival >= Survival.UNKNOWN:
+        return FailureOutcome(data.survival, loss=loss, data_survival=data.survival)
+    outcomes: dict[str, FailureOutcome] = {}
+    ready: dict[str, frozenset[str]] = {}
+    for one, usable in zip(model.servers, data.usable, strict=True):
+        ready[one.role] = _list_ready_sites(one, usable, [ready[role] for role in one.needed_roles], failures)
+        needed = [outcomes[role] for role in one.needed_roles]
+        outcomes[one.role] = _predict_for_servers(one, ready[one.role], needed, data, failures)
+    own = outcomes[model.servers[-1].role]
+    if own.survival is Survival.NOT:
+        return own._replace(loss=loss, data_survival=data.survival)
+    return own._replace(leader=data.leader, loss=loss, quorum=data.quorum, data_survival=data.survival)
+
+
+def _list_ready_sites(
+    servers: ApplicationServers, usable: frozenset[str], needed: list[frozenset[str]], failures: FailureState
+) -> frozenset[str]:
+    """Return the `usable` sites where an application has a server that reaches DNS and the applications it needs."""
+    for sites in needed:
+        usable &= _list_sites_near(sites, failures)
+    if servers.dns:
+        dns_sites = failures.list_sites_up(servers.dns.role, servers.dns.servers)
+        if not servers.is_managed and (servers.stores or needed):
+            usable &= _list_sites_near(dns_sites, failures)
+        elif not dns_sites:
+            return frozenset()
+    return usable.intersection(failures.list_sites_up(servers.role, (*servers.active, *servers.dr)))
+
+
+def _predict_for_servers(
+    servers: ApplicationServers,
+    ready: frozenset[str],
+    needed: list[FailureOutcome],
+    data: _DataOutcome,
+    failures: FailureState,
+) -> FailureOutcome:
+    """Predict where an application serves and after which delays, given the outcomes of everything that it needs."""
+    active, dr = (tuple(site for site, _ in placed if site in ready) for placed in (servers.active, servers.dr))
+    if not active and not dr:
+        return FailureOutcome(Survival.NOT)
+    has_lost_server = len(active) < len(servers.active) or _has_failed(servers.role, servers.active, failures)
+    # Only the local proxy of a managed application switches to another database proxy without waiting for DNS.
+    has_lost_proxy = bool(
+        servers.databases
+        and servers.dns
+        and not servers.is_managed
+        and _has_failed(servers.dns.role, servers.dns.active, failures)
+    )
+    own = Survival.ITSELF if has_lost_server or has_lost_proxy else Survival.UNTOUCHED
+    survival = max(own, data.survival, *(other.survival for other in needed))
+    if not active and not (servers.is_routed or servers.is_managed):
+        survival = Survival.PERSON
+    waited = _choose_longest(data.phases, *(other.phases for other in needed))
+    dns_update = (OutagePhase(outage_phases.DNS_UPDATE, servers.dns.delay_s),) if servers.dns else ()
+    if servers.single_start_s and (has_lost_server or data.moved.intersection(servers.databases)):
+        # The lease is kept in the database, so another instance can take it only once the database is back.
+        takeover = outage_phases.list_instance_takeover_phases(servers.single_start_s)
+        return FailureOutcome(survival, active or dr, phases=(*waited, *takeover, *dns_update * servers.is_routed))
+    waits_for_dns = has_lost_proxy or (has_lost_server and servers.is_routed)
+    return FailureOutcome(survival, active or dr, phases=_choose_longest(waited, dns_update * waits_for_dns))
+
+
+def _has_failed(role: str, placed: Placement, failures: FailureState) -> bool:
+    return any(failures.count_up(ServerSlot(role, site), count) < count for site, count in placed)
+
+
+def _choose_longest(*chains: Phases) -> Phases:
+    return max(chains, key=lambda chain: sum(phase.seconds for phase in chain))

@@ -1,0 +1,29 @@
+"""Summarises, in a few lines, the applications that are not protected."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from govcloud.text import Text
+from topology.assess.labels import abbreviate_titles
+from topology.derived.protection import Protection, ProtectionState
+
+_HEADINGS = {
+    ProtectionState.UNPROTECTED: Text("unprotected (their data is not replicated)", "未保护（数据没有副本）"),
+    ProtectionState.CLAIMED: Text(
+        "replicated by the department's own claim (not checked)", "由部门声明自行复制（未经核实）"
+    ),
+    ProtectionState.UNVERIFIED: Text("unverified (no probe)", "未验证（没有探测）"),
+}
+
+
+def summarize_protection(protection: Sequence[Protection], titles: Mapping[str, Text]) -> Iterator[Text]:
+    """Yield one line for each state other than `protected` that applications have, worst first."""
+    total = len(protection)
+    for state, heading in _HEADINGS.items():
+        if names := [one.application.name for one in protection if one.state is state]:
+            who = abbreviate_titles(names, titles)
+            yield Text(
+                f"{len(names):,} of {total:,} application(s) {heading.en}: {who.en}",
+                f"{total:,} 个应用中有 {len(names):,} 个{heading.zh}：{who.zh}",
+            )
