@@ -71,3 +71,6 @@ servers:
   government-services/extranet/anxi/certificates/1: 0
   government-services/extranet/changle/certificates/1: 0
   government-services/extranet/donghai/certificates/1: 0
+  petitions/extranet/anxi/petitions-hotline/1: 1
+  petitions/extranet/changle/petitions-hotline/1: 1
+  petitions/extranet/donghai/petitions-hotline/1: 1

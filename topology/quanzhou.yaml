@@ -89,6 +89,7 @@ templates:
     zone: extranet
     floating: true
     openings: [{port: 80, source: any}, {port: 443, source: any}]
+  # govcloud does not replicate volumes. An application on this template must say in `data` where its records are.
   app-db:
     title: {zh: 带数据库的业务系统, en: Application with a database on a volume}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
@@ -121,6 +122,8 @@ services:
     sync: city
     flavor: {vcpus: 8, ram_gb: 32, disk_gb: 80}
     volume_gb: 500
+    # The departments' applications have their databases here too. Their own limits must fit within this one.
+    connections: 300
   # etcd elects the primary by majority (多数派). The third member is in another city, so no site has quorum alone.
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
@@ -174,132 +177,167 @@ services:
 # Departments (委办局) are tenants. Each has a project with the same name, roles and quota at all three sites, so its
 # workloads can run at any site. Quotas are per site; `disk_gb` is block storage. A department deleted from this file
 # is destroyed only if you name it explicitly for removal; its addresses stay reserved in the address ledger.
+#
+# An application's `data` key (数据保护方式) says what keeps its RPO: `needs` if all its records are in the replicated
+# services under `needs`, `none` if it keeps no records, or `own-replication` if the department claims to replicate them
+# itself. An application without a `probe` is unverified. The applications on private networks keep their records out
+# of the extranet's database, so most of them are still unprotected. `govcloud assess` reports all of these by title.
 departments:
   # Runs the city's shared infrastructure. It owns the replicated services above, so it has a larger quota.
   data-bureau:
     title: {zh: 泉州市数据管理局, en: Data Bureau}
     quota: {vcpus: 96, ram_gb: 256, disk_gb: 8192}
     applications:
-      catalogue: {template: small-app, tier: important, title: {zh: 政务数据目录, en: Data catalogue}}
-      exchange: {template: batch, tier: important, count: 2, title: {zh: 数据共享交换, en: Data exchange}}
+      catalogue: {template: small-app, tier: important, title: {zh: 政务数据目录, en: Data catalogue},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+      exchange: {template: batch, tier: important, count: 2, title: {zh: 数据共享交换, en: Data exchange},
+        data: none}
   government-services:
     title: {zh: 泉州市行政服务中心管委会, en: Government Service Centre}
     quota: {vcpus: 48, ram_gb: 96, disk_gb: 2048}
     applications:
-      portal: {template: web-public, tier: critical, count: 2, dr_count: 1, title: {zh: 一网通办门户, en: One-stop portal}}
-      queue: {template: small-app, tier: standard, title: {zh: 大厅叫号, en: Hall queue}}
+      portal: {template: web-public, tier: critical, count: 2, dr_count: 1, title: {zh: 一网通办门户, en: One-stop portal},
+        data: none}
+      queue: {template: small-app, tier: standard, title: {zh: 大厅叫号, en: Hall queue},
+        data: none}
   government-office:
     title: {zh: 泉州市人民政府办公室, en: Municipal Government Office}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      documents: {template: app-db, tier: important, title: {zh: 公文流转, en: Document flow}}
+      documents: {template: app-db, tier: important, title: {zh: 公文流转, en: Document flow},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   development-reform:
     title: {zh: 泉州市发展和改革委员会, en: Development and Reform Commission}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      projects: {template: app-db, tier: important, title: {zh: 投资项目在线审批, en: Investment project approval}}
+      projects: {template: app-db, tier: important, title: {zh: 投资项目在线审批, en: Investment project approval},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   education:
     title: {zh: 泉州市教育局, en: Education Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      pupils: {template: app-db, tier: important, title: {zh: 学籍管理, en: Pupil register}}
-      enrolment: {template: web-public, tier: standard, title: {zh: 招生报名, en: School enrolment}}
+      pupils: {template: app-db, tier: important, title: {zh: 学籍管理, en: Pupil register},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+      enrolment: {template: web-public, tier: standard, title: {zh: 招生报名, en: School enrolment},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   science-technology:
     title: {zh: 泉州市科学技术局, en: Science and Technology Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      grants: {template: small-app, tier: standard, title: {zh: 科技计划申报, en: Research grants}}
+      grants: {template: small-app, tier: standard, title: {zh: 科技计划申报, en: Research grants},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   industry:
     title: {zh: 泉州市工业和信息化局, en: Industry and Information Technology Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      enterprises: {template: small-app, tier: standard, title: {zh: 惠企政策, en: Support for enterprises}}
+      enterprises: {template: small-app, tier: standard, title: {zh: 惠企政策, en: Support for enterprises},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   ethnic-religious:
     title: {zh: 泉州市民族与宗教事务局, en: Ethnic and Religious Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      venues: {template: small-app, tier: standard, title: {zh: 宗教场所管理, en: Register of venues}}
+      venues: {template: small-app, tier: standard, title: {zh: 宗教场所管理, en: Register of venues},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   # Uses its own sector network (公安专网, part of the `private` zone); only the appointment service is public.
   public-security:
     title: {zh: 泉州市公安局, en: Public Security Bureau}
     quota: {vcpus: 48, ram_gb: 128, disk_gb: 2048}
     applications:
-      household: {template: private-app, tier: critical, dr_count: 1, title: {zh: 户籍业务, en: Household registration}}
+      household: {template: private-app, tier: critical, dr_count: 1, title: {zh: 户籍业务, en: Household registration},
+        data: own-replication}
       alarms: {template: private-app, tier: important, count: 2, title: {zh: 接处警, en: Alarm handling}}
-      appointments: {template: web-public, tier: standard, title: {zh: 办证预约, en: Appointments}}
+      appointments: {template: web-public, tier: standard, title: {zh: 办证预约, en: Appointments},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   civil-affairs:
     title: {zh: 泉州市民政局, en: Civil Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 1024}
     applications:
-      marriage: {template: app-db, tier: important, title: {zh: 婚姻登记, en: Marriage registration}}
+      marriage: {template: app-db, tier: important, title: {zh: 婚姻登记, en: Marriage registration},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   justice:
     title: {zh: 泉州市司法局, en: Justice Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      legal-aid: {template: small-app, tier: standard, title: {zh: 法律援助, en: Legal aid}}
+      legal-aid: {template: small-app, tier: standard, title: {zh: 法律援助, en: Legal aid},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   finance:
     title: {zh: 泉州市财政局, en: Finance Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      treasury: {template: app-db, tier: important, title: {zh: 国库集中支付, en: Treasury payments}}
+      treasury: {template: app-db, tier: important, title: {zh: 国库集中支付, en: Treasury payments},
+        data: own-replication}
   human-resources:
     title: {zh: 泉州市人力资源和社会保障局, en: Human Resources and Social Security Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 2048}
     applications:
-      social-insurance: {template: app-db, tier: critical, dr_count: 1, title: {zh: 社会保险, en: Social insurance}}
-      jobs: {template: web-public, tier: standard, title: {zh: 就业服务, en: Job service}}
+      social-insurance: {template: app-db, tier: critical, dr_count: 1, title: {zh: 社会保险, en: Social insurance},
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
+      jobs: {template: web-public, tier: standard, title: {zh: 就业服务, en: Job service},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   natural-resources:
     title: {zh: 泉州市自然资源和规划局, en: Natural Resources and Planning Bureau}
     quota: {vcpus: 48, ram_gb: 96, disk_gb: 2048}
     applications:
-      real-estate: {template: app-db, tier: critical, dr_count: 1, title: {zh: 不动产登记, en: Real estate registration}}
-      maps: {template: batch, tier: standard, title: {zh: 地理信息处理, en: Map processing}}
+      real-estate: {template: app-db, tier: critical, dr_count: 1, title: {zh: 不动产登记, en: Real estate registration},
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
+      maps: {template: batch, tier: standard, title: {zh: 地理信息处理, en: Map processing},
+        data: none}
   ecology:
     title: {zh: 泉州市生态环境局, en: Ecology and Environment Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      monitoring: {template: app-db, tier: important, title: {zh: 污染源在线监测, en: Online pollution monitoring}}
+      monitoring: {template: app-db, tier: important, title: {zh: 污染源在线监测, en: Online pollution monitoring},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   housing:
     title: {zh: 泉州市住房和城乡建设局, en: Housing and Construction Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      contracts: {template: app-db, tier: important, title: {zh: 商品房网签, en: Housing contracts}}
+      contracts: {template: app-db, tier: important, title: {zh: 商品房网签, en: Housing contracts},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   transport:
     title: {zh: 泉州市交通运输局, en: Transport Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      fleet: {template: small-app, tier: standard, title: {zh: 营运车辆管理, en: Commercial fleet}}
+      fleet: {template: small-app, tier: standard, title: {zh: 营运车辆管理, en: Commercial fleet},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   water:
     title: {zh: 泉州市水利局, en: Water Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      floods: {template: app-db, tier: important, title: {zh: 水情防汛, en: Water levels and floods}}
+      floods: {template: app-db, tier: important, title: {zh: 水情防汛, en: Water levels and floods},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   agriculture:
     title: {zh: 泉州市农业农村局, en: Agriculture and Rural Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      subsidies: {template: small-app, tier: standard, title: {zh: 惠农补贴, en: Farm subsidies}}
+      subsidies: {template: small-app, tier: standard, title: {zh: 惠农补贴, en: Farm subsidies},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   commerce:
     title: {zh: 泉州市商务局, en: Commerce Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      trade: {template: small-app, tier: standard, title: {zh: 外贸服务, en: Foreign trade service}}
+      trade: {template: small-app, tier: standard, title: {zh: 外贸服务, en: Foreign trade service},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   culture-tourism:
     title: {zh: 泉州市文化广电和旅游局, en: "Culture, Broadcasting and Tourism Bureau"}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      heritage: {template: web-public, tier: standard, title: {zh: 世界遗产导览, en: World heritage guide}}
+      heritage: {template: web-public, tier: standard, title: {zh: 世界遗产导览, en: World heritage guide},
+        data: none}
   health:
     title: {zh: 泉州市卫生健康委员会, en: Health Commission}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 2048}
     applications:
-      records: {template: app-db, tier: important, title: {zh: 居民健康档案, en: Health records}}
-      registration: {template: web-public, tier: important, title: {zh: 预约挂号, en: Hospital appointments}}
+      records: {template: app-db, tier: important, title: {zh: 居民健康档案, en: Health records},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+      registration: {template: web-public, tier: important, title: {zh: 预约挂号, en: Hospital appointments},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   veterans:
     title: {zh: 泉州市退役军人事务局, en: Veterans Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      benefits: {template: small-app, tier: standard, title: {zh: 优抚待遇, en: Benefits}}
+      benefits: {template: small-app, tier: standard, title: {zh: 优抚待遇, en: Benefits},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   emergency:
     title: {zh: 泉州市应急管理局, en: Emergency Management Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
@@ -309,63 +347,117 @@ departments:
     title: {zh: 泉州市审计局, en: Audit Office}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      analysis: {template: batch, tier: standard, title: {zh: 大数据审计, en: Audit analysis}}
+      analysis: {template: batch, tier: standard, title: {zh: 大数据审计, en: Audit analysis},
+        data: none}
   state-assets:
     title: {zh: 泉州市人民政府国有资产监督管理委员会, en: State-owned Assets Commission}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      supervision: {template: small-app, tier: standard, title: {zh: 国资监管, en: Asset supervision}}
+      supervision: {template: small-app, tier: standard, title: {zh: 国资监管, en: Asset supervision},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   market-regulation:
     title: {zh: 泉州市市场监督管理局, en: Market Regulation Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      licences: {template: app-db, tier: important, title: {zh: 企业登记, en: Business licences}}
-      complaints: {template: web-public, tier: standard, title: {zh: 消费投诉, en: Consumer complaints}}
+      licences: {template: app-db, tier: important, title: {zh: 企业登记, en: Business licences},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+      complaints: {template: web-public, tier: standard, title: {zh: 消费投诉, en: Consumer complaints},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   sports:
     title: {zh: 泉州市体育局, en: Sports Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      halls: {template: small-app, tier: standard, title: {zh: 场馆管理, en: Sports halls}}
+      halls: {template: small-app, tier: standard, title: {zh: 场馆管理, en: Sports halls},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   statistics:
     title: {zh: 泉州市统计局, en: Statistics Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      surveys: {template: batch, tier: standard, title: {zh: 统计调查处理, en: Survey processing}}
+      surveys: {template: batch, tier: standard, title: {zh: 统计调查处理, en: Survey processing},
+        data: none}
   healthcare-security:
     title: {zh: 泉州市医疗保障局, en: Healthcare Security Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      settlement: {template: app-db, tier: critical, dr_count: 1, title: {zh: 医保结算, en: Insurance settlement}}
+      settlement: {template: app-db, tier: critical, dr_count: 1, title: {zh: 医保结算, en: Insurance settlement},
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
   city-management:
     title: {zh: 泉州市城市管理局, en: City Management Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      inspections: {template: small-app, tier: standard, title: {zh: 数字城管, en: City inspections}}
+      inspections: {template: small-app, tier: standard, title: {zh: 数字城管, en: City inspections},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   ocean-fisheries:
     title: {zh: 泉州市海洋与渔业局, en: Ocean and Fisheries Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      vessels: {template: small-app, tier: important, title: {zh: 渔船动态, en: Fishing vessels}}
+      vessels: {template: small-app, tier: important, title: {zh: 渔船动态, en: Fishing vessels},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   forestry:
     title: {zh: 泉州市林业局, en: Forestry Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      fires: {template: small-app, tier: important, title: {zh: 森林防火, en: Forest fire watch}}
+      fires: {template: small-app, tier: important, title: {zh: 森林防火, en: Forest fire watch},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   petitions:
     title: {zh: 泉州市信访局, en: Petitions Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      hotline: {template: app-db, tier: important, title: {zh: 12345 热线工单, en: 12345 hotline}}
+      # A managed application (托管应用): govcloud installs and runs Debian's Redmine, and drills it through its own API.
+      # The entry and the folder apps/hotline come from `govcloud app add --from examples/redmine`.
+      hotline:
+        template: small-app
+        tier: important
+        dr_count: 1
+        title: {zh: 12345 热线工单, en: 12345 hotline}
+        run: everywhere
+        port: 3000
+        needs:
+          db: {database: citizen-db}
+          attachments: {folder: /var/lib/redmine/default/files, store: files}
+          session_key: {secret: generated}
+          admin_password: {secret: generated}
+          probe_key: {secret: generated}
+        program:
+          # dbconfig-no-thanks keeps Debian from creating a database of its own.
+          packages: [redmine, redmine-pgsql, dbconfig-no-thanks, puma]
+          files: apps/hotline
+          user: www-data
+          units: [redmine.service]
+          hooks:
+            migrate: {command: [/usr/bin/ruby, /etc/redmine/default/migrate.rb]}
+          jobs:
+            prune-uploads:
+              schedule: "03:00"
+              command: [/usr/bin/env, -C, /usr/share/redmine, bin/rake, "redmine:attachments:prune"]
+        probe:
+          ready: /login
+          headers: {X-Redmine-API-Key: "{probe_key}"}
+          write:
+            - post: "/uploads.json?filename={mark}.txt"
+              headers: {Content-Type: application/octet-stream}
+              body: "{mark}"
+              keep: {file: upload.id, token: upload.token}
+            - post: /issues.json
+              json_body: {issue: {project_id: probe, subject: "{mark}", uploads: [{token: "{token}"}]}}
+              keep: {id: issue.id}
+          read:
+            - {get: "/issues/{id}.json", contains: "{mark}"}
+            - {get: "/attachments/download/{file}", contains: "{mark}", counts: file}
+          cleanup:
+            - {delete: "/issues/{id}.json"}
   grain-reserves:
     title: {zh: 泉州市粮食和物资储备局, en: Grain and Reserves Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      stocks: {template: small-app, tier: standard, title: {zh: 储备粮监管, en: Grain stocks}}
+      stocks: {template: small-app, tier: standard, title: {zh: 储备粮监管, en: Grain stocks},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   foreign-affairs:
     title: {zh: 泉州市人民政府外事办公室, en: Foreign Affairs Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      visits: {template: small-app, tier: standard, title: {zh: 因公出访审批, en: Official visits}}
+      visits: {template: small-app, tier: standard, title: {zh: 因公出访审批, en: Official visits},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   civil-defence:
     title: {zh: 泉州市国防动员办公室, en: National Defence Mobilisation Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -375,18 +467,21 @@ departments:
     title: {zh: 泉州市机关事务管理局, en: Government Offices Administration}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      assets: {template: small-app, tier: standard, title: {zh: 公物仓, en: Shared assets}}
+      assets: {template: small-app, tier: standard, title: {zh: 公物仓, en: Shared assets},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
   housing-fund:
     title: {zh: 泉州市住房公积金中心, en: Housing Provident Fund Centre}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      accounts: {template: app-db, tier: important, title: {zh: 公积金账户, en: Fund accounts}}
+      accounts: {template: app-db, tier: important, title: {zh: 公积金账户, en: Fund accounts},
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
   # Agencies under national or provincial management (垂直管理单位) that run their local systems on the city's cloud.
   tax:
     title: {zh: 国家税务总局泉州市税务局, en: Tax Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      filing: {template: app-db, tier: critical, dr_count: 1, title: {zh: 电子申报, en: Electronic filing}}
+      filing: {template: app-db, tier: critical, dr_count: 1, title: {zh: 电子申报, en: Electronic filing},
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
   customs-liaison:
     title: {zh: 泉州海关联络室, en: Customs Liaison Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -397,7 +492,8 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       cases: {template: private-app, tier: important, title: {zh: 案件管理, en: Case management}}
-      hearings: {template: web-public, tier: standard, title: {zh: 庭审公开, en: Public hearings}}
+      hearings: {template: web-public, tier: standard, title: {zh: 庭审公开, en: Public hearings},
+        data: none}
   procuratorate:
     title: {zh: 泉州市人民检察院, en: People's Procuratorate}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -407,7 +503,8 @@ departments:
     title: {zh: 泉州市气象局, en: Meteorological Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      warnings: {template: web-public, tier: important, title: {zh: 气象预警发布, en: Weather warnings}}
+      warnings: {template: web-public, tier: important, title: {zh: 气象预警发布, en: Weather warnings},
+        data: none}
 
 # Safety rules (安全规则). Every plan and every step is checked against them.
 rules:

@@ -8,12 +8,15 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
-from typing import get_args
+from typing import Any, get_args
 
 import pytest
 import yaml
 
 from topology.addressing import ledger
+from topology.derived.program_files import read_program_files
+from topology.derived.protection import list_protection
+from topology.language.model_applications import Application
 from topology.language.values import Titles
 from topology.load import read
 from topology.model import Cloud, FlavorSize, ServiceKind, SiteRole
@@ -34,10 +37,10 @@ def iter_usage(cloud: Cloud) -> Iterator[tuple[str, str, Counter[str]]]:
         for site in cloud.sites_of(department):
             for application in tenant.applications.values():
                 template = cloud.templates[application.template]
-                count = cloud.servers_of(application, site)
+                count = cloud.count_instances(application, site)
                 needs = compute_usage(count, template.flavor, template.volume_gb)
                 yield department, site, needs + Counter(floating_addresses=count * template.floating)
-    for service in cloud.services.values():
+    for service in cloud.declared_services.values():
         for site, count in service.placement.items():
             yield service.department, site, compute_usage(count, service.flavor, service.volume_gb)
 
@@ -137,15 +140,51 @@ def test_quanzhou_every_application_runs_at_both_active_sites(cloud: Cloud) -> N
     """In an active-active design no application depends on a single site."""
     for tenant in cloud.departments.values():
         for application in tenant.applications.values():
-            assert cloud.servers_of(application, "donghai") == cloud.servers_of(application, "anxi") >= 1
+            assert cloud.count_instances(application, "donghai") == cloud.count_instances(application, "anxi") >= 1
 
 
 def test_quanzhou_services_run_at_all_sites(cloud: Cloud) -> None:
     """Each service has one server per site, and the database replicates synchronously within the city."""
-    assert {service.kind for service in cloud.services.values()} == set(get_args(ServiceKind)) - {"monitoring"}
+    assert {service.kind for service in cloud.declared_services.values()} == set(get_args(ServiceKind)) - {"monitoring"}
     assert all(service.placement == dict.fromkeys(cloud.sites, 1) for service in cloud.services.values())
     database = cloud.services["citizen-db"]
     assert (database.sync, database.tier, cloud.tiers["critical"].rpo) == ("city", "critical", 0)
+
+
+def test_quanzhou_protection_is_as_documented(cloud: Cloud) -> None:
+    """The hotline is protected, and only applications on private networks are unprotected."""
+    protection = list_protection(cloud)
+    unprotected = [one.application.spec for one in protection if one.state == "unprotected"]
+
+    assert [one.application.name for one in protection if one.is_pass] == ["petitions-hotline"]
+    assert Counter((str(one.state), one.application.spec.data) for one in protection if not one.is_pass) == {
+        ("unverified", "needs"): 36,
+        ("unverified", "none"): 9,
+        ("claimed", "own-replication"): 2,
+        ("unprotected", None): 6,
+    }
+    assert {cloud.templates[one.template].zone for one in unprotected} == {"private"}
+
+
+def test_quanzhou_hotline_is_the_redmine_example(cloud: Cloud) -> None:
+    """Its files are equal, and its entry differs only in what `govcloud app add` and the department fill in."""
+    folder, hotline = FILE.parents[1] / "examples" / "redmine", cloud.departments["petitions"].applications["hotline"]
+    entry = yaml.safe_load((folder / "application.yaml").read_text(encoding="utf-8"))
+    example = Application.model_validate({**entry, "template": hotline.template, "tier": hotline.tier})
+    local: dict[str, Any] = {
+        "title": True,
+        "dr_count": True,
+        "program": {"files"},
+        "needs": {"__all__": {"database", "store"}},
+    }
+    assert hotline.program is not None
+    assert example.program is not None
+
+    files = read_program_files(FILE.parent, hotline.program)
+
+    assert files
+    assert files == read_program_files(folder, example.program)
+    assert hotline.model_dump(exclude=local) == example.model_dump(exclude=local)
 
 
 def test_quanzhou_tiers_have_decreasing_objectives(cloud: Cloud) -> None:

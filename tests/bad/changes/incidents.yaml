@@ -10,7 +10,7 @@
 - {what: the route of the second link is unknown, rule: T510, set: {links.1.duct: ~}}
 - {what: two sites that both hang on the same two feeds, rule: T506, set: {sites.donghai.power: [grid-east, grid-west], sites.anxi.power: [grid-east, grid-west]}}
 - {what: four votes in one city, rule: T344, set: {services.quorum.placement: {donghai: 2, anxi: 2}}}
-- {what: "no backup at all, as at GitLab in 2017", rule: T347, set: {services.files: ~, services.certificates.uses: [citizen-db], accepted: ~}}
+- {what: "no backup at all, as at GitLab in 2017", rule: T347, set: {services.files: ~, services.certificates.uses: [citizen-db], departments.petitions: ~, accepted: ~}}
 - {what: answers kept for an hour, rule: T528, set: {services.entrance.ttl: "1h"}}
 - {what: replication is asynchronous, rule: T521, set: {services.citizen-db.sync: none}}
 - {what: a volume in MB, rule: T541, set: {services.citizen-db.volume_gb: 512000}}

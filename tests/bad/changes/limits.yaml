@@ -2,7 +2,7 @@
 - {rule: T344, fails: {services.quorum.placement.changle: 2}, passes: {services.quorum.placement: {donghai: 2, anxi: 2, changle: 1}}}
 - {rule: T345, fails: {services.quorum.placement: {donghai: 2, anxi: 1}}, passes: {services.quorum.placement: {donghai: 2, anxi: 2, changle: 1}}}
 - rule: T347
-  fails: {services.files: ~, services.certificates.uses: [citizen-db]}
+  fails: {services.files: ~, services.certificates.uses: [citizen-db], departments.petitions: ~}
   passes: {services.files.placement.anxi: ~}
 - {rule: T501, fails: {links.1.duct: d1}, passes: {links.2.duct: d1}}
 - {rule: T502, fails: {links.3.carrier: telecom}, passes: {links.3.carrier: unicom}}
@@ -67,9 +67,9 @@
   passes: {departments.finance.applications.treasury.dr_count: 2}
 - {rule: T539, fails: {services.files.placement.changle: ~}, passes: {services.files.placement.anxi: ~}}
 - {rule: T541, fails: {departments.education.quota.vcpus: 5}, passes: {departments.education.quota.vcpus: 6}}
-- {rule: T542, fails: {sites.changle.capacity.vcpus: 43}, passes: {sites.changle.capacity.vcpus: 44}}
-- {rule: T543, fails: {sites.donghai.capacity.vcpus: 395}, passes: {sites.donghai.capacity.vcpus: 396}}
-- {rule: T544, fails: {sites.changle.capacity.vcpus: 197}, passes: {sites.changle.capacity.vcpus: 198}}
+- {rule: T542, fails: {sites.changle.capacity.vcpus: 45}, passes: {sites.changle.capacity.vcpus: 46}}
+- {rule: T543, fails: {sites.donghai.capacity.vcpus: 391}, passes: {sites.donghai.capacity.vcpus: 392}}
+- {rule: T544, fails: {sites.changle.capacity.vcpus: 195}, passes: {sites.changle.capacity.vcpus: 196}}
 - {rule: T545, fails: {departments.tax.quota.vcpus: 4001}, passes: {departments.tax.quota.vcpus: 4000}}
 - {rule: T546, fails: {zones.extranet.subnet_prefix: 29}, passes: {zones.extranet.subnet_prefix: 28}}
 - rule: T547
@@ -139,6 +139,13 @@
     sites.north: *north
     services.quorum.placement.north: 1
     links: [*first, *second, {<<: *first, between: [changle, north], latency_ms: 500}]
+- rule: T575
+  fails: {departments.finance.applications.treasury.data: ~}
+  passes: {departments.finance.applications.treasury.data: ~, departments.finance.applications.treasury.template: small-app}
+- {rule: T576, fails: {templates.small-app.openings.0.protocol: udp}, passes: {templates.small-app.openings.0.protocol: tcp}}
+- rule: T577
+  fails: {departments.petitions.applications.hotline.needs.attachments.size_gb: 1001}
+  passes: {departments.petitions.applications.hotline.needs.attachments.size_gb: 1000}
 - {rule: T601, fails: {drills.monthly-city-cut.schedule: "Thu 24:00"}, passes: {drills.monthly-city-cut.schedule: "Thu 23:59"}}
 - {rule: T602, fails: {drills.yearly-table-top.schedule: "2020-05-12 09:00"}, passes: {drills.yearly-table-top.schedule: "2099-05-12 09:00"}}
 - rule: T603
