@@ -8,7 +8,7 @@ from pathlib import Path
 
 from commands.durations import format_duration
 from govcloud.console import Console, Table
-from govcloud.text import Text
+from govcloud.text import NOTHING, Text
 
 UPDATE_COLUMNS = (
     Text("package", "软件包"),
@@ -41,10 +41,13 @@ def build_bundle(console: Console, path: Path | None, *, refresh: bool) -> None:
     elif not made.fetched:
         console.say(Text("nothing to download: the bundle is complete", "没有需要下载的内容：软件包目录完整"))
     size, took = made.size >> 20, format_duration(time.monotonic() - began)
+    artifacts = Text(f", {made.artifacts} artifact(s)", f"，{made.artifacts} 个制品") if made.artifacts else NOTHING
     console.say(
         Text(
-            f"{made.folder}: {made.packages} Debian packages and {made.wheels} wheels, {size} MiB, {took}",
-            f"{made.folder}：{made.packages} 个 Debian 软件包，{made.wheels} 个 Python 包，{size} MiB，用时 {took}",
+            f"{made.folder}: {made.packages} Debian packages and {made.wheels} wheels{artifacts.en},"
+            f" {size} MiB, {took}",
+            f"{made.folder}：{made.packages} 个 Debian 软件包，{made.wheels} 个 Python 包{artifacts.zh}，"
+            f"{size} MiB，用时 {took}",
         )
     )
 

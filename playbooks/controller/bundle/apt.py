@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
+from urllib.parse import unquote
 
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
@@ -17,9 +18,10 @@ from topology.language.releases import RELEASES
 
 APT_TIMEOUT_S = 900
 APT_CONFIG_DIR = Path("/etc/apt")
-_INSTALLS = re.compile(r"^Inst (\S+)(?: \[[^]]*\])? \((\S+) ", re.MULTILINE)
+_DOWNLOADS = re.compile(r"^'[^']+' ([^_\s]+)_([^_\s]+)_\S+\.deb \d+", re.MULTILINE)
 _SUITE = re.compile(rf"(?<= )(?:{'|'.join(RELEASES)})\b")
 _ERROR_OR_WARNING = re.compile(r"^[EW]: (.+)$", re.MULTILINE)
+_UNMET_DEPENDENCY = re.compile(r"^ (\S+ : .+)$", re.MULTILINE)
 # Pin to Debian, so that third-party repositories configured on this machine never reach the cloud.
 _PREFERENCES = "".join(
     f"Package: *\nPin: release o=Debian,n={{suite}}{part}\nPin-Priority: 500\n\n"
@@ -46,6 +48,10 @@ Acquire::https::Timeout "60";
 _PROXIES = ("http_proxy", "https_proxy", "no_proxy")
 # Inherit only the machine's Acquire settings, such as proxies, but not its languages, hooks or index targets.
 _INHERITED_SETTINGS = re.compile(r"^Acquire::(?!Languages|IndexTargets|Retries).*;$", re.MULTILINE)
+
+
+class UnresolvablePackages(Exception):
+    """A set of packages that apt cannot install together. The message is apt's explanation."""
 
 
 @dataclass(frozen=True)
@@ -117,12 +123,19 @@ class Apt:
         Raises:
             OutsideFailed: a package is unknown or its dependencies cannot be met.
         """
-        simulated = self._apt("apt-get", "-q", "-s", "install", *packages)
+        try:
+            return self.resolve_packages(packages)
+        except UnresolvablePackages as error:
+            raise _resolution_error(role, str(error)) from error
+
+    def resolve_packages(self, packages: Iterable[str]) -> list[tuple[str, str]]:
+        """Return what installing `packages` would add, as (name, version). Raises UnresolvablePackages."""
+        # --simulate would also work out the order of installation, which takes about three times as long.
+        simulated = self._apt("apt-get", "-q", "--yes", "--print-uris", "install", *packages)
         if simulated.returncode:
-            raise _resolution_error(
-                role, " ".join(_ERROR_OR_WARNING.findall(simulated.stderr)) or simulated.stdout.strip()
-            )
-        return [(name.partition(":")[0], version) for name, version in _INSTALLS.findall(simulated.stdout)]
+            reasons = [*_UNMET_DEPENDENCY.findall(simulated.stdout)[:5], *_ERROR_OR_WARNING.findall(simulated.stderr)]
+            raise UnresolvablePackages("; ".join(reasons) or simulated.stdout.strip())
+        return sorted((name, unquote(version)) for name, version in _DOWNLOADS.findall(simulated.stdout))
 
     def stanzas(self, wanted: Iterable[tuple[str, str]]) -> list[Stanza]:
         """Return the index entries of packages given as (name, version)."""

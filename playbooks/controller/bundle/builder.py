@@ -1,4 +1,4 @@
-"""Builds the bundle: the directory of Debian packages and Python wheels that the cloud's repositories serve.
+"""Builds the bundle: the Debian packages, Python wheels and artifacts that the cloud's repositories serve.
 
 A bundle that already exists is only verified, unless a refresh is requested.
 """
@@ -19,11 +19,14 @@ from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.text import Text
 from playbooks.controller.bundle import locks, sums
 from playbooks.controller.bundle.apt import APT_CONFIG_DIR, Apt
+from playbooks.controller.bundle.artifacts import ARTIFACTS_FOLDER, fetch_artifact
+from playbooks.controller.bundle.locks import Pin
+from playbooks.controller.bundle.programs import HOST_ROLES, resolve_program
 from playbooks.controller.bundle.recipe import BundleRecipe
 from playbooks.controller.bundle.stanzas import Stanza, index_files
 from playbooks.controller.bundle.updates import PackageUpdate, find_updates
 from playbooks.controller.bundle.versions import is_newer, newest_by_name, read_bundle_index
-from playbooks.controller.bundle.wheels import Pip, wheel_pins
+from playbooks.controller.bundle.wheels import Pip, find_reusable_wheels, wheel_pins
 
 BATCH_BYTES = 12_000_000
 TOOLS = "tools"  # holds the apt and pip state during the build; never part of the bundle
@@ -41,17 +44,20 @@ class Bundle:
     packages: int
     wheels: int
     size: int
+    artifacts: int = 0
     updates: tuple[PackageUpdate, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the bundle's folder, size, package counts and updates as JSON values."""
-        numbers = {"packages": self.packages, "wheels": self.wheels, "bytes": self.size, "fetched": self.fetched}
+        numbers = {"packages": self.packages, "wheels": self.wheels, "artifacts": self.artifacts}
         return {
             "ok": True,
             "exit_code": 0,
             "folder": str(self.folder),
             "changed": bool(self.fetched or self.updates),
             **numbers,
+            "bytes": self.size,
+            "fetched": self.fetched,
             "updates": [asdict(update) for update in self.updates],
         }
 
@@ -70,7 +76,7 @@ def build_bundle(
     It also covers the packages `installed` on hosts. Superseded versions are kept so that a patch can be rolled back.
 
     Raises:
-        InputInvalid: the existing bundle is corrupt.
+        InputInvalid: the existing bundle is corrupt, or a program's package or artifact is wrong.
         OutsideFailed: a download failed; completed downloads are kept for the next run.
         GateRefused: another process is building the bundle.
     """
@@ -138,7 +144,7 @@ class _BundleBuilder:
         for name in ("debs", "wheels", "requirements", TOOLS):
             (self.stage / name).mkdir(parents=True, exist_ok=True)
         by_role, stanzas = self._resolve_packages()
-        fetched = self._download_debs(stanzas) + self._download_wheels()
+        fetched = self._fetch_artifacts() + self._download_debs(stanzas) + self._download_wheels()
         stanzas += self._superseded(stanzas)
         for name, data in index_files(stanzas, self.recipe.suite, self.recipe.architecture).items():
             (self.stage / name).write_bytes(data)
@@ -156,11 +162,18 @@ class _BundleBuilder:
         base_packages = apt.stanzas(apt.simulate_install("base", [*apt.required_packages(), *sorted(self.recipe.base)]))
         apt.pretend_installed(base_packages)
         plans = {role: apt.simulate_install(role, names) for role, names in self.recipe.debian.items()}
-        new = apt.stanzas(item for plan in plans.values() for item in plan)
+        new = apt.stanzas([*(item for plan in plans.values() for item in plan), *self._resolve_programs(apt)])
         stanzas = {(s.name, s.version): s for s in [*new, *base_packages]}
         others = {name for name, _ in self.installed} & apt.available_packages() - {name for name, _ in stanzas}
         stanzas |= {(s.name, s.version): s for s in apt.stanzas(self._resolve_other_packages(sorted(others)))}
         return {role: [f"{n}={v}" for n, v in plan] for role, plan in plans.items()}, list(stanzas.values())
+
+    def _resolve_programs(self, apt: Apt) -> Iterator[tuple[str, str]]:
+        """Yield (name, version) of the programs' packages. Each program has its own hosts, so programs may conflict."""
+        roles = (name for role in HOST_ROLES for name in self.recipe.debian.get(role, ()))
+        platform = sorted({*self.recipe.base, *roles})
+        for program in {program.names: program for program in self.recipe.programs}.values():
+            yield from resolve_program(apt, program, platform)
 
     def _resolve_other_packages(self, names: list[str]) -> list[tuple[str, str]]:
         """Return (name, version) of what apt would install for `names`: packages that hosts have but no role lists.
@@ -191,6 +204,16 @@ class _BundleBuilder:
     def _apt(self) -> Apt:
         return Apt(self.stage / TOOLS / "apt", self.recipe.suite, self.recipe.architecture, self.etc)
 
+    def _fetch_artifacts(self) -> int:
+        """Stage the programs' artifacts; return how many were in no local bundle."""
+        fetched = 0
+        for artifact in self.recipe.artifacts:
+            (self.stage / ARTIFACTS_FOLDER).mkdir(exist_ok=True)
+            if not self._ensure_staged(artifact.bundle_path, {artifact.spec.sha256}):
+                fetch_artifact(artifact, self.stage / artifact.bundle_path, self.listen)
+                fetched += 1
+        return fetched
+
     def _download_debs(self, stanzas: list[Stanza]) -> int:
         folder = self.stage / "debs"
         wanted = {s.file: s for s in stanzas}
@@ -217,18 +240,31 @@ class _BundleBuilder:
         wanted = {pin.name: pin for pins in locked.values() for pin in pins}
         if not wanted:
             return 0
-        self.listen(Text(f"{len(wanted)} Python packages", f"{len(wanted)} 个 Python 软件包"))
-        ready = [pin for pin in wanted.values() if pin.name not in self.recipe.build]
-        sources = [pin for pin in wanted.values() if pin.name in self.recipe.build]
-        pip.prepare(build)
+        missing = self._link_wheels(wanted)
         before = {path.name for path in folder.iterdir()}
-        pip.download(ready, folder)
-        pip.build(sources, folder)
+        if missing:
+            self.listen(Text(f"{len(missing)} Python packages", f"{len(missing)} 个 Python 软件包"))
+            pip.prepare(build)
+        if ready := [pin for pin in missing if pin.name not in self.recipe.build]:
+            pip.download(ready, folder)
+        if sources := [pin for pin in missing if pin.name in self.recipe.build]:
+            pip.build(sources, folder)
         whole = wheel_pins(folder)
         for role, pins in locked.items():
             text = locks.format_requirements(whole[pin.name] for pin in pins)
             (self.stage / "requirements" / f"{role}.txt").write_text(text, encoding="utf-8")
         return len({path.name for path in folder.iterdir()} - before)
+
+    def _link_wheels(self, wanted: dict[str, Pin]) -> list[Pin]:
+        """Hard-link the wheels that other local bundles have for this release; return the pins that remain."""
+        missing = dict(wanted)
+        for note in (*self.cache.glob("bundle-*/bundle.json"), *self.cache.glob("bundle-*/*/bundle.json")):
+            if missing and note.parent != self.stage:
+                for name, path in find_reusable_wheels(note.parent, self.recipe.suite, missing, self.recipe.build):
+                    (self.stage / "wheels" / path.name).unlink(missing_ok=True)
+                    os.link(path, self.stage / "wheels" / path.name)
+                    del missing[name]
+        return list(missing.values())
 
     def _ensure_staged(self, name: str, hashes: set[str]) -> bool:
         """Return whether the staging folder has the package file `name` with one of the expected SHA-256 `hashes`.
@@ -260,7 +296,8 @@ def download_batches(stanzas: list[Stanza]) -> Iterator[list[Stanza]]:
 def _report(folder: Path, listed: dict[str, str], fetched: int) -> Bundle:
     size = sum((folder / name).stat().st_size for name in listed)
     kinds = [Path(name).suffix for name in listed]
-    return Bundle(folder, fetched, kinds.count(".deb"), kinds.count(".whl"), size)
+    artifacts = sum(name.startswith(f"{ARTIFACTS_FOLDER}/") for name in listed)
+    return Bundle(folder, fetched, kinds.count(".deb"), kinds.count(".whl"), size, artifacts)
 
 
 def _replace_folder(stage: Path, folder: Path) -> None:

@@ -1,4 +1,4 @@
-"""Determines which packages the offline bundle must contain, from the Ansible roles, lock files and base images."""
+"""Determines which packages the offline bundle must contain, from roles, lock files, images and programs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,9 @@ from packaging.requirements import Requirement
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
+from playbooks.controller.bundle.artifacts import BundleArtifact, list_artifacts
 from playbooks.controller.bundle.locks import Pin, format_requirements, normalize_name, parse_pins
+from playbooks.controller.bundle.programs import ProgramPackages, list_program_packages
 from topology.language.releases import RELEASES
 from topology.model import Cloud
 
@@ -28,7 +30,8 @@ class BundleRecipe:
     """The specification of a package bundle for one Debian release.
 
     `debian` and `locks` are keyed by role. `base` lists what every image has beyond Debian's required packages. `newer`
-    holds the recipes of later releases, each built in a subfolder named after its suite.
+    holds the recipes of later releases, each built in a subfolder named after its suite. Only the oldest
+    release has `artifacts`, which serve all releases.
     """
 
     suite: str
@@ -39,11 +42,13 @@ class BundleRecipe:
     locks: dict[str, tuple[Pin, ...]]
     base: frozenset[str]
     newer: tuple[BundleRecipe, ...] = ()
+    programs: tuple[ProgramPackages, ...] = ()
+    artifacts: tuple[BundleArtifact, ...] = ()
 
     @property
     def fingerprint(self) -> str:
         """A hash of this package specification, twelve hexadecimal digits long, used in the bundle's folder name."""
-        parts = [
+        parts: list[object] = [
             BUNDLE_FORMAT,
             self.suite,
             self.architecture,
@@ -54,6 +59,10 @@ class BundleRecipe:
             sorted(self.base),
             [recipe.fingerprint for recipe in self.newer],
         ]
+        # Only the content counts, so renaming an application or adding another like it keeps the bundle.
+        if self.programs or self.artifacts:
+            parts.append(sorted({program.names for program in self.programs}))
+            parts.append(sorted({artifact.spec.sha256 for artifact in self.artifacts}))
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
     def folder(self, cache: Path) -> Path:
@@ -87,10 +96,11 @@ def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOO
             },
             locks=locks,
             base=_base_packages(cloud, folder, suite),
+            programs=list_program_packages(cloud, suite),
         )
         for suite in cloud.releases
     )
-    return replace(oldest, newer=tuple(newer))
+    return replace(oldest, newer=tuple(newer), artifacts=list_artifacts(cloud, folder))
 
 
 def _role_packages(cloud: Cloud, playbooks_dir: Path) -> dict[str, dict[str, Any]]:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import subprocess
 import sys
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -77,6 +78,31 @@ def wheel_pins(folder: Path) -> dict[str, Pin]:
             name = locks.normalize_name(named[1])
             found[name] = Pin(name, named[2], frozenset({file_sha256(path)}))
     return found
+
+
+def find_reusable_wheels(
+    bundle: Path, suite: str, wanted: Mapping[str, Pin], built: Collection[str]
+) -> list[tuple[str, Path]]:
+    """Return (package, file) for the intact wheels of `wanted` in one release's folder of another bundle.
+
+    The lock file has no hash of a wheel that is `built` from source, so the bundle's own requirements supply it.
+    """
+    try:
+        # A lock file lists the wheels of every Python version, so a matching hash alone would not be enough.
+        if json.loads((bundle / "bundle.json").read_bytes())["suite"] != suite:
+            return []
+        texts = [path.read_text(encoding="utf-8") for path in bundle.glob("requirements/*.txt")]
+        recorded = {pin.name: pin for pin in locks.parse_pins("".join(texts))}
+    except (OSError, ValueError, KeyError, TypeError):
+        return []
+    found = {}
+    for path in sorted(bundle.glob("wheels/*.whl")):
+        named = _FILE.match(path.name)
+        pin = wanted.get(locks.normalize_name(named[1])) if named else None
+        trusted = pin and (recorded.get(pin.name) if pin.name in built else pin)
+        if pin and trusted and trusted.version == pin.version and file_sha256(path) in trusted.hashes:
+            found[pin.name] = path
+    return list(found.items())
 
 
 def _run(argv: list[str]) -> None:

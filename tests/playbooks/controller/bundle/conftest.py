@@ -22,12 +22,12 @@ class Archive:
     home: Path
     etc: Path
 
-    def add(self, name: str, version: str = "1", *, depends: str = "", priority: str = "optional") -> None:
-        """Make a package and put it into the repository."""
+    def add(self, name: str, version: str = "1", *, priority: str = "optional", **relations: str) -> None:
+        """Make a package and put it into the repository. `relations` are control fields, such as `depends`."""
         work = self.home / "work" / name
         (work / "DEBIAN").mkdir(parents=True, exist_ok=True)
         fields = [f"Package: {name}", f"Version: {version}", "Architecture: amd64", f"Priority: {priority}"]
-        fields += [f"Depends: {depends}"] if depends else []
+        fields += [f"{field.capitalize()}: {value}" for field, value in relations.items()]
         control = "\n".join([*fields, "Maintainer: A <a@example.org>", "Description: a package", ""])
         (work / "DEBIAN" / "control").write_text(control, encoding="utf-8")
         deb = self.home / f"{name}_{version.rpartition(':')[2]}_amd64.deb"

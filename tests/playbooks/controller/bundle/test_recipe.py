@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import shutil
 from pathlib import Path
+from typing import Any
 
 import pytest
+import yaml
 
 from govcloud.errors import InputInvalid
 from playbooks.controller.bundle.recipe import MINIMAL_PACKAGES, PLAYBOOKS_DIR, BundleRecipe, read_bundle_recipe
@@ -13,6 +15,7 @@ from topology.load import load_cloud
 from topology.model import Cloud, Image
 
 TOPOLOGY = PLAYBOOKS_DIR.parent / "topology"
+CITY = PLAYBOOKS_DIR.parent / "tests/lab/applications_city.yaml"
 
 
 @pytest.fixture(scope="module")
@@ -99,3 +102,49 @@ def test_recipe_folder_lies_in_the_cache(cloud: Cloud, tmp_path: Path) -> None:
     """The folder's name is derived from the bundle's inputs."""
     recipe: BundleRecipe = read_bundle_recipe(cloud, TOPOLOGY)
     assert recipe.folder(tmp_path) == tmp_path / f"bundle-{recipe.fingerprint}"
+
+
+def build_cloud(**programs: dict[str, Any]) -> Cloud:
+    """Return a cloud of two Debian releases with a managed application for each program."""
+    document = yaml.safe_load(CITY.read_text(encoding="utf-8"))
+    document["images"]["debian-13"] = {"file": "debian-13.qcow2", "release": "trixie"}
+    document["templates"]["newer"] = {**document["templates"]["web"], "image": "debian-13"}
+    document["departments"]["petitions"]["applications"] = {
+        name: {
+            "template": "newer" if name == "new" else "web",
+            "tier": "important",
+            "program": {"units": ["a.service"], **keys},
+        }
+        for name, keys in programs.items()
+    }
+    return Cloud.model_validate(document)
+
+
+def test_bundle_name_depends_on_what_programs_need_and_not_on_their_names() -> None:
+    """A second application with the same packages and artifacts needs no new bundle."""
+    artifact = {"file": "absent.tgz", "sha256": "a" * 64, "to": "/opt/a"}
+    program = {"packages": ["redmine"], "artifacts": [artifact]}
+
+    def name_bundle(**programs: dict[str, Any]) -> str:
+        return read_bundle_recipe(build_cloud(**programs), TOPOLOGY).fingerprint
+
+    assert name_bundle(one=program) == name_bundle(two=program, three=program, plain={})
+    assert name_bundle(one=program) != name_bundle(one={**program, "packages": ["redmine", "puma"]})
+    assert name_bundle(one=program) != name_bundle(one={**program, "artifacts": [{**artifact, "sha256": "b" * 64}]})
+
+
+def test_packages_of_a_program_are_only_for_the_release_of_its_hosts() -> None:
+    """Artifacts are kept once, in the bundle's top folder."""
+    artifacts = [{"file": "absent.tgz", "sha256": "a" * 64, "to": "/opt/a"}]
+    cloud = build_cloud(old={"packages": ["redmine"]}, new={"packages": ["puma"], "artifacts": artifacts})
+    recipe = read_bundle_recipe(cloud, TOPOLOGY)
+
+    assert [[one.names for one in part.programs] for part in (recipe, *recipe.newer)] == [[("redmine",)], [("puma",)]]
+    assert [len(part.artifacts) for part in (recipe, *recipe.newer)] == [1, 0]
+
+
+def test_bundle_without_programs_keeps_its_name() -> None:
+    """The name is the one that earlier versions computed, so existing bundles stay valid."""
+    recipe = BundleRecipe("bookworm", "amd64", "3.11", frozenset(), {"web": ("web",)}, {"build": ()}, frozenset())
+    assert recipe.fingerprint == "632229b5da57"
+    assert "application" not in read_bundle_recipe(build_cloud(), TOPOLOGY).debian
