@@ -13,6 +13,7 @@ from lab.commands import run_command
 from lab.hosts.spec import AttachedVolume
 
 DISK_GID = 6
+FUSE_DEVICE = os.makedev(10, 229)
 
 
 def ensure_loop_device(file: str) -> str:
@@ -64,6 +65,18 @@ def detach_loop_devices_under(folder: Path) -> None:
     for name in [name for name, *file in named if file and file[0].startswith(f"{folder}/")]:
         with contextlib.suppress(OutsideFailed):  # already detached by its last unmount
             run_command("losetup", "--detach", name)
+
+
+def ensure_fuse_node(root_disk: Path) -> Path:
+    """Return a FUSE device node for a host, which every user may open, as on a Debian server.
+
+    The machine's own /dev/fuse may be missing or restricted to root, and a host could change its mode.
+    """
+    node = root_disk / "fuse"
+    if not node.is_char_device():
+        os.mknod(node, stat.S_IFCHR, FUSE_DEVICE)
+    node.chmod(0o666)
+    return node
 
 
 def add_device_node(init: int, volume: AttachedVolume) -> None:

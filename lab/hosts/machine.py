@@ -146,6 +146,7 @@ class LabMachine:
 
     def _nspawn_argv(self, spec: MachineSpec) -> list[str]:
         binds = [f"--bind={disks.ensure_loop_device(volume.file)}:{volume.device}" for volume in spec.volumes]
+        binds.append(f"--bind={disks.ensure_fuse_node(self.root_disk)}:/dev/fuse")
         return [
             *("systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--console=pipe"),
             *(f"--directory={self.root}", f"--machine={self.uuid}", f"--hostname={spec.name}"),

@@ -132,6 +132,14 @@ def test_booted_host_accepts_login_and_is_healthy(ground: Ground, host: LabMachi
     assert cgroups.memory_mib(host.group) > 1
 
 
+def test_host_can_mount_a_fuse_file_system(ground: Ground, host: LabMachine) -> None:
+    """Replicated folders need FUSE. An ordinary user can open the device, whatever its mode is on the machine."""
+    mount = "mount -ic -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other tried /mnt 3<>/dev/fuse"
+    script = f'true <>/dev/fuse && sudo sh -ec "{mount}; grep -c ^tried /proc/mounts; umount -icl /mnt"'
+
+    assert ground.operator.run(ADDRESS, script).strip() == "1"
+
+
 def test_boot_of_a_running_host_changes_nothing(host: LabMachine) -> None:
     """Booting is idempotent."""
     before = boot_id(host)
