@@ -40,7 +40,7 @@ def test_loading_an_undeployed_cloud_writes_nothing(tmp_path: Path, memory: str)
     """No key, salt or directory is created."""
     loaded = load_inventory(tmp_path / "home", memory)
 
-    assert len(loaded.inventory.variables) == 18
+    assert len(loaded.inventory.variables) == 21
     assert loaded.deployed.servers == {}
     assert not (tmp_path / "home").exists()
 
@@ -70,7 +70,7 @@ def test_partly_deployed_cloud_has_only_the_deployed_servers(tmp_path: Path, mem
     loaded = load_inventory(tmp_path, memory, **PASSPHRASE)
 
     assert {loaded.registry.by_name[host].site for host in loaded.deployed.servers} == {"donghai"}
-    assert len(loaded.inventory.variables) == 18
+    assert len(loaded.inventory.variables) == 21
 
 
 @pytest.mark.slow

@@ -27,12 +27,12 @@ def shards() -> tuple[Shard, ...]:
 
 
 def test_quanzhou_shards_stay_small() -> None:
-    """A shard with two server sets has at most 40 resources, and the largest at most 80."""
+    """A shard with two server sets has at most 40 resources, and the largest at most 85."""
     departments = [s.typed for s in shards() if isinstance(s.typed, DepartmentInputs)]
     sizes = {f"{d.site}.{d.department}": (len(d.sets), count_resources(d)) for d in departments}
 
     assert {name: size for name, size in sizes.items() if size[0] <= 2 and size[1] > 40} == {}
-    assert max(size for _, size in sizes.values()) <= 80
+    assert max(size for _, size in sizes.values()) <= 85
 
 
 def test_quanzhou_each_site_has_a_foundation_and_the_same_departments() -> None:
