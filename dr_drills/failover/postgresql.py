@@ -119,10 +119,10 @@ REQUIREMENT_CHECKS: dict[ActionRequirement, tuple[Callable[[ActionTools], bool],
         Text("the operator's client certificate or the Patroni password is missing", "缺少操作员证书或 Patroni 口令"),
     ),
     ActionRequirement.CLIENT: (
-        lambda tools: bool(tools.app_hosts) or tools.hosts is not None,
+        lambda tools: bool(tools.proxy_logins) or tools.hosts is not None,
         Text(
-            "a test write needs SSH access or an application that uses the database",
-            "验证写入需要能登录主机，或有应用使用该数据库",
+            "a test write needs SSH access or a database proxy with a login",
+            "验证写入需要能登录主机，或能登录数据库代理",
         ),
     ),
     ActionRequirement.DR: (

@@ -1,52 +1,52 @@
-"""Builds the test clients that use each application from outside during a drill, from the inventory variables."""
+"""Builds the test clients of the databases and of the demo application, from the inventory variables."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 from dr_drills.workloads.app_clients import ApplicationClient, DnsClient
 from dr_drills.workloads.attempts import ATTEMPT_TIMEOUT_S, ClientKind, WorkloadClient
 from dr_drills.workloads.connection_pool import ConnectionPool
+from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets, list_demo_instances
 from dr_drills.workloads.databases import READ_QUERY, DatabaseClient
-from dr_drills.workloads.markers import (
-    build_marker_insert,
-    build_proxy_login,
-    get_marker_table_name,
-    list_active_applications,
-)
+from dr_drills.workloads.markers import build_marker_insert, get_marker_table_name
 from health.probes.credentials import ProbeCredentials
-from health.probes.database import DatabaseLogin
 from health.probes.http_client import ProbeClient
 from inventories.components import Component
-from inventories.fleet import Fleet, Host
+from inventories.fleet import Fleet
 
 
-def build_test_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> tuple[WorkloadClient, ...]:
+def build_test_clients(
+    fleet: Fleet, credentials: ProbeCredentials, run: str, services: Collection[str] | None = None
+) -> tuple[WorkloadClient, ...]:
     """Build the clients that send requests during a drill. Call `MarkerTables.prepare` first to create their tables.
 
-    Each application gets a database writer and a reader per active site, each able to use all proxies, plus one
-    application client and one DNS client.
+    Each database gets a writer and a reader per active site, each able to use all proxies. The demo application also
+    gets an application client and a DNS client. `services` limits the clusters of the built-in SQL probe.
     """
-    return (*_build_database_clients(fleet, credentials, run), *_build_application_clients(fleet, credentials, run))
+    targets = list_database_targets(fleet, credentials, services)
+    return (*_build_database_clients(fleet, targets, credentials, run), *_build_demo_clients(fleet, credentials, run))
 
 
-def _build_database_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
+def _build_database_clients(
+    fleet: Fleet, targets: Iterable[DatabaseTarget], credentials: ProbeCredentials, run: str
+) -> Iterator[WorkloadClient]:
     sites = {host.address: host.site for host in fleet.hosts}
-    for instance in list_active_applications(fleet):
+    for target in targets:
         variants = (
-            (ClientKind.WRITER, build_marker_insert(run), _list_write_logins(instance)),
-            (ClientKind.READER, READ_QUERY, _list_read_logins(fleet, instance)),
+            (ClientKind.WRITER, build_marker_insert(run), target.write_logins),
+            (ClientKind.READER, READ_QUERY, target.read_logins),
         )
         for kind, statement, logins in variants:
             if logins:
                 pool = ConnectionPool(logins, credentials, writes=kind.writes)
                 yield DatabaseClient(
-                    f"{instance.service}-{kind}-{instance.site}", kind, instance.service, pool, statement, sites
+                    f"{target.service}-{kind}-{target.site}", kind, target.service, pool, statement, sites
                 )
 
 
-def _build_application_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
-    for instance in {instance.service: instance for instance in list_active_applications(fleet)}.values():
+def _build_demo_clients(fleet: Fleet, credentials: ProbeCredentials, run: str) -> Iterator[WorkloadClient]:
+    for instance in {instance.service: instance for instance in list_demo_instances(fleet)}.values():
         servers = [
             host
             for host in fleet.running(Component.DNS)
@@ -63,18 +63,3 @@ def _build_application_clients(fleet: Fleet, credentials: ProbeCredentials, run:
             instance.app.port,
         )
         yield ApplicationClient(name, instance.service, tuple(sites), fqdn, client, get_marker_table_name(run), port)
-
-
-def _list_write_logins(instance: Host) -> tuple[DatabaseLogin, ...]:
-    return tuple(build_proxy_login(instance, proxy.address, proxy.port) for proxy in instance.app.proxies)
-
-
-def _list_read_logins(fleet: Fleet, instance: Host) -> tuple[DatabaseLogin, ...]:
-    """Return the logins for the read port of each database proxy, which routes to the replicas."""
-    ports = {
-        (host.address, cluster.write_port): cluster.read_port
-        for host in fleet.running(Component.PROXY)
-        for cluster in host.proxy.clusters
-    }
-    pairs = ((proxy.address, ports.get((proxy.address, proxy.port))) for proxy in instance.app.proxies)
-    return tuple(build_proxy_login(instance, address, port) for address, port in pairs if port)

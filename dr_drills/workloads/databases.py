@@ -11,7 +11,7 @@ from dr_drills.workloads.connection_pool import ConnectionPool
 from dr_drills.workloads.session import Refused, StatementResult
 from govcloud.parallel import NoAnswer
 
-READ_QUERY = b"SELECT host(inet_server_addr()), EXISTS (SELECT FROM applications)"
+READ_QUERY = b"SELECT host(inet_server_addr())"
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Any, TypeVar
@@ -10,12 +10,12 @@ from typing import Any, TypeVar
 import psycopg
 from psycopg import sql
 
+from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.database import DatabaseLogin, open_connection
-from inventories.components import Component
-from inventories.fleet import Fleet, Host
+from health.probes.database import open_connection
+from inventories.fleet import Fleet
 
 DATABASE_TIMEOUT_S = 10.0
 """The timeout for connecting through each proxy, and for each statement."""
@@ -43,72 +43,68 @@ def build_marker_insert(run: str) -> bytes:
     return INSERT_MARKER.format(sql.Identifier(get_marker_table_name(run))).as_bytes()
 
 
-def list_active_applications(fleet: Fleet) -> tuple[Host, ...]:
-    """Return one application instance for each service and active site."""
-    instances = {(p.service, p.site): p for p in reversed(fleet.running(Component.APP)) if p.active}
-    return tuple(reversed(instances.values()))
-
-
 @dataclass(frozen=True)
 class MarkerTables:
-    """The rows (markers) that one drill's test clients write, in the databases of all applications."""
+    """The rows (markers) that one drill's test clients write, in all their databases.
+
+    `services` limits the clusters that are reached through the built-in SQL probe.
+    """
 
     fleet: Fleet
     credentials: ProbeCredentials
     run: str
+    services: Collection[str] | None = None
 
     def prepare(self) -> None:
         """Create in each database the table that the drill's test clients write to. Raises NoAnswer."""
-        for instance in self._databases():
-            self._run_on_primary(instance, lambda connection: connection.execute(CREATE_TABLE.format(self._table)))
+        for target in self._list_targets():
+            self._run_on_primary(target, lambda connection, _: connection.execute(CREATE_TABLE.format(self._table)))
 
     def read_markers(self) -> frozenset[str]:
         """Return the IDs of the test writes now on the primaries. Raises NoAnswer if any database cannot be read."""
         return frozenset(
-            marker for instance in self._databases() for marker in self._run_on_primary(instance, self._read)
+            marker for target in self._list_targets() for marker in self._run_on_primary(target, self._read)
         )
 
     def delete_markers(self) -> None:
         """Delete the table and the rows that the drill's test clients wrote. Idempotent. Raises NoAnswer."""
-        for instance in self._databases():
-            self._run_on_primary(instance, self._remove)
+        for target in self._list_targets():
+            self._run_on_primary(target, self._remove)
 
     @property
     def _table(self) -> sql.Identifier:
         return sql.Identifier(get_marker_table_name(self.run))
 
-    def _databases(self) -> tuple[Host, ...]:
-        """Return one application host per database; its login is used to reach that database."""
-        return tuple({instance.app.database: instance for instance in list_active_applications(self.fleet)}.values())
+    def _list_targets(self) -> tuple[DatabaseTarget, ...]:
+        """Return one target per database."""
+        targets = list_database_targets(self.fleet, self.credentials, self.services)
+        return tuple({target.service: target for target in targets}.values())
 
-    def _read(self, connection: Connection) -> list[str]:
+    def _read(self, connection: Connection, target: DatabaseTarget) -> list[str]:
         """Return the IDs of the test writes in one database. If their table was lost, it counts as empty."""
         table_oid = connection.execute("SELECT to_regclass(%s)", [get_marker_table_name(self.run)]).fetchone()
         rows = connection.execute(SELECT_MARKERS.format(self._table)).fetchall() if table_oid and table_oid[0] else []
-        rows += connection.execute(SELECT_REQUEST_KEYS, [get_marker_table_name(self.run)]).fetchall()
+        if target.is_demo:
+            rows += connection.execute(SELECT_REQUEST_KEYS, [get_marker_table_name(self.run)]).fetchall()
         return [str(marker) for (marker,) in rows]
 
-    def _remove(self, connection: Connection) -> None:
+    def _remove(self, connection: Connection, target: DatabaseTarget) -> None:
         connection.execute(DROP_TABLE.format(self._table))
-        connection.execute(DELETE_REQUESTS, [get_marker_table_name(self.run)])
+        if target.is_demo:
+            connection.execute(DELETE_REQUESTS, [get_marker_table_name(self.run)])
 
-    def _run_on_primary(self, instance: Host, work: Callable[[Connection], Result]) -> Result:
-        """Call `work` with a connection to the primary, through the first proxy that works, and return its result."""
+    def _run_on_primary(self, target: DatabaseTarget, work: Callable[[Connection, DatabaseTarget], Result]) -> Result:
+        """Call `work` with a connection to the primary, through the first login that works, and return its result."""
         reason = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库")
-        for proxy in instance.app.proxies:
-            login = build_proxy_login(instance, proxy.address, proxy.port)
+        names = {host.address: host.name for host in self.fleet.hosts}
+        for login in target.write_logins:
             try:
                 with open_connection(
                     login, self.credentials, DATABASE_TIMEOUT_S, writes=True, target_session_attrs="read-write"
                 ) as connection:
-                    return work(connection)
+                    return work(connection, target)
             except (psycopg.Error, NotReached) as error:
-                message = " ".join(str(error).split())
-                reason = Text(f"through {proxy.name}: {message}", f"经由 {proxy.name}：{message}")
-        what = Text(f"{instance.app.database}: {reason.en}", f"{instance.app.database}：{reason.zh}")
+                name, message = names.get(login.address, login.address), " ".join(str(error).split())
+                reason = Text(f"through {name}: {message}", f"经由 {name}：{message}")
+        what = Text(f"{target.service}: {reason.en}", f"{target.service}：{reason.zh}")
         raise NoAnswer(what, code="marker-database-unavailable")
-
-
-def build_proxy_login(instance: Host, address: str, port: int) -> DatabaseLogin:
-    """Return the login for an application's database through the proxy at this address and port."""
-    return DatabaseLogin(address, instance.app.database, instance.app.database_user, port=port, proxied=True)

@@ -58,6 +58,8 @@ class DatabaseSession:
                 build_connection_params(login, authority, seconds, writes=writes),
                 time.monotonic() + seconds,
             )
+            if writes and not login.proxied:  # No proxy chooses the primary, so a standby must be rejected here.
+                parameters["target_session_attrs"] = "read-write"
             self._raw = log_in(
                 login, credentials, lambda one: _connect(make_conninfo(**parameters, password=one), deadline_s)
             )

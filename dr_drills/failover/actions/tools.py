@@ -8,12 +8,14 @@ from dataclasses import dataclass, field
 from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof, StepEvidence
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
+from dr_drills.workloads.database_targets import build_probe_login, build_proxy_login, list_usable_probe_databases
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
+from health.probes.database import DatabaseLogin
 from health.probes.http_client import ProbeClient
-from inventories.components import Component
-from inventories.fleet import Fleet, Host
+from inventories.components import Component, ProxyEndpoint
+from inventories.fleet import Fleet
 
 API_TIMEOUT_S = 5.0
 
@@ -68,7 +70,14 @@ class ActionTools:
         return self.database.city
 
     @property
-    def app_hosts(self) -> tuple[Host, ...]:
-        """The application hosts that use this database service."""
+    def proxy_logins(self) -> Mapping[ProxyEndpoint, DatabaseLogin]:
+        """A login at each proxy of this database service: the demo application's, or the built-in SQL probe's."""
         names = {database.name for host in self.database.servers for database in host.patroni.databases}
-        return tuple(host for host in self.fleet.running(Component.APP) if host.app.database in names)
+        if demo := next((host for host in self.fleet.running(Component.APP) if host.app.database in names), None):
+            return {proxy: build_proxy_login(demo, proxy.address, proxy.port) for proxy in demo.app.proxies}
+        return {
+            proxy: build_probe_login(database, proxy)
+            for database in list_usable_probe_databases(self.fleet, self.credentials)
+            if database.service == self.database.name
+            for proxy in database.proxies
+        }

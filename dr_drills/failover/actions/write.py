@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from functools import partial
 
@@ -14,13 +15,12 @@ from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
-from inventories.components import ProxyEndpoint
-from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
 WRITE_TIMEOUT_S = 4.0
 """Timeout for one write through one proxy. Losing a synchronous standby blocks commits for about this long."""
+LOGIN_REJECTED = re.compile(r"password authentication failed|pg_hba\.conf|database \S+ does not exist")
 MESSAGE_PREFIX = "govcloud"
 TEST_WRITE_SQL = (
     "SELECT host(inet_server_addr()), left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), "
@@ -40,14 +40,23 @@ class AcknowledgedWrite:
 def verify_write(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Make a test write through the database proxies, and record which primary acknowledged it.
 
-    If no application uses the database, the write is made directly on the new primary. Raises NoAnswer if it fails.
+    If there is no proxy or no login for it, the write is made on the new primary's host. Raises NoAnswer if it fails.
     """
     del state, step
-    tools.record_evidence(
-        tools.service_evidence.with_write(
-            _write_through_proxies(tools, context) if tools.app_hosts else _write_on_host(tools, context)
-        )
-    )
+    tools.record_evidence(tools.service_evidence.with_write(_write_by_best_route(tools, context)))
+
+
+def _write_by_best_route(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
+    if not tools.proxy_logins:
+        return _write_on_host(tools, context)
+    try:
+        return _write_through_proxies(tools, context)
+    except NoAnswer as error:
+        # The probe's role is missing until a deployment has created it, and that must not stop a recovery.
+        is_probe = any(login.secret_name for login in tools.proxy_logins.values())
+        if is_probe and tools.hosts is not None and LOGIN_REJECTED.search(error.what.en):
+            return _write_on_host(tools, context)
+        raise
 
 
 def _write_on_host(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
@@ -70,14 +79,14 @@ def _write_on_host(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
 
 def _write_through_proxies(tools: ActionTools, context: PlanContext) -> VerifiedWrite:
     """Write through the proxies of the surviving sites; prefer the result from the target site's proxy."""
-    instance = tools.app_hosts[0]
-    all_proxies = sorted(instance.app.proxies, key=lambda proxy: proxy.site != context.to)
+    logins = tools.proxy_logins
+    all_proxies = sorted(logins, key=lambda proxy: proxy.site != context.to)
     proxies = [
         proxy for proxy in all_proxies if proxy.site == context.to or proxy.site not in context.lost
     ] or all_proxies
     results = call_parallel(
         {
-            n: partial(make_test_write, _build_login(instance, proxy), tools.credentials, WRITE_TIMEOUT_S)
+            n: partial(make_test_write, logins[proxy], tools.credentials, WRITE_TIMEOUT_S)
             for n, proxy in enumerate(proxies)
         },
         WRITE_TIMEOUT_S + 1,
@@ -122,7 +131,3 @@ def make_test_write(login: DatabaseLogin, credentials: ProbeCredentials, seconds
             code="test-write-unreplicated",
         )
     return AcknowledgedWrite(str(row[0]), int(row[1], 16))
-
-
-def _build_login(instance: Host, proxy: ProxyEndpoint) -> DatabaseLogin:
-    return DatabaseLogin(proxy.address, instance.app.database, instance.app.database_user, proxy.port, proxied=True)

@@ -10,6 +10,7 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
+from dr_drills.failover.hosts.department_fences import DepartmentFences
 from dr_drills.failover.hosts.interfaces import CommandRunner, FenceStatus, FenceStatusBySite
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
@@ -24,7 +25,7 @@ RulesByHost = Mapping[Host, BlockedNetworks | Unknown]
 CRITICAL_COMPONENTS = (Component.PATRONI, Component.ETCD)
 """The components that elect the primary or acknowledge writes. A fence must cover every host that runs one."""
 FENCING_COMPONENTS = (*CRITICAL_COMPONENTS, Component.PROXY, Component.APP)
-"""The components whose hosts get fence rules: everything that a lost site connects to."""
+"""The platform's components whose hosts get fence rules and confirm them: everything that a lost site connects to."""
 COMMAND_TIMEOUT_S = 4.0
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
@@ -62,8 +63,12 @@ LIST_RULES_COMMAND = ("nft", "-j", "list", "ruleset")
 class HostFirewallFencer:
     """Fences a site with nftables rules on the other sites' hosts, so that no access to routers is needed."""
 
-    def __init__(self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks) -> None:
+    def __init__(
+        self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks, note: Callable[[Text], None] = lambda _: None
+    ) -> None:
+        """`note` is told about the hosts of managed applications on which a fence may remain."""
         self._places = fleet.running(*FENCING_COMPONENTS)
+        self._departments = DepartmentFences(fleet.running(Component.APPLICATION), hosts, note)
         self._hosts, self._networks = hosts, networks
         self.hosts = tuple(server.name for server in self._places)
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False
@@ -81,9 +86,9 @@ class HostFirewallFencer:
         """
         rules = render_fence_rules(site, self._networks)
         socket_filter = f"( {' or '.join(f'dst {network}' for network in self._networks[site])} )"
-        results = self._change_rules(
-            site, ("sh", "-c", FENCE_SCRIPT, "fence", FENCE_DIRECTORY, fence_table_name(site), rules, socket_filter)
-        )
+        argv = ("sh", "-c", FENCE_SCRIPT, "fence", FENCE_DIRECTORY, fence_table_name(site), rules, socket_filter)
+        self._departments.add_rules(site, argv)
+        results = self._change_rules(site, argv)
         if (
             site not in self._reachable_sites
         ):  # If the site is reachable, the cache also needs the rules of its own hosts.
@@ -92,10 +97,9 @@ class HostFirewallFencer:
 
     def unfence(self, site: str) -> FenceStatus:
         """Lift the fence and return whether each host still blocks the site. Raises OutsideFailed if a host fails."""
-        return self._build_status(
-            site,
-            self._change_rules(site, ("sh", "-c", UNFENCE_SCRIPT, "unfence", FENCE_DIRECTORY, fence_table_name(site))),
-        )
+        argv = ("sh", "-c", UNFENCE_SCRIPT, "unfence", FENCE_DIRECTORY, fence_table_name(site))
+        with self._departments.remove_rules(site, argv):
+            return self._build_status(site, self._change_rules(site, argv))
 
     def read_fences(self) -> FenceStatusBySite:
         """Return, for each site, whether each host at the other reachable sites blocks it.

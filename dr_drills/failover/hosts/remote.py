@@ -16,18 +16,18 @@ CLEAN_ENVIRONMENT = {
 }
 
 
-def run_command(argv: list[str], seconds: float) -> dict[str, Any]:
+def run_command(argv: list[str], seconds: float, stdin: str = "") -> dict[str, Any]:
     """Run a command and return its exit code and output. On a timeout it keeps running, and the code is None."""
     try:
         process = subprocess.Popen(
             argv,
-            stdin=subprocess.DEVNULL,
+            stdin=subprocess.PIPE if stdin else subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             env=CLEAN_ENVIRONMENT,
             cwd="/",
         )
-        out, err = process.communicate(timeout=seconds)
+        out, err = process.communicate(stdin.encode() or None, timeout=seconds)
     except subprocess.TimeoutExpired:
         return {"code": None, "out": "", "err": ""}
     except OSError as error:
@@ -50,7 +50,7 @@ def serve_requests() -> None:
     def answer(request: dict[str, Any]) -> None:
         left = request["until"] - time.monotonic()
         if left > 0:
-            say({"id": request["id"], **run_command(request["words"], left)})
+            say({"id": request["id"], **run_command(request["words"], left, request.get("stdin", ""))})
 
     say({"clock": time.monotonic()})
     for line in sys.stdin:

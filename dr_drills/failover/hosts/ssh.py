@@ -30,6 +30,8 @@ RECONNECT_DELAY_S = 1.0
 """After a failed login, the delay before reconnecting and the longest wait for the new connection."""
 CONNECT_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 4.0, 0.02
 MAX_ERROR_CHARACTERS = 800
+MAX_RESPONSE_BYTES = 64 << 20
+"""Longer responses are dropped, so that a department's host cannot exhaust the controller's memory."""
 _LOGIN_FAILED = Text("SSH login did not succeed", "SSH 登录未成功")
 
 
@@ -57,7 +59,7 @@ class SshConnection:
         self.ended_s: float | None = None
         Thread(target=self._read_responses, daemon=True).start()
 
-    def run(self, argv: Sequence[str], seconds: float) -> str:
+    def run(self, argv: Sequence[str], seconds: float, stdin: str = "") -> str:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         until = time.monotonic() + seconds
         if not self._open.wait(min(seconds, self._connect_timeout_s)):
@@ -65,7 +67,7 @@ class SshConnection:
                 Text(f"{self._host}: {_LOGIN_FAILED.en}", f"{self._host}：{_LOGIN_FAILED.zh}"),
                 code="ssh-connect-timeout",
             )
-        response = self._send_request(argv, until)
+        response = self._send_request(argv, stdin, until)
         if response is None or response["code"] is None:
             raise self._build_timeout_error(seconds)
         if response["code"]:
@@ -93,7 +95,7 @@ class SshConnection:
         """Close the connection. Commands that are running on the host continue."""
         self._ssh.kill()
 
-    def _send_request(self, argv: Sequence[str], until: float) -> dict[str, Any] | None:
+    def _send_request(self, argv: Sequence[str], stdin: str, until: float) -> dict[str, Any] | None:
         """Send a command and return the host's response, or None if there is none by the deadline."""
         responses: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
         with self._lock:
@@ -102,7 +104,7 @@ class SshConnection:
             self._count += 1
             request_id = self._count
             self._waiting[request_id] = responses
-            request = {"id": request_id, "words": list(argv), "until": until + self._ahead_s}
+            request = {"id": request_id, "words": list(argv), "stdin": stdin, "until": until + self._ahead_s}
             assert self._ssh.stdin
             with suppress(OSError, ValueError):  # The connection has just closed; `_read_responses` reports that.
                 self._ssh.stdin.write(json.dumps(request).encode() + b"\n")
@@ -121,23 +123,24 @@ class SshConnection:
         with suppress(OSError), self._ssh as ssh:  # A request may still be buffered when the connection closes.
             assert ssh.stdout
             assert ssh.stderr
-            for line in ssh.stdout:
-                try:
-                    response = json.loads(line)
-                except ValueError:  # Skip a login banner from the host's shell.
-                    continue
-                if "clock" in response:
-                    self._ahead_s, self.was_established = response["clock"] - time.monotonic(), True
-                    self._open.set()
-                elif waiting := self._waiting.pop(response["id"], None):
-                    waiting.put(response)
-            output = ssh.stderr.read().decode(errors="replace").strip()
+            while line := ssh.stdout.readline(MAX_RESPONSE_BYTES):
+                # Skip whatever is not a response, such as a login banner from the host's shell.
+                with suppress(ValueError, TypeError, KeyError, RecursionError):
+                    self._deliver_response(json.loads(line))
+            output = ssh.stderr.read(MAX_RESPONSE_BYTES).decode(errors="replace").strip()
         with self._lock:
             self._reason = output.splitlines()[-1] if output else "the connection ended"
             self.ended_s = time.monotonic()
         self._open.set()
         for waiting in list(self._waiting.values()):  # A caller that times out removes its entry meanwhile.
             waiting.put(None)
+
+    def _deliver_response(self, response: dict[str, Any]) -> None:
+        if "clock" in response:
+            self._ahead_s, self.was_established = response["clock"] - time.monotonic(), True
+            self._open.set()
+        elif waiting := self._waiting.pop(response["id"], None):
+            waiting.put(response)
 
     def _build_timeout_error(self, seconds: float) -> NoAnswer:
         host = self._host
@@ -173,9 +176,9 @@ class SshCommandRunner:
             time.sleep(POLL_INTERVAL_S)
         return any(connection.was_established for connection in connections)
 
-    def run(self, host: str, argv: Sequence[str], seconds: float) -> str:
+    def run(self, host: str, argv: Sequence[str], seconds: float, stdin: str = "") -> str:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
-        return self._get_connection(host).run(argv, seconds)
+        return self._get_connection(host).run(argv, seconds, stdin)
 
     def list_login_failures(self) -> dict[str, Text]:
         """Return, by host, why its SSH connection has failed or is not established yet."""

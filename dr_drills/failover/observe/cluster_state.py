@@ -18,6 +18,7 @@ from health.probes.exporter import HostReading, read_host
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
 from health.status.readings import Readings
+from inventories.components import Component
 from inventories.fleet import Fleet
 from topology.planning.cluster_state import (
     NO_SITE,
@@ -88,7 +89,7 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
         forked=_has_forked(follows, evidence),
         saved=to_tristate(True if Tristate.YES in follows.values() or evidence.saved is not None else None),
         prepared=evidence.prepared,
-        route=_find_routed_side(fleet, database, sites, snapshot.readings),
+        route=_find_routed_side(fleet, database, sites, nodes, snapshot.readings),
         writes=_is_write_verified(database, nodes, snapshot, evidence),
     )
 
@@ -243,12 +244,20 @@ def _has_forked(follows: Mapping[ClusterSide, Tristate], evidence: StepEvidence)
 
 
 def _find_routed_side(
-    fleet: Fleet, database: DatabaseTopology, sites: Mapping[str, ObservedSite], readings: Readings
+    fleet: Fleet,
+    database: DatabaseTopology,
+    sites: Mapping[str, ObservedSite],
+    nodes: Mapping[str, ObservedNode],
+    readings: Readings,
 ) -> ClusterSide | None:
     """Return the cluster to which the proxies route writes; None if they disagree or one has no backend.
 
-    Proxies at fenced sites are ignored: they cannot reach the other sites, whatever their route is.
+    Proxies at fenced sites are ignored: they cannot reach the other sites, whatever their route is. The clients of
+    a service without proxies find the primary themselves, so its route follows the primary.
     """
+    if not any(database.name in host.proxy.services for host in fleet.running(Component.PROXY)):
+        is_at_dr = database.dr is not None and nodes[database.dr_site].role is NodeRole.PRIMARY
+        return ClusterSide.DR if is_at_dr else ClusterSide.CITY
     out = {server.name for server in fleet.hosts if sites[server.site].fenced is Tristate.YES}
     results = [
         status

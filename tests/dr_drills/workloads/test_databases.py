@@ -242,6 +242,35 @@ def test_runner_results_match_database_contents(server: Server, tmp_path_factory
     assert all(a.acknowledged for a in watch.attempts())
 
 
+@pytest.mark.parametrize("is_proxied", [True, False], ids=["through a proxy", "directly"])
+def test_built_in_probe_needs_no_application_and_writes_only_to_a_primary(
+    server: Server, monkeypatch: pytest.MonkeyPatch, *, is_proxied: bool
+) -> None:
+    """Its database has no table of the demo, and its password is not named after its role."""
+    monkeypatch.setattr("dr_drills.workloads.database_targets.PORT", server.port)
+    name = f"probe_{is_proxied}".lower()
+    server.admin(f"CREATE DATABASE {name} OWNER {USER}")
+    proxies = [{"site": "north", "name": "door-1", "address": HERE, "port": server.port}] if is_proxied else []
+    database = {"service": "db", "name": name, "user": USER, "secret_name": "application/probe", "proxies": proxies}
+    variables = {"patroni_scope": "db", "patroni_databases": [], "govcloud_probe_database": database}
+    variables |= {"govcloud_site": "north", "govcloud_site_role": "active", "govcloud_address": HERE}
+    host = Fleet.from_variables({"db-1": {**variables, "govcloud_service": "db", "govcloud_kind": "postgresql"}})
+    fleet = Fleet((*host.hosts, build_fleet(server.port).get_host("door-1")))
+    keys = ProbeCredentials(AUTHORITY.certificate, passwords={"application/probe": PASSWORD})
+    markers = MarkerTables(fleet, keys, RUN)
+    markers.prepare()
+
+    assert [one.attempt("m1").where for one in build_test_clients(fleet, keys, RUN)] == ["north", "north"]
+    assert markers.read_markers() == {"m1"}
+    server.become_standby()
+    try:
+        assert [one.attempt("m2").acknowledged for one in build_test_clients(fleet, keys, RUN)] == [False, True]
+    finally:
+        server.admin("SELECT pg_promote()")
+    markers.delete_markers()
+    assert markers.read_markers() == frozenset()
+
+
 def _meanwhile(one: WorkloadClient, act: Callable[[], None]) -> Attempt:
     result: list[Attempt] = []
     thread = Thread(target=lambda: result.append(one.attempt("m1")))

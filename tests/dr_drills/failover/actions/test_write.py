@@ -18,6 +18,7 @@ from dr_drills.failover.observe.evidence import VerifiedWrite
 from govcloud.parallel import NoAnswer
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
+from inventories.components import ProxyEndpoint
 from tests.dr_drills.failover.actions.scripted import LOST, step, tools
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.ports import free_port
@@ -124,18 +125,21 @@ def test_rejected_write_is_no_answer(server: tuple[Path, int]) -> None:
         ask(folder, number, f"ALTER ROLE {USER} PASSWORD 'secret'")
 
 
-def test_database_without_application_is_written_over_ssh(server, monkeypatch):
+@pytest.mark.parametrize("has_proxy", [False, True], ids=["no proxy", "the probe's role is not deployed"])
+def test_database_without_a_login_is_written_over_ssh(server, monkeypatch, has_proxy):
     """Its failover can be verified like any other."""
     folder, port = server
+    missing = DatabaseLogin("127.0.0.1", "govcloud_probe", "govcloud_probe", port, proxied=True, secret_name=USER)
+    logins = {ProxyEndpoint("door", "anxi", "127.0.0.1", port): missing} if has_proxy else {}
 
     class Here:
         def run(self, host, argv, seconds):
             environ = {**os.environ, "PGHOST": str(folder), "PGPORT": str(port)}
             return subprocess.check_output(argv, env=environ, cwd="/", text=True, timeout=seconds)
 
-    monkeypatch.setattr(ActionTools, "app_hosts", ())
+    monkeypatch.setattr(ActionTools, "proxy_logins", logins)
     action_tools = tools()
-    action_tools.hosts = Here()
+    action_tools.hosts, action_tools.credentials = Here(), KEYS
     verify_write(action_tools, LOST, PlanContext(("donghai",), "anxi"), step(VERIFY_WRITE, "anxi"))
 
     assert action_tools.service_evidence.wrote == VerifiedWrite("anxi", 1)

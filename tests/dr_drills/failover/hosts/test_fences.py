@@ -11,14 +11,18 @@ from pathlib import Path
 import pytest
 
 import playbooks
+from dr_drills.drills.cloud import build_fleet
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.ssh import SshConnection, read_server_script
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from govcloud.polling import wait_until
 from govcloud.text import Text
+from inventories.components import Component
 from inventories.fences import site_networks
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
+from tests.inventories import application_clouds
 
 SITES = ("donghai", "anxi", "changle")
 MOUNT = 'mkdir -p /var/lib/govcloud; mount -t tmpfs own /var/lib/govcloud; exec "$@"'
@@ -137,3 +141,27 @@ def test_fence_fails_if_no_host_responds(fences: HostFirewallFencer, hosts: Name
     hosts.unreachable |= {host.name for host in city.everyone().hosts}
     with raises_code(OutsideFailed, "fence-change-failed"):
         fences.fence("donghai")
+
+
+def test_managed_applications_host_is_fenced_but_never_believed(
+    hosts: NamespaceHosts, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It gets the rules and loses them again, but neither removing them nor failing changes the fence's state."""
+    monkeypatch.setattr("dr_drills.failover.hosts.department_fences.REMOVAL_WAIT_S", 20.0)
+    registry, notes = application_clouds.hosts(), list[Text]()
+    fleet = build_fleet(registry)
+    lost = fleet.sites[0]
+    working, failing = (host.name for host in fleet.running(Component.APPLICATION) if host.site != lost)
+    hosts.unreachable.add(failing)
+    hosts.run(working, ("true",), 1)
+    fencer = HostFirewallFencer(fleet, hosts, site_networks(registry), notes.append)
+
+    assert not {working, failing} & set(fencer.fence(lost))
+    assert wait_until(lambda: bool(hosts.run(working, ("nft", "list", "tables"), 1)), 20.0, 0.05)
+    fencer.unfence(lost)
+    assert hosts.run(working, ("nft", "list", "tables"), 1) == ""
+    assert [(failing in note.en, working in note.en) for note in notes] == [(True, False)]
+
+    hosts.unreachable = {host.name for host in fleet.hosts} - {working}
+    with raises_code(OutsideFailed, "fence-change-failed"):
+        fencer.fence(lost)

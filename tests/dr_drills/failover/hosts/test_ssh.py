@@ -167,3 +167,19 @@ def test_ssh_command_uses_the_targets_key_and_never_prompts() -> None:
     assert build_ssh_command("10.0.0.1", SshTarget(target.key, target.known_hosts, user="root"))[-1].startswith(
         "python3 "
     )
+
+
+def test_command_gets_its_input_and_only_its_own(connection: SshConnection) -> None:
+    """Without input a command reads nothing, and in particular not the requests that follow it."""
+    assert connection.run(("cat",), SECONDS, "第一行\nsecret") == "第一行\nsecret"
+    assert connection.run(("cat",), SECONDS) == ""
+
+
+def test_output_that_is_no_response_is_skipped() -> None:
+    """Root on a department's host can print anything."""
+    noise = """printf '%s\\n' 7 '[]' '{"id": []}' '{"clock": "x"}' '{}'; exec "$@" """
+    noisy = SshConnection("app-1", ("sh", "-c", noise, "sh", *SERVE))
+    try:
+        assert noisy.run(("echo", "ok"), SECONDS) == "ok\n"
+    finally:
+        noisy.close()

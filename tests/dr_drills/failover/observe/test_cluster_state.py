@@ -17,6 +17,7 @@ from health.probes.patroni import read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
 from health.status.readings import Readings
 from inventories.components import Component
+from inventories.fleet import Fleet
 from tests.dr_drills import city
 from topology.planning.cluster_state import (
     NO_SITE,
@@ -343,3 +344,13 @@ def test_power_off_proof_expires_when_the_host_boots(kind: OffProofKind, expecte
 
     assert observe_state(booted, evidence=evidence).sites["donghai"].off is expected
     assert observe_state(city.dark("donghai"), evidence=evidence).sites["donghai"].off is Tristate.YES
+
+
+@pytest.mark.parametrize(("role", "side"), [("standby_leader", ClusterSide.CITY), ("primary", ClusterSide.DR)])
+def test_route_of_a_service_without_proxies_follows_its_primary(role: str, side: ClusterSide) -> None:
+    """Otherwise a plan would wait forever for proxies that do not exist."""
+    fleet = Fleet(tuple(host for host in city.everyone().hosts if not host.runs(Component.PROXY)))
+    readings = city.swapped(read_patroni, {city.REMOTE: city.patroni(city.REMOTE, role=role, state="running")})
+    snapshot = PollSnapshot(readings, {CITY: build_keys(), DR: build_dr_keys()}, UNFENCED)
+
+    assert build_cluster_states(fleet, snapshot)[CITY].route is side
