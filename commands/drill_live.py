@@ -9,12 +9,14 @@ from threading import Thread
 from types import TracebackType
 from typing import TYPE_CHECKING, Protocol, Self
 
+from commands.drill_applications import ApplicationStatus, format_application_status, summarize_application
 from commands.drill_client_status import WIDTH, find_failing_groups, format_status_lines, summarize_clients
 from commands.drill_events import format_event
 from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.evidence.journal.event import Event
+    from dr_drills.workloads.applications import ApplicationWorkload
     from dr_drills.workloads.attempts import Attempt, WorkloadClient
     from govcloud.console import Console
 
@@ -55,8 +57,10 @@ class DrillProgressPrinter:
         console: Console,
         watch: Callable[[], ClientActivity | None],
         seconds: Callable[[], float] = time.monotonic,
+        watch_applications: Callable[[], ApplicationWorkload | None] = lambda: None,
     ) -> None:
         self._console, self._watch, self._seconds = console, watch, seconds
+        self._watch_applications = watch_applications
         self._began = seconds()
         self._pace = StatusThrottle(LIVE_INTERVAL_S if console.err.isatty() else PLAIN_INTERVAL_S, self._began)
         self._over = Flag()
@@ -82,9 +86,24 @@ class DrillProgressPrinter:
         if watch is None:
             return
         rows = summarize_clients(watch.clients, watch.attempts, now_s)
-        if rows and self._pace.is_due(find_failing_groups(rows), now_s):
+        applications = self._summarize_applications(now_s)
+        failing = {(name, "application") for name, row in applications.items() if row.failing_s is not None}
+        if (rows or applications) and self._pace.is_due(find_failing_groups(rows) | failing, now_s):
             for line in format_status_lines(rows, _TEXT_WIDTH):
                 self._note(line)
+            if applications:
+                self._note(format_application_status(list(applications.values())))
+
+    def _summarize_applications(self, now_s: float) -> dict[str, ApplicationStatus]:
+        workload = self._watch_applications()
+        runner = workload.runner if workload else None
+        if workload is None or runner is None:
+            return {}
+        return {
+            one.name: summarize_application(one.application.title, attempts, now_s, workload.compute_max_pause_s(one))
+            for one in workload.clients
+            if one in runner.clients and (attempts := runner.attempts(one.name))
+        }
 
     def _tick(self) -> None:
         while not self._over.wait(POLL_S):

@@ -19,7 +19,7 @@ def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[st
     """Return a drill's objectives and measured results, taken from its JSON report. Unmeasured values are None.
 
     The keys are {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report},
-    plus `objects` if the run wrote to object storage.
+    plus `objects` if the run wrote to object storage, and `applications` if the cloud has any.
     """
     ledger = report.get("ledger")
     return {
@@ -29,7 +29,7 @@ def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[st
         "whole": _extract_outage(report.get("whole")),
         "clients": list(_group_outages_by_kind(report.get("outages") or ())),
         "rows": {name: ledger[name] for name in _ROW_COUNT_KEYS} if ledger else None,
-        **({"objects": report["objects"]} if "objects" in report else {}),
+        **{name: report[name] for name in ("objects", "applications") if name in report},
         "rejoin_s": report.get("rejoin_s"),
         "report": page,
     }

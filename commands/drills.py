@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from commands.drill_applications import build_application_tables
 from commands.drill_live import DrillProgressPrinter
 from commands.drill_summary import summarize_run, summary_table
 from commands.drill_tables import (
@@ -174,8 +175,16 @@ def show_history(console: Console, path: Path) -> int:
     return 0
 
 
+def create_progress_printer(console: Console, run: ActiveRun) -> DrillProgressPrinter:
+    """Return the printer of a run's events, and of the status of its test clients and applications."""
+    connection = run.connection
+    return DrillProgressPrinter(
+        console, lambda: connection.workload_runner, watch_applications=lambda: connection.application_workload
+    )
+
+
 def _execute_run(console: Console, open_run: ActiveRun) -> int:
-    with DrillProgressPrinter(console, lambda: open_run.connection.workload_runner) as timeline:
+    with create_progress_printer(console, open_run) as timeline:
         ended = open_run.execute(timeline.print_event, console.note)
     open_run.publish_results(console.note)
     return _finish_run(console, ended)
@@ -194,7 +203,8 @@ def _finish_run(console: Console, ended: DrillResult) -> int:
 def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
     """Print a drill's objectives (RTO, RPO) next to the measured outage and data loss; return them as JSON values."""
     summary = summarize_run(ended.report, ended.verdict, str(ended.page))
-    console.print_table(summary_table(summary))
+    for table in (*build_application_tables(summary.get("applications", ())), summary_table(summary)):
+        console.print_table(table)
     for row in ended.reasons:
         console.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))
     return {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}

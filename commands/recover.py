@@ -12,9 +12,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands import recover_output as output
-from commands.drill_live import DrillProgressPrinter
 from commands.drill_tables import planned_steps_table
-from commands.drills import VERDICT_ERRORS, report_run
+from commands.drills import VERDICT_ERRORS, create_progress_printer, report_run
 from commands.injector import find_lab
 from commands.terminal import create_terminal
 from govcloud.console import Console
@@ -304,7 +303,7 @@ def _require_confirmation(console: Console, question: Text) -> None:
 
 def _execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
     """Execute a recovery or switchover plan, add its summary to `result`, and return its verdict's exit code."""
-    with run as open_run, DrillProgressPrinter(console, lambda: open_run.connection.workload_runner) as timeline:
+    with run as open_run, create_progress_printer(console, open_run) as timeline:
         ended = open_run.execute(timeline.print_event, console.note)
     result.runs.append(report_run(console, ended))
     failure = VERDICT_ERRORS[ended.verdict]

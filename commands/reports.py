@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from commands.drill_applications import build_application_tables
 from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.text import Text
@@ -176,6 +177,7 @@ def report_tables(shown: ShowReportResult) -> Iterator[Table]:
     )
     if "restore" in report:
         return
+    yield from build_application_tables(report.get("applications", ()))
     yield Table(_STEP_COLUMNS, tuple(_step_row(row) for row in report["steps"]))
     if "saved" in report:
         yield Table(

@@ -17,11 +17,13 @@ from dr_drills.failover.hosts.ssh import SshCommandRunner
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
 from dr_drills.failover.postgresql import PatroniDriver
+from dr_drills.workloads.applications import ApplicationWorkload
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
+from inventories.components import Component
 from inventories.derive import derive_inventory
 from inventories.fences import SiteNetworks, site_networks
 from inventories.fleet import Fleet
@@ -57,6 +59,7 @@ class CloudConnection:
     observer: ClusterObserver
     lab: LabAccess | None
     workload_runner: WorkloadRunner | None = field(default=None)
+    application_workload: ApplicationWorkload | None = None
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
     """Verified power-off attestations, by site."""
 
@@ -89,11 +92,13 @@ def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]
     use_inventory_routes(inventory)
     variables, networks = inventory.inventory.variables, site_networks(inventory.registry)
     fleet, hosts = Fleet.from_variables(variables), build_ssh_hosts(inventory)
-    fences = HostFirewallFencer(fleet, hosts, networks)
+    fences = HostFirewallFencer(fleet, hosts, networks, note)
     reachable = hosts.open(fences.hosts)
     if fences.hosts and not reachable:
         host, why = next(iter(hosts.list_login_failures().items()))
         note(Text(f"SSH login failed on every host; {host}: {why.en}", f"所有主机均无法登录；{host}：{why.zh}"))
+    if reachable:  # A department's host is not waited for, and does not count as access to the cloud.
+        hosts.open((host.name for host in fleet.running(Component.APPLICATION)), 0.0)
     fencer = fences if reachable else None
     return CloudConnection(
         path=path,

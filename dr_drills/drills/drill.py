@@ -149,6 +149,7 @@ def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback,
                 if lab
                 else build_ssh_hosts(open_inventory_for_hosts(hosts, path, os.environ, note))
             ),
+            note,
         )
         remaining = {
             fault for run in chosen for fault in _heal_one_run(run, out_of_band, lab, replicas, on_event, note)

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from functools import partial
 
+from dr_drills.drills.application_selection import ApplicationSelection, select_applications
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
 from dr_drills.drills.healing import OutOfBand
 from dr_drills.drills.lab_access import LabFaultInjector, OutOfBandAccess
 from dr_drills.drills.monitor import CloudMonitor, ProbingMonitor
+from dr_drills.drills.runs import get_drills_directory
 from dr_drills.drills.scenarios.faults import FaultInjector
 from dr_drills.drills.workload import CloudWorkload, Workload
 from dr_drills.evidence.journal.event import Event
@@ -44,20 +46,27 @@ class RunEnvironment:
     out_of_band: OutOfBand
     listener: RunListener
     clock: TimeSource
+    applications: ApplicationSelection | None = None
 
 
-def build_run_environment(connection: CloudConnection, run: str, listener: RunListener) -> RunEnvironment:
-    """Return the real (not simulated) dependencies for executing the named drill run on a deployed cloud."""
+def build_run_environment(
+    connection: CloudConnection, run: str, services: Collection[str], listener: RunListener
+) -> RunEnvironment:
+    """Return the real (not simulated) dependencies of the named run, which covers the databases `services`."""
+    folder = get_drills_directory(connection.state_directory) / run
+    applications = select_applications(connection, services, folder, listener.note)
+    connection.application_workload = applications.workload
     return RunEnvironment(
         driver=build_database_driver(connection, listener.note),
-        workload=CloudWorkload(connection, run),
+        workload=CloudWorkload(connection, run, services),
         monitor=ProbingMonitor(connection),
         injector=LabFaultInjector(connection.lab),
         out_of_band=OutOfBandAccess(
-            connection.fleet, connection.networks, connection.lab, partial(_require_ssh, connection)
+            connection.fleet, connection.networks, connection.lab, partial(_require_ssh, connection), listener.note
         ),
         listener=listener,
         clock=time,
+        applications=applications,
     )
 
 

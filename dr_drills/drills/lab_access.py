@@ -94,10 +94,15 @@ class OutOfBandAccess:
     """
 
     def __init__(
-        self, fleet: Fleet, networks: SiteNetworks, lab: LabAccess | None, connect: Callable[[], CommandRunner]
+        self,
+        fleet: Fleet,
+        networks: SiteNetworks,
+        lab: LabAccess | None,
+        connect: Callable[[], CommandRunner],
+        note: Callable[[Text], None] = lambda _: None,
     ) -> None:
         self._fleet, self._lab = fleet, lab
-        self._fences = cache(lambda: HostFirewallFencer(fleet, connect(), networks))
+        self._fences = cache(lambda: HostFirewallFencer(fleet, connect(), networks, note))
 
     def stop_databases(self, site: str) -> None:
         if self._lab is None:

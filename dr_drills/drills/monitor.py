@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Protocol
 
@@ -12,9 +12,16 @@ from dr_drills.failover.detection.site_loss import ObserverReport
 from dr_drills.failover.detection.watch import SiteMonitor
 from health.probes.http_client import ProbeClient
 from health.status.report import check_health
+from health.verdicts import CheckResult
+from inventories.components import Component
+from inventories.fleet import Fleet
 from stacks.budget import uniform_budget
+from topology.derived.applications import list_applications
+from topology.model import Cloud
 
 HEALTH_CHECK_TIMEOUT_S = 5.0
+APPLICATION_PREFIX = "application "
+"""Begins each finding about a department's application or one of its servers. Those never block a run."""
 
 
 class SiteObservers(Protocol):
@@ -34,6 +41,22 @@ class CloudMonitor(Protocol):
         """Probe the sites from several locations for the duration of the `with` block."""
 
 
+def describe_findings(findings: Iterable[CheckResult], cloud: Cloud, fleet: Fleet) -> tuple[str, ...]:
+    """Return one line for each finding, with APPLICATION_PREFIX if it concerns a department's application."""
+    names = {name for one in list_applications(cloud) for name in (one.name, one.build_dns_name(cloud))}
+    names |= {host.name for host in fleet.running(Component.APPLICATION)}
+    return tuple(
+        f"{APPLICATION_PREFIX if names & {one.subject, one.where} else ''}"
+        f"{one.rule} {one.subject} {one.where}: {one.message.en}"
+        for one in findings
+    )
+
+
+def list_platform_findings(lines: Iterable[str]) -> list[str]:
+    """Return the findings that do not concern a department's application."""
+    return [line for line in lines if not line.startswith(APPLICATION_PREFIX)]
+
+
 class ProbingMonitor:
     """Checks the health and site reachability of a deployed cloud with real probes. Implements `CloudMonitor`."""
 
@@ -44,9 +67,7 @@ class ProbingMonitor:
         connection = self._connection
         budget = uniform_budget(connection.cloud.sites, HEALTH_CHECK_TIMEOUT_S)
         report = check_health(connection.cloud, connection.variables, connection.credentials, budget)
-        return tuple(
-            f"{finding.rule} {finding.subject} {finding.where}: {finding.message.en}" for finding in report.findings
-        )
+        return describe_findings(report.findings, connection.cloud, connection.fleet)
 
     @contextmanager
     def observe_sites(self, sites: Sequence[str]) -> Iterator[SiteMonitor]:

@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from dr_drills.drills.application_selection import select_no_applications
+from dr_drills.drills.application_watch import ApplicationWatch
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.decisions import FailoverDecider
 from dr_drills.drills.environment import EventCallback, NoteCallback, RunEnvironment, RunListener, build_run_environment
@@ -29,10 +31,16 @@ from dr_drills.drills.history import (
     should_skip_recovery,
 )
 from dr_drills.drills.injection import inject_faults
-from dr_drills.drills.monitor import SiteObservers
+from dr_drills.drills.monitor import SiteObservers, list_platform_findings
 from dr_drills.drills.publish import publish_metrics
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
+from dr_drills.drills.run_errors import (
+    build_baseline_error,
+    build_rejoin_error,
+    build_unhealed_error,
+    build_verdict_reason,
+)
 from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.etcd_client import build_etcd_clients
 from dr_drills.evidence.journal.event import EventKind
@@ -44,8 +52,8 @@ from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from dr_drills.workloads.measure import MeasurementInput
-from dr_drills.workloads.waiting import ClientWaiter
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
+from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
+from govcloud.errors import GovcloudError
 from govcloud.interrupts import act_or_undo, allow_interrupts
 from govcloud.text import Text
 
@@ -84,7 +92,8 @@ class ActiveRun:
         try:
             if self.resolved.scenario.recovery.by == "agent":
                 permit_agents(build_etcd_clients(self.connection.fleet, self.connection.credentials)[0])
-            environment = build_run_environment(self.connection, journal.folder.name, RunListener(on_event, note))
+            listener = RunListener(on_event, note)
+            environment = build_run_environment(self.connection, journal.folder.name, self.resolved.services, listener)
             verdict = RunController(self.resolved, environment, journal, self.approvals).run()
         except BaseException:
             with suppress(GovcloudError, OSError):  # If the disk is full, `report show` can regenerate the report.
@@ -129,6 +138,8 @@ class RunController:
         self._rejoin_s: float | None = None
         # A real recovery skips the test uploads.
         self._objects = None if resolved.scenario.mends else self._workload.objects
+        applications = environment.applications or select_no_applications(journal.folder)
+        self._applications = ApplicationWatch(applications, resolved, self._log, self._clock, self._note)
 
     def run(self) -> str:
         """Execute the remaining phases and return the verdict. Heals the faults and ends the run even on failure.
@@ -149,7 +160,8 @@ class RunController:
         self._record_approval()
         self._prepare_markers()
         uploads = self._objects.run_uploads() if self._objects else nullcontext()
-        with uploads, self._workload.run_clients(self._folder / ATTEMPTS_FILE) as clients:
+        attempt_log = self._folder / ATTEMPTS_FILE
+        with uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
             self._run_observed_phases(
                 ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.mends)
             )
@@ -189,7 +201,7 @@ class RunController:
                 describe_active_faults(self._environment.injector),
                 self._environment.monitor.list_findings(),
             )
-            blockers = () if self._resolved.scenario.mends else (*faults, *findings)
+            blockers = () if self._resolved.scenario.mends else (*faults, *list_platform_findings(findings))
             self._log.write(EventKind.GATE, "gate", passed=not blockers, remarks=[*faults, *findings])
             require_no_findings(blockers)
 
@@ -205,15 +217,9 @@ class RunController:
             is_recovery = self._resolved.scenario.mends
             served = waiter.wait_until_healthy(BASELINE_S, BASELINE_S if is_recovery else BASELINE_LIMIT_S)
             if not served and not is_recovery:
-                raise GateRefused(
-                    Text(
-                        "the probe clients are already failing before the drill has started",
-                        "演练开始前探测客户端的请求就已失败",
-                    ),
-                    code="drill-baseline-failed",
-                    where=str(self._folder / ATTEMPTS_FILE),
-                    fix=Text("check the cloud first: govcloud status", "请先查看：govcloud status"),
-                )
+                raise build_baseline_error(self._folder / ATTEMPTS_FILE)
+            if served or not list_cut_off_clients(waiter.clients, self._clock.monotonic()):
+                self._applications.check_baseline()
 
     def _decide(self, waiter: ClientWaiter, observers: SiteObservers) -> bool:
         """Wait for the failover decision and return whether the recovery plans may start."""
@@ -225,7 +231,7 @@ class RunController:
         return True
 
     def _record_error(self, error: GovcloudError) -> None:
-        self._errors.append(_build_verdict_reason(error))
+        self._errors.append(build_verdict_reason(error))
         self._note(Text(error.say("en"), error.say("zh")))
 
     def _recover(self, waiter: ClientWaiter, *, decided: bool) -> None:
@@ -233,13 +239,19 @@ class RunController:
         if self._resolved.scenario.mends:
             self._prepare_markers()
         with self._log.phase("hold"):
+            began_s, is_served = self._clock.monotonic(), False
             if stuck:
                 self._note(Text("the recovery plan failed; undoing any faults", "计划未能完成；正在撤除故障"))
             elif self._resolved.scenario.expect.outage == "healed":
                 self._clock.sleep(self._resolved.hold_s)
             elif not waiter.wait_until_healthy(self._resolved.hold_s, max(HOLD_LIMIT_S, self._resolved.rto_s)):
                 self._note(Text("the service did not recover; undoing any faults", "服务没有恢复；正在撤除故障"))
+            else:
+                is_served = True
             self._markers_read_s, self._markers_before = self._clock.monotonic(), self._read_markers()
+            if is_served:
+                self._applications.wait_for_recovery(began_s)
+            self._applications.count_before_rejoin(self._markers_read_s)
 
     def _try_plans(self, requests: Sequence[PlanRequest], only_phase: str = "") -> bool:
         """Execute plans and return whether they completed. After a failure the drill continues but cannot pass."""
@@ -258,7 +270,7 @@ class RunController:
         with self._log.phase("heal"):
             remaining = self._heal_all()
             if remaining:
-                raise _build_unhealed_error(remaining)
+                raise build_unhealed_error(remaining)
 
     def _heal_all(self) -> tuple[ActiveFault, ...]:
         environment, lost = self._environment, self._resolved.lost_sites
@@ -283,30 +295,25 @@ class RunController:
                 if [watch for watch in watches if watch.has_advanced()]:
                     advanced_s = self._clock.monotonic()
                 if self._clock.monotonic() - advanced_s > REJOIN_LIMIT_S:
-                    raise OutsideFailed(
-                        Text(
-                            f"the cloud is still unhealthy after healing, with no progress for {REJOIN_LIMIT_S:.0f} s",
-                            f"故障撤除后仍未全部恢复正常，且已 {REJOIN_LIMIT_S:.0f} 秒没有进展",
-                        ),
-                        code="rejoin-stalled",
-                        where="; ".join(findings)[:300],
-                        fix=suggest_next_step(self._log.events),
-                    )
+                    raise build_rejoin_error(findings, REJOIN_LIMIT_S, suggest_next_step(self._log.events))
                 self._clock.sleep(POLL_INTERVAL_S)
             self._rejoin_s = round(self._clock.monotonic() - began, 3)
-            waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S)
+            if waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S):
+                self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
 
     def _list_awaited_findings(self) -> list[str]:
         """Return the `govcloud status` findings that must clear. A real recovery waits only for those it can fix."""
-        findings = self._environment.monitor.list_findings()
+        findings = list_platform_findings(self._environment.monitor.list_findings())
         return [line for line in findings if not (self._resolved.scenario.mends and NON_DATABASE_FINDING.match(line))]
 
     def _count_losses(self) -> None:
         with self._log.phase("count"):
             measurements = self._measure_outcome(self._read_markers())
-            self._log.write(
-                EventKind.MEASURED, "count", **measurements, **(self._objects.measure() if self._objects else {})
-            )
+            objects = self._objects.measure() if self._objects else {}
+            applications = self._applications.measure(measurements["outages"])
+            self._log.write(EventKind.MEASURED, "count", **measurements, **objects, **applications)
+            # This can take minutes. A run that resumes meanwhile counts the rows again, so they are deleted last.
+            self._applications.delete_test_records(is_abort=False)
             self._delete_test_data()
 
     def _delete_test_data(self) -> None:
@@ -359,8 +366,9 @@ class RunController:
                     self._heal_all()
             if has_made_changes(self._log.events):
                 self._delete_test_data()
+            self._applications.delete_test_records(is_abort=True)
         finally:
-            self._errors.append(_build_verdict_reason(error))
+            self._errors.append(build_verdict_reason(error))
             self._end_run()
 
     def _end_run(self) -> str:
@@ -377,21 +385,3 @@ _STOPPING_TEXT = Text(
     "stopping: healing the faults first; only kill -9 would leave them active",
     "正在停止：先撤除故障；只有 kill -9 才会留下故障",
 )
-
-
-def _build_verdict_reason(error: BaseException) -> Mapping[str, str]:
-    if isinstance(error, GovcloudError):
-        return {"rule": "D01", "en": error.say("en"), "zh": error.say("zh")}
-    if isinstance(error, KeyboardInterrupt):
-        return {"rule": "D02", "en": "interrupted by the operator", "zh": "被操作人员中断"}
-    detail = f"{type(error).__name__}: {error}"
-    return {"rule": "D03", "en": f"internal error: {detail}", "zh": f"程序缺陷：{detail}"}
-
-
-def _build_unhealed_error(remaining: tuple[ActiveFault, ...]) -> OutsideFailed:
-    names = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in remaining)
-    return OutsideFailed(
-        Text(f"these faults could not be healed: {names}", f"以下故障未能撤除：{names}"),
-        code="faults-not-healed",
-        fix=Text("try again: govcloud drill heal", "请重试：govcloud drill heal"),
-    )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Any, Protocol
@@ -51,10 +51,10 @@ class Workload(Protocol):
 class CloudWorkload:
     """Runs the test clients of one drill against a deployed cloud. Implements `Workload`."""
 
-    def __init__(self, connection: CloudConnection, run: str) -> None:
+    def __init__(self, connection: CloudConnection, run: str, services: Collection[str]) -> None:
         self._connection = connection
-        self._clients = build_test_clients(connection.fleet, connection.credentials, run)
-        self._markers = MarkerTables(connection.fleet, connection.credentials, run)
+        self._clients = build_test_clients(connection.fleet, connection.credentials, run, services)
+        self._markers = MarkerTables(connection.fleet, connection.credentials, run, services)
         self._folder = get_drills_directory(connection.state_directory) / run
         objects = ObjectWorkload(connection.fleet, connection.credentials, self._folder)
         self.objects = objects if objects.clients else None

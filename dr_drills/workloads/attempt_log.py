@@ -18,6 +18,8 @@ ATTEMPTS_FILE = "attempts.jsonl"
 """The name of the attempt log in a run's directory."""
 OBJECT_ATTEMPTS_FILE = "objects.jsonl"
 """The name of the separate attempt log of the object store clients."""
+APPLICATION_ATTEMPTS_FILE = "applications.jsonl"
+"""The name of the separate attempt log of the clients of the departments' applications."""
 
 
 class AttemptLog:

@@ -23,6 +23,7 @@ class ClientKind(StrEnum):
 
     A writer inserts rows through the database proxies and a reader queries through them. A citizen acts as an end user:
     it resolves the application's name and submits a request. A resolver only queries DNS. An uploader writes objects.
+    A department's application gets a client that runs its probe: a transaction, or only a readiness check.
     """
 
     WRITER = "writer"
@@ -30,11 +31,13 @@ class ClientKind(StrEnum):
     READER = "reader"
     RESOLVER = "resolver"
     UPLOADER = "uploader"
+    TRANSACTION = "transaction"
+    READINESS = "readiness"
 
     @property
     def writes(self) -> bool:
         """Return whether this kind of test client writes data (to a database or an object store) or only reads."""
-        return self in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER}
+        return self in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER, ClientKind.TRANSACTION}
 
     @property
     def unclear_outcome(self) -> AttemptOutcome:

@@ -57,19 +57,21 @@ class Outage:
         return {**asdict(self), **{name: [s._asdict() for s in getattr(self, name)] for name in ("spans", "observed")}}
 
 
-def compute_client_outage(attempts: Iterable[Attempt], fault_s: float, hold_s: float) -> Outage:
+def compute_client_outage(
+    attempts: Iterable[Attempt], fault_s: float, hold_s: float, max_pause_s: float = MAX_PAUSE_S
+) -> Outage:
     """Compute one client's outage after a fault. `attempts` may include attempts from before the fault.
 
     The outage is measured from the fault, however late the first interruption begins, and includes every interruption
-    that follows within `hold_s`.
+    that follows within `hold_s`. `max_pause_s` replaces MAX_PAUSE_S for a client whose requests take longer.
     """
     ordered = sorted(attempts, key=lambda attempt: (attempt.began_s, attempt.ended_s, not attempt.acknowledged))
     after = [attempt for attempt in ordered if attempt.ended_s >= fault_s]
     seen_s = max((attempt.ended_s for attempt in after), default=fault_s)
     normal_latency_s = _estimate_normal_latency(ordered, fault_s)
     return _build_outage(
-        spans=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, pause_s=MAX_PAUSE_S)),
-        observed=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, pause_s=math.inf)),
+        spans=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, max_pause_s, pause_s=max_pause_s)),
+        observed=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, max_pause_s, pause_s=math.inf)),
         fault_s=fault_s,
         hold_s=hold_s,
         seen_s=seen_s,
@@ -178,9 +180,9 @@ def _get_span_end(span: OutageSpan) -> float:
 
 
 def _find_interruptions(
-    after: Sequence[Attempt], fault_s: float, normal_latency_s: float, *, pause_s: float
+    after: Sequence[Attempt], fault_s: float, normal_latency_s: float, slow_s: float, *, pause_s: float
 ) -> Iterator[OutageSpan]:
-    """Yield a span for each failure, each slow answer, and each time longer than `pause_s` without an attempt."""
+    """Yield a span for each failure, answer slower than `slow_s`, and time over `pause_s` without an attempt."""
     if not after:
         yield OutageSpan(fault_s, None, fault_s)
     last_s = fault_s
@@ -188,7 +190,7 @@ def _find_interruptions(
         began_s = max(attempt.began_s, fault_s)
         if began_s - last_s > pause_s:
             yield _build_span(last_s, next_good, normal_latency_s)
-        if not attempt.acknowledged or attempt.ended_s - began_s > MAX_PAUSE_S:
+        if not attempt.acknowledged or attempt.ended_s - began_s > slow_s:
             yield _build_span(began_s, next_good, normal_latency_s)
         last_s = max(last_s, attempt.ended_s)
 

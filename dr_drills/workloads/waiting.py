@@ -35,11 +35,11 @@ def list_cut_off_clients(clients: RunningClients, now: float) -> tuple[str, ...]
     return tuple(name for name, end in ends.items() if end is None or now - end > CUT_OFF_AFTER_S)
 
 
-def find_healthy_since(attempts: Sequence[Attempt], now: float) -> float | None:
+def find_healthy_since(attempts: Sequence[Attempt], now: float, cut_off_s: float = CUT_OFF_AFTER_S) -> float | None:
     """Return when the client's current streak of acknowledged attempts began; None if it is failing now."""
     began: float | None = None
     for attempt in reversed(attempts):
-        if attempt.outcome != ACKNOWLEDGED or (began is None and now - attempt.ended_s > CUT_OFF_AFTER_S):
+        if attempt.outcome != ACKNOWLEDGED or (began is None and now - attempt.ended_s > cut_off_s):
             break
         began = attempt.began_s
     return began

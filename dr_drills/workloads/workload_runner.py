@@ -23,6 +23,7 @@ It is slightly more than 10 Hz times the 1 s timeout, so the rate and the resolu
 RATE_WINDOW_S = 3.0
 SHUTDOWN_WAIT_S = 3.0
 """How long to wait at shutdown for running attempts; each client also enforces its own timeout."""
+UNFINISHED_DETAIL = "still running when the measurement ended"
 
 
 @dataclass(frozen=True)
@@ -48,6 +49,7 @@ class _ClientState:
     open: dict[str, float] = field(default_factory=dict)
     ended: list[Attempt] = field(default_factory=list)
     acknowledged_count: int = 0
+    is_stopped: bool = False
 
     def rate(self, since_s: float, now_s: float) -> ClientStats:
         lately = sum(1 for _ in takewhile(lambda attempt: attempt.ended_s > since_s, reversed(self.ended)))
@@ -60,14 +62,22 @@ class _ClientState:
 class WorkloadRunner:
     """A context manager that runs each client at `hz` attempts per second, on a fixed schedule, in several threads.
 
-    A slow attempt does not delay the next; a scheduled attempt is skipped if MAX_CONCURRENT_ATTEMPTS are running. Each
+    A slow attempt does not delay the next; a scheduled attempt is skipped if `concurrency` attempts are running. Each
     attempt is logged as soon as it ends. Leaving the block raises GovcloudError if one could not be written.
     """
 
-    def __init__(self, clients: Iterable[WorkloadClient], hz: float, attempt_log: Path) -> None:
+    def __init__(
+        self,
+        clients: Iterable[WorkloadClient],
+        hz: float,
+        attempt_log: Path,
+        concurrency: int = MAX_CONCURRENT_ATTEMPTS,
+        shutdown_wait_s: float | None = None,
+    ) -> None:
         # Each client's write IDs (markers) get a new random prefix, so that a resumed drill never reuses an ID.
         self._lanes = {client.name: _ClientState(client, secrets.token_hex(5)) for client in clients}
-        self._hz, self._path = hz, attempt_log
+        self._hz, self._path, self._concurrency = hz, attempt_log, concurrency
+        self._shutdown_wait_s = SHUTDOWN_WAIT_S if shutdown_wait_s is None else shutdown_wait_s
         self._lock, self._stop = Lock(), Event()
 
     def __enter__(self) -> Self:
@@ -76,7 +86,7 @@ class WorkloadRunner:
         self._threads = [
             Thread(target=self._run_worker, args=(lane,), name=f"client {name}", daemon=True)
             for name, lane in self._lanes.items()
-            for _ in range(MAX_CONCURRENT_ATTEMPTS)
+            for _ in range(self._concurrency)
         ]
         for thread in self._threads:
             thread.start()
@@ -84,7 +94,7 @@ class WorkloadRunner:
 
     def __exit__(self, *_: object) -> None:
         self._stop.set()
-        until = time.monotonic() + SHUTDOWN_WAIT_S
+        until = time.monotonic() + self._shutdown_wait_s
         for thread in self._threads:
             thread.join(max(0.0, until - time.monotonic()))
         for lane in self._lanes.values():
@@ -92,14 +102,19 @@ class WorkloadRunner:
                 self._record_attempt(
                     lane,
                     marker,
-                    self._build_unclear_attempt(lane, marker, began_s, "still running when the measurement ended"),
+                    self._build_unclear_attempt(lane, marker, began_s, UNFINISHED_DETAIL),
                 )
             lane.client.close()
         self._record.close()
 
     @property
     def clients(self) -> tuple[WorkloadClient, ...]:
-        return tuple(lane.client for lane in self._lanes.values())
+        """The clients that have not been stopped."""
+        return tuple(lane.client for lane in self._lanes.values() if not lane.is_stopped)
+
+    def stop_client(self, name: str) -> None:
+        """Start no further attempts of one client."""
+        self._lanes[name].is_stopped = True
 
     def rates(self) -> Mapping[str, ClientStats]:
         """Return each client's live statistics, by client name."""
@@ -118,7 +133,7 @@ class WorkloadRunner:
         while not self._stop.is_set():
             turn = self._claim_next_slot(lane)
             deadline = self._began_s + turn / self._hz
-            if self._stop.wait(max(0.0, deadline - time.monotonic())):
+            if self._stop.wait(max(0.0, deadline - time.monotonic())) or lane.is_stopped:
                 return
             marker = f"{lane.label}-{turn:06d}"
             began_s = time.monotonic()

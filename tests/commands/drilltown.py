@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import shutil
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,7 @@ def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     text = city.QUANZHOU.read_text(encoding="utf-8")
     text = text[: text.index("\ndrills:\n")].replace("cloud: quanzhou\n", f"cloud: {NAME}\n") + DRILLS
     (tmp_path / "city.yaml").write_text(text, encoding="utf-8")
+    shutil.copytree(city.QUANZHOU.parent / "apps", tmp_path / "apps")
     return tmp_path / "city.yaml"
 
 

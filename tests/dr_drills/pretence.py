@@ -51,7 +51,7 @@ def serving(
             self.end_headers()
             self.wfile.write(data)
 
-        do_GET = do_POST = do_PATCH = _answer  # noqa: N815 - the names that the library calls
+        do_GET = do_POST = do_PATCH = do_DELETE = _answer  # noqa: N815 - the names that the library calls
 
         def log_message(self, *_: object) -> None: ...
 

@@ -8,7 +8,8 @@ from typing import Any
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.heads import build_head
 from dr_drills.evidence.journal.verify import JournalFinding
-from dr_drills.evidence.report.client_lanes import build_client_lanes
+from dr_drills.evidence.report.application_rules import build_application_entries
+from dr_drills.evidence.report.client_lanes import build_application_lanes, build_client_lanes
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.evidence.report.rules import VerdictInput, evaluate_verdict
 from dr_drills.workloads.attempts import Attempt
@@ -38,6 +39,7 @@ def build_drill_report(
     findings: Sequence[JournalFinding] = (),
     attempts: Sequence[Attempt] = (),
     copies: Iterable[str] = (),
+    application_attempts: Sequence[Attempt] = (),
 ) -> dict[str, Any]:
     """Build a drill's JSON report: its verdict, measurements, phases, steps, faults and approvals.
 
@@ -47,7 +49,7 @@ def build_drill_report(
     """
     record = RunRecord(tuple(events))
     verdict, reasons = evaluate_verdict(VerdictInput(record, findings, attempts))
-    measured = record.measured
+    measured, applications = record.measured, build_application_entries(record)
     return {
         "format": REPORT_FORMAT,
         **{name: record.facts.get(name) for name in RUN_METADATA_KEYS},
@@ -59,6 +61,7 @@ def build_drill_report(
         "outages": measured.get("outages") or [],
         "ledger": measured.get("ledger"),
         **({"objects": measured["objects"]} if "objects" in measured else {}),
+        **({"applications": applications} if applications else {}),
         **({"saved": list(record.saved)} if record.saved else {}),
         "rejoin_s": measured.get("rejoin_s"),
         "watcher": measured.get("watcher"),
@@ -67,7 +70,10 @@ def build_drill_report(
         "faults": list(record.faults),
         "approvals": list(record.approvals),
         "decisions": list(record.decisions),
-        "clients": build_client_lanes(attempts, measured.get("outages") or (), record.began_clock_s),
+        "clients": [
+            *build_client_lanes(attempts, measured.get("outages") or (), record.began_clock_s),
+            *build_application_lanes(application_attempts, applications, record.began_clock_s),
+        ],
         "chain": build_chain_section(record.events, findings, copies),
         "events": [_build_event_entry(record, event) for event in record.events],
     }

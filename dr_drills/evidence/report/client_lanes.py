@@ -13,6 +13,8 @@ from dr_drills.workloads.attempts import Attempt
 
 MAX_ATTEMPT_GAP_S = 1.0
 """A client that makes no attempt for longer than this may have missed an outage."""
+MAX_APPLICATION_GAP_S = 10.0
+"""The longest gap between an application's attempts that the timeline does not show; its client is much slower."""
 
 
 def group_by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...]]:
@@ -26,16 +28,18 @@ def group_by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...
     }
 
 
-def build_segments(client_attempts: Sequence[Attempt], zero_s: float) -> list[list[JSON]]:
+def build_segments(
+    client_attempts: Sequence[Attempt], zero_s: float, max_gap_s: float = MAX_ATTEMPT_GAP_S
+) -> list[list[JSON]]:
     """Merge consecutive attempts with the same outcome into [from_t, to_t, outcome, count] segments.
 
-    A gap longer than MAX_ATTEMPT_GAP_S starts a new segment. Times are seconds since `zero_s`.
+    A gap longer than `max_gap_s` starts a new segment. Times are seconds since `zero_s`.
     """
     segments: list[list[JSON]] = []
     before = 0.0
     for attempt in client_attempts:
         began, ended, outcome = attempt.began_s - zero_s, attempt.ended_s - zero_s, str(attempt.outcome)
-        if segments and segments[-1][2] == outcome and began - before <= MAX_ATTEMPT_GAP_S:
+        if segments and segments[-1][2] == outcome and began - before <= max_gap_s:
             segments[-1][1], segments[-1][3] = round(max(segments[-1][1], ended), 3), segments[-1][3] + 1
         else:
             segments.append([round(began, 3), round(ended, 3), outcome, 1])
@@ -63,4 +67,22 @@ def build_client_lanes(
             "stretches": build_segments(client_attempts, zero_s),
         }
         for name, client_attempts in group_by_client(attempts).items()
+    ]
+
+
+def build_application_lanes(
+    attempts: Iterable[Attempt], applications: Iterable[Mapping[str, JSON]], zero_s: float
+) -> list[dict[str, JSON]]:
+    """Return one timeline lane for each measured application."""
+    kinds = {entry["name"]: entry["kind"] for entry in applications if not entry["not_measured"]}
+    return [
+        {
+            "client": name,
+            "service": name,
+            "kind": kinds[name],
+            "attempts": len(client_attempts),
+            "stretches": build_segments(client_attempts, zero_s, MAX_APPLICATION_GAP_S),
+        }
+        for name, client_attempts in group_by_client(attempts).items()
+        if name in kinds
     ]

@@ -19,13 +19,24 @@ from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.comparison import has_same_facts, shows_same_facts
 from dr_drills.evidence.report.page import render_report_html
 from dr_drills.evidence.report.signatures import verify_approval_signatures
-from dr_drills.workloads.attempt_log import ATTEMPTS_FILE, OBJECT_ATTEMPTS_FILE, read_attempt_log
+from dr_drills.workloads.attempt_log import (
+    APPLICATION_ATTEMPTS_FILE,
+    ATTEMPTS_FILE,
+    OBJECT_ATTEMPTS_FILE,
+    read_attempt_log,
+)
 from dr_drills.workloads.attempts import Attempt
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.verdicts import Verdict
 
 REPORT_JSON, REPORT_HTML = "report.json", "report.html"
+DIGEST_KEYS = {
+    ATTEMPTS_FILE: "attempts_sha256",
+    OBJECT_ATTEMPTS_FILE: "objects_sha256",
+    APPLICATION_ATTEMPTS_FILE: "applications_sha256",
+}
+"""The key under which the event `measured` holds the digest of each attempt log."""
 VERIFY_RULES: dict[str, Text] = {
     "V10": Text("The client attempt logs match the digests in the journal.", "客户端尝试记录与日志中的摘要一致。"),
     "V11": Text("report.json matches the journal.", "report.json 与日志一致。"),
@@ -52,7 +63,8 @@ def derive_report(folder: Path, copies: Iterable[str] = (), head: JournalHead | 
     if restores.is_restore(events):
         document = restores.build_restore_report(events, findings, copies)
     else:
-        document = build_drill_report(events, findings, read_run_attempts(folder), copies)
+        application_attempts = read_run_attempts(folder, APPLICATION_ATTEMPTS_FILE)
+        document = build_drill_report(events, findings, read_run_attempts(folder), copies, application_attempts)
     return {**document, "made_by": compute_report_code_digest()}
 
 
@@ -138,9 +150,9 @@ def _find_set_aside_file(folder: Path, events: Sequence[Event], head: JournalHea
     return ""
 
 
-def read_run_attempts(folder: Path) -> tuple[Attempt, ...]:
+def read_run_attempts(folder: Path, name: str = ATTEMPTS_FILE) -> tuple[Attempt, ...]:
     """Read a run's client attempts, if it logged any. Raises GovcloudError if the log is damaged."""
-    return read_attempt_log(folder / ATTEMPTS_FILE) if (folder / ATTEMPTS_FILE).is_file() else ()
+    return read_attempt_log(folder / name) if (folder / name).is_file() else ()
 
 
 @cache
@@ -164,7 +176,7 @@ def _read_journal(path: Path) -> bytes:
 
 def _verify_attempt_logs(folder: Path, events: tuple[Event, ...]) -> Iterator[JournalFinding]:
     """Compare each attempt log with the digest that the journal recorded for it, if any."""
-    for name, key in ((ATTEMPTS_FILE, "attempts_sha256"), (OBJECT_ATTEMPTS_FILE, "objects_sha256")):
+    for name, key in DIGEST_KEYS.items():
         recorded, file = [e.data[key] for e in events if e.kind == EventKind.MEASURED and key in e.data], folder / name
         if recorded and (not file.is_file() or hashlib.sha256(file.read_bytes()).hexdigest() != recorded[-1]):
             yield _build_failure(

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any
 
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from dr_drills.evidence.journal.event import JSON, EventKind
 from dr_drills.evidence.journal.verify import JournalFinding
+from dr_drills.evidence.report.application_rules import evaluate_application_rules
 from dr_drills.evidence.report.bounds import bound_longest_outage
 from dr_drills.evidence.report.client_lanes import MAX_ATTEMPT_GAP_S, find_longest_attempt_gap, group_by_client
 from dr_drills.evidence.report.record import RunRecord
+from dr_drills.evidence.report.rule_result import RuleResult
 from dr_drills.workloads.attempts import Attempt
 from govcloud.text import Text
 from health.verdicts import Verdict, combine_verdicts
@@ -53,13 +55,6 @@ class VerdictInput:
         return is_bounded and _check_rto(self).verdict is not Verdict.UNKNOWN
 
 
-class RuleResult(NamedTuple):
-    """The result of one verdict rule, with the evidence for it."""
-
-    verdict: Verdict
-    message: Text
-
-
 @dataclass(frozen=True)
 class VerdictRule:
     """One requirement of the verdict. `judge` is pure, and returns unknown if the evidence is insufficient."""
@@ -75,12 +70,10 @@ def evaluate_verdict(run: VerdictInput, *, ended: bool = True) -> tuple[Verdict,
     Pass `ended=False` to evaluate a run before its run-ended event is written.
     """
     rules = (*VERDICT_RULES, OBJECT_RULE) if run.record.measured.get("objects") else VERDICT_RULES
-    results = [(rule, rule.judge(run)) for rule in rules if ended or rule.judge is not _check_finished]
-    verdict = combine_verdicts(result.verdict for _, result in results)
-    return verdict, [
-        {"rule": rule.id, "verdict": str(result.verdict), "reason": rule.reason._asdict(), **result.message._asdict()}
-        for rule, result in results
-    ]
+    results = [(r.id, r.reason, r.judge(run)) for r in rules if ended or r.judge is not _check_finished]
+    results += [(rule.id, rule.reason, result) for rule, result in evaluate_application_rules(run.record)]
+    verdict = combine_verdicts(result.verdict for _, _, result in results)
+    return verdict, [result.document(name, reason) for name, reason, result in results]
 
 
 def _build_result(verdict: Verdict, en: str, zh: str) -> RuleResult:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from dr_drills.evidence import phases
 from govcloud.text import Text
+from topology.derived.protection import ProtectionState
 from topology.language import labels
 
 VERDICTS = {name: Text(word.en.upper(), word.zh) for name, word in labels.VERDICTS.items()}
@@ -44,6 +45,13 @@ CLIENTS: dict[str, Text] = {
     "reader": Text("reads rows", "只读查询"),
     "resolver": Text("queries DNS", "域名解析"),
     "uploader": Text("uploads objects", "上传对象"),
+    "transaction": Text("writes through the application", "经应用写入"),
+    "readiness": Text("checks readiness", "就绪检查"),
+}
+APPLICATION_RESULTS: dict[str, Text] = {
+    **VERDICTS,
+    **{str(state): state.label for state in ProtectionState},
+    "not-measured": Text("not measured", "未测量"),
 }
 ROLES: dict[str, Text] = {"active": Text("active", "双活"), "dr": Text("DR", "灾备")}
 STATES: dict[str, Text] = {"lost": Text("down", "中断"), "hit": Text("degraded", "降级"), "well": Text("", "")}
@@ -111,3 +119,42 @@ CHANGES = {
 def change(entry: Mapping[str, Any]) -> Text:
     """Describe one change that a restore makes to the live data."""
     return Text(*(text.format_map(entry) for text in CHANGES[entry["action"]]))
+
+
+def list_application_notes(entry: Mapping[str, Any]) -> list[Text]:
+    """Return what a measured application's row in the report cannot show: more outages, and when data was lost."""
+    notes, outage = [], entry["outage"]
+    if count := outage["other_interruptions"]:
+        longest = "?" if outage["longest_high_s"] is None else f"{outage['longest_high_s']:.1f}"
+        notes.append(
+            Text(
+                f"Other interruptions: {count}. The longest of all lasted up to {longest} s.",
+                f"另有 {count} 次中断；全部中断中最长不超过 {longest} 秒。",
+            )
+        )
+    for part, noun in (("records", Text("Records", "记录")), ("files", Text("Files", "文件"))):
+        if (counts := entry[part]) and (counts["missing_before"] or counts["lost"]):
+            missing, recovered, later = counts["missing_before"], counts["recovered"], counts["lost_later"]
+            notes.append(
+                Text(
+                    f"{noun.en} missing after the failover: {missing}; of those, back after the rejoin: {recovered}; "
+                    f"lost later: {later}.",
+                    f"{noun.zh}：切换后缺失 {missing}，其中重新加入后找回 {recovered}；此后又丢失 {later}。",
+                )
+            )
+    if entry["protection"] != "protected":
+        reason = entry["protection_reason"]
+        notes.append(Text(f"It cannot pass, because {reason['en']}.", f"不能算作通过：{reason['zh']}。"))
+    return notes
+
+
+def group_unmeasured(entries: Iterable[Mapping[str, Any]]) -> dict[tuple[str, Text], list[Mapping[str, str]]]:
+    """Return the titles of the applications that were not measured, by their result and its reasons."""
+    groups: dict[tuple[str, Text], list[Mapping[str, str]]] = {}
+    for entry in entries:
+        reason = Text(**entry["not_measured"])
+        if entry["protection"] != "protected":
+            more = entry["protection_reason"]
+            reason = Text(f"{reason.en}; {more['en']}", f"{reason.zh}；{more['zh']}")
+        groups.setdefault((entry["result"], reason), []).append(entry["title"])
+    return groups

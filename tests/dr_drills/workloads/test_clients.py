@@ -65,7 +65,7 @@ def test_marker_table_name_is_valid_for_any_run(run: str) -> None:
 @pytest.mark.parametrize("kind", ClientKind)
 def test_read_only_client_is_never_indeterminate(kind: ClientKind) -> None:
     """An unanswered read changes nothing."""
-    writes = kind in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER}
+    writes = kind in {ClientKind.WRITER, ClientKind.CITIZEN, ClientKind.UPLOADER, ClientKind.TRANSACTION}
 
     assert kind.writes == writes
     assert kind.unclear_outcome is (AttemptOutcome.INDETERMINATE if writes else AttemptOutcome.REFUSED)

@@ -1,0 +1,282 @@
+"""Follows the departments' applications through the phases of a run. No application can stop the run."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from hashlib import sha256
+from typing import Any
+
+from dr_drills.drills.application_selection import ApplicationSelection, DrilledApplication
+from dr_drills.drills.history import find_first_action_s, find_outage_start_s
+from dr_drills.drills.monitor import APPLICATION_PREFIX
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.run_log import RunLog
+from dr_drills.time_source import TimeSource
+from dr_drills.workloads.application_measure import RunTimes, count_application_losses, measure_application_outage
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from dr_drills.workloads.transaction_clients import TransactionClient, make_printable
+from dr_drills.workloads.waiting import POLL_INTERVAL_S, find_healthy_since, find_last_acknowledged_time
+from dr_drills.workloads.workload_runner import WorkloadRunner
+from govcloud.text import Text
+
+BASELINE_GATE = "applications"
+"""The id of the `gate` event that names the applications that were down before the run changed anything."""
+BASELINE_S, BASELINE_LIMIT_S, RECOVERY_BASELINE_LIMIT_S = 3.0, 30.0, 5.0
+MIN_WAIT_S, RECOVERY_WAIT_S = 120.0, 60.0
+"""How long a drill waits at least, and a real recovery waits, for an application that shows no progress."""
+MAX_WAIT_S = 900.0
+"""The longest wait, so that an application with an RTO of hours cannot keep the faults active for that long."""
+PROGRESS_GRACE_S, AGENT_INTERVAL_S, FINDINGS_INTERVAL_S = 30.0, 5.0, 2.0
+HOLD_MARGIN_S = 1.0
+"""Concurrent attempts end out of order, so the measured recovery can be a little later than the first success."""
+AWAITED_FINDING = re.compile(rf"{APPLICATION_PREFIX}(?!S3[7-9] )")
+"""Matches the applications' findings, except failed jobs, size limits and certificates, which waiting cannot clear."""
+ABORT_LIMIT_S = 30.0
+"""How long a stopped run may take to identify its test records, and again to delete them."""
+NEVER_ANSWERED = Text("it never answered during the run", "运行期间从未应答")
+
+
+class ApplicationWatch:
+    """Waits for the applications of one run and measures them."""
+
+    def __init__(
+        self,
+        selection: ApplicationSelection,
+        resolved: ResolvedScenario,
+        log: RunLog,
+        clock: TimeSource,
+        note: Callable[[Text], None],
+    ) -> None:
+        self._selection, self._workload, self._resolved = selection, selection.workload, resolved
+        self._log, self._clock, self._note = log, clock, note
+        self._declared = {application.name: application for application in selection.applications}
+        self._runner: WorkloadRunner | None = None
+        self._unrecovered: set[str] = set()
+
+    @contextmanager
+    def run_clients(self) -> Iterator[None]:
+        """Run the applications' test clients for the duration of the block."""
+        if not self._workload.clients:
+            yield
+            return
+        with self._workload.run_clients() as self._runner:
+            for name in self._read_excluded():
+                self._runner.stop_client(name)
+            yield
+
+    def check_baseline(self) -> None:
+        """Exclude from the run each application that fails although the databases work, and record that."""
+        limit_s = RECOVERY_BASELINE_LIMIT_S if self._resolved.scenario.mends else BASELINE_LIMIT_S
+        until_s = self._clock.monotonic() + limit_s
+        pending = self._list_watched()
+        while (pending := [one for one in pending if not self._has_held(one, BASELINE_S)]) and (
+            self._clock.monotonic() < until_s
+        ):
+            self._clock.sleep(POLL_INTERVAL_S)
+        down = {client.name: self._find_last_failure(client) for client in pending}
+        if down and self._runner:
+            remarks = [f"{name} is not measured: {detail}" for name, detail in down.items()]
+            self._log.write(EventKind.GATE, BASELINE_GATE, passed=True, down=down, remarks=remarks)
+            for name in down:
+                self._runner.stop_client(name)
+
+    def wait_for_recovery(self, since_s: float) -> None:
+        """Wait, with the faults still active, until the applications have been stable for the hold time since then."""
+        fault_s = find_outage_start_s(self._log.events) or since_s
+        able = [client for client in self._list_watched() if not self._has_lost_all_instances(client)]
+        self._wait_until_stable({client: self._compute_deadline(client, fault_s) for client in able}, since_s)
+        self._unrecovered = {client.name for client in self._list_watched() if not self._has_held(client, 0.0)}
+
+    def count_before_rejoin(self, before_s: float) -> None:
+        """Read back the transactions acknowledged until `before_s`, if healing or a later plan can change them."""
+        if self._resolved.faults or self._resolved.afterwards:
+            serving = [client for client in self._list_watched() if self._has_held(client, 0.0)]
+            self._workload.count_before_rejoin({client.name: before_s for client in serving})
+
+    def wait_after_rejoin(self, since_s: float, list_findings: Callable[[], Sequence[str]]) -> None:
+        """Wait until each application that has answered in this run has been stable for the hold time since then.
+
+        A drill first waits for the servers that it took down, so that it leaves the cloud as healthy as it found it.
+        """
+        if self._declared and not self._resolved.scenario.mends:
+            self._wait_for_instances(list_findings)
+        deadlines = {}
+        for client in self._list_watched():
+            if (served_s := find_last_acknowledged_time(self._list_attempts(client))) is not None:
+                down_s = -math.inf if client.name in self._unrecovered else served_s
+                deadlines[client] = self._compute_deadline(client, down_s)
+        self._wait_until_stable(deadlines, since_s)
+
+    def measure(self, outages: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+        """Read the transactions back; return each application's entry for the journal. `outages` are the databases'."""
+        if not self._declared:
+            return {}
+        self._workload.count_at_end()
+        attempts, excluded = self._workload.read_attempts(), self._read_excluded()
+        clients, times = {client.name: client for client in self._workload.clients}, self._find_times()
+        entries = []
+        for name, application in self._declared.items():
+            reason = application.skip_reason or self._explain_exclusion(excluded.get(name), attempts[name])
+            if reason or times is None:
+                entries.append({**application.document(), "not_measured": (reason or NEVER_ANSWERED)._asdict()})
+            else:
+                entries.append(self._measure_one(application, clients[name], attempts[name], times, outages))
+        log = self._workload.attempt_log
+        digest = {"applications_sha256": sha256(log.read_bytes()).hexdigest()} if log.exists() else {}
+        return {"applications": entries, **digest}
+
+    def delete_test_records(self, *, is_abort: bool) -> None:
+        """Delete the run's transactions. A run that was stopped has not read them back yet, and has little time."""
+        if is_abort:
+            self._workload.count_at_end(ABORT_LIMIT_S)
+        self._workload.delete_transactions(ABORT_LIMIT_S if is_abort else math.inf)
+
+    def _measure_one(
+        self,
+        application: DrilledApplication,
+        client: TransactionClient,
+        attempts: Sequence[Attempt],
+        times: RunTimes,
+        outages: Sequence[Mapping[str, Any]],
+    ) -> dict[str, Any]:
+        writers = [
+            one for one in outages if one["kind"] == "writer" and one["service"] in application.database_services
+        ]
+        back_s = max((one["back_s"] for one in writers if one["seconds"]), default=None)
+        known = self._workload.receipts.get_receipts(client.name)
+        has_files = client.kind.writes and any(step.counts == "file" for step in client.steps.read)
+        return {
+            **application.document(),
+            "not_measured": None,
+            "kind": str(client.kind),
+            "limit_s": application.rto_s + self._resolved.outage_limit_s - self._resolved.rto_s,
+            "lost_all_instances": self._has_lost_all_instances(client),
+            "outage": measure_application_outage(attempts, times, self._workload.compute_max_pause_s(client), back_s),
+            "records": count_application_losses(attempts, known, "record") if client.kind.writes else None,
+            "files": count_application_losses(attempts, known, "file") if has_files else None,
+            "in_doubt": sum(one.outcome is AttemptOutcome.INDETERMINATE for one in attempts),
+            "control": (known.control or "unknown") if client.kind.writes else None,
+        }
+
+    def _explain_exclusion(self, failure: str | None, attempts: Sequence[Attempt]) -> Text | None:
+        if failure is not None:
+            return Text(f"it was already down before the run: {failure}", f"运行开始前已不可用：{failure}")
+        # A real recovery begins with the databases down, so it cannot tell whether the application worked before.
+        if self._resolved.scenario.mends and not any(one.acknowledged for one in attempts):
+            return NEVER_ANSWERED
+        return None
+
+    def _find_times(self) -> RunTimes | None:
+        events = self._log.events
+        fault_s = find_outage_start_s(events)
+        if fault_s is None:
+            return None
+        faults = [event.clock_s for event in events if event.kind == EventKind.FAULT_INJECTED]
+        needs_healing = self._resolved.scenario.expect.outage == "healed"
+        recover_by_s = math.inf if needs_healing else _find_heal_start_s(events)
+        begun_s = find_first_action_s(events) or fault_s
+        return RunTimes(begun_s, fault_s, max([fault_s, *faults]), recover_by_s, self._resolved.hold_s)
+
+    def _compute_deadline(self, client: TransactionClient, down_s: float) -> float:
+        """Return until when to wait for an application that has been down since `down_s`."""
+        now_s = self._clock.monotonic()
+        if self._resolved.scenario.mends:
+            return now_s + RECOVERY_WAIT_S
+        return max(now_s + MIN_WAIT_S, down_s + self._declared[client.name].rto_s + self._resolved.hold_s)
+
+    def _wait_for_instances(self, list_findings: Callable[[], Sequence[str]]) -> None:
+        """Wait for the applications' `status` findings to clear, except those that the run began with."""
+        gates = (event for event in self._log.events if event.kind == EventKind.GATE)
+        known = {line.partition(": ")[0] for event in gates for line in event.data.get("remarks") or ()}
+        start_s = max(application.start_timeout_s for application in self._declared.values())
+        until_s = self._clock.monotonic() + min(MAX_WAIT_S, max(MIN_WAIT_S, start_s + PROGRESS_GRACE_S))
+        while new := [
+            one for one in list_findings() if AWAITED_FINDING.match(one) and one.partition(": ")[0] not in known
+        ]:
+            if self._clock.monotonic() > until_s:
+                lines = make_printable("; ".join(new))
+                self._note(Text(f"still unhealthy after the rejoin: {lines}", f"重新加入后仍有异常：{lines}"))
+                return
+            self._clock.sleep(FINDINGS_INTERVAL_S)
+
+    def _wait_until_stable(self, deadlines: dict[TransactionClient, float], since_s: float) -> None:
+        """Wait until each client has been served for the hold time since `since_s`, or has passed its deadline.
+
+        A deadline is extended while the application is starting, and a streak that began in time may complete.
+        """
+        began_s = polled_s = self._clock.monotonic()
+        awaited: list[TransactionClient] = []
+        while pending := [one for one in deadlines if self._is_awaited(one, deadlines[one], since_s, began_s)]:
+            now_s = self._clock.monotonic()
+            if now_s - polled_s >= AGENT_INTERVAL_S:
+                polled_s, failing = now_s, [client for client in pending if not self._has_held(client, 0.0)]
+                if failing and failing != awaited:
+                    self._note(_describe_wait(failing))
+                awaited = failing
+                for client in failing:
+                    start_by_s = began_s + self._declared[client.name].start_timeout_s + PROGRESS_GRACE_S
+                    is_due = now_s + PROGRESS_GRACE_S > deadlines[client] and now_s < start_by_s
+                    if is_due and self._selection.is_starting(client.application):
+                        deadlines[client] = now_s + PROGRESS_GRACE_S
+            self._clock.sleep(POLL_INTERVAL_S)
+
+    def _is_awaited(self, client: TransactionClient, deadline_s: float, since_s: float, began_s: float) -> bool:
+        deadline_s = min(deadline_s, began_s + MAX_WAIT_S)
+        streak = self._find_streak(client)
+        if streak is None or streak[0] > deadline_s:
+            return self._clock.monotonic() < deadline_s
+        if self._clock.monotonic() > deadline_s + self._resolved.hold_s + PROGRESS_GRACE_S:
+            return False
+        return streak[1] - max(streak[0], since_s) < self._resolved.hold_s + HOLD_MARGIN_S
+
+    def _has_held(self, client: TransactionClient, seconds: float) -> bool:
+        streak = self._find_streak(client)
+        return streak is not None and streak[1] - streak[0] >= seconds
+
+    def _find_streak(self, client: TransactionClient) -> tuple[float, float] | None:
+        """Return the times of the first and last acknowledgement since the client's last failure; None if it fails."""
+        attempts, pause_s = self._list_attempts(client), self._workload.compute_max_pause_s(client)
+        began_s = find_healthy_since(attempts, self._clock.monotonic(), pause_s)
+        if began_s is None:
+            return None
+        return min(one.ended_s for one in attempts if one.began_s >= began_s), attempts[-1].ended_s
+
+    def _has_lost_all_instances(self, client: TransactionClient) -> bool:
+        """Return whether all of an application's servers are at sites that the drill has taken down."""
+        down = {fault.name for fault in self._resolved.faults if fault.kind == "site"} & set(self._resolved.lost_sites)
+        sites = {instance.site for instance in client.application.instances}
+        return bool(sites) and sites <= down
+
+    def _list_watched(self) -> list[TransactionClient]:
+        excluded = self._read_excluded()
+        return [client for client in self._workload.clients if client.name not in excluded]
+
+    def _list_attempts(self, client: TransactionClient) -> Sequence[Attempt]:
+        return self._runner.attempts(client.name) if self._runner else ()
+
+    def _find_last_failure(self, client: TransactionClient) -> str:
+        failures = (one.detail for one in reversed(self._list_attempts(client)) if not one.acknowledged)
+        return next(failures, "no answer in time")
+
+    def _read_excluded(self) -> dict[str, str]:
+        gates = (e for e in self._log.events if e.kind == EventKind.GATE and e.row == BASELINE_GATE)
+        return {name: detail for event in gates for name, detail in event.data["down"].items()}
+
+
+def _find_heal_start_s(events: Sequence[Event]) -> float:
+    """Return when the run began to heal the faults that were still active after its hold phase; else infinity."""
+    is_held = False
+    for event in events:
+        is_held = is_held or (event.kind == EventKind.PHASE_ENDED and event.data.get("phase") == "hold")
+        if is_held and event.kind == EventKind.HEAL_INTENT:
+            return event.clock_s
+    return math.inf
+
+
+def _describe_wait(clients: Sequence[TransactionClient]) -> Text:
+    titles = [client.application.title for client in clients]
+    return Text(f"waiting for {', '.join(one.en for one in titles)}", f"正在等待{'、'.join(one.zh for one in titles)}")

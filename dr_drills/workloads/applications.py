@@ -1,0 +1,169 @@
+"""Runs the test clients of the departments' applications, reads their transactions back and deletes them."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from threading import Event
+
+from dr_drills.workloads.attempt_log import APPLICATION_ATTEMPTS_FILE, read_attempt_log
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from dr_drills.workloads.read_back import ControlResult, TransactionReader, WorkProgress, is_undecided, list_present
+from dr_drills.workloads.receipt_log import ReceiptLog
+from dr_drills.workloads.transaction_clients import TransactionClient, make_printable
+from dr_drills.workloads.workload_runner import UNFINISHED_DETAIL, WorkloadRunner
+from govcloud.parallel import BackgroundCalls, describe_unexpected
+from govcloud.text import Text
+from health.probes.step_values import list_placeholders
+from health.probes.transaction import Presence, WriteReceipt
+
+ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND = 2.0, 20.0
+"""The rate of one application's client, and of all of them together."""
+MAX_CONCURRENT_ATTEMPTS = 3
+"""A slow application gets fewer attempts, so that the drill does not overload it."""
+MAX_SHUTDOWN_WAIT_S = 15.0
+READ_WORKERS, TOTAL_READ_WORKERS = 3, 24
+FIRST_COUNT_STALL_S, FINAL_COUNT_STALL_S, CLEANUP_STALL_S = 15.0, 60.0, 20.0
+"""How long each kind of work continues without a definite answer from an application."""
+PROGRESS_INTERVAL_S = 10.0
+READING, DELETING = Text("reading back", "正在读回"), Text("deleting", "正在删除")
+
+
+class ApplicationWorkload:
+    """The test transactions of the run in `folder`.
+
+    The clients have their own runner and attempt log, because each application is judged against its own tier and is
+    no part of the databases' outage.
+    """
+
+    def __init__(
+        self, clients: Sequence[TransactionClient], receipts: ReceiptLog, folder: Path, note: Callable[[Text], None]
+    ) -> None:
+        self.clients, self.receipts, self._note = tuple(clients), receipts, note
+        self.attempt_log = folder / APPLICATION_ATTEMPTS_FILE
+        self.hz = min(ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND / max(1, len(clients)))
+        self.runner: WorkloadRunner | None = None
+        """The clients' runner, while they are running."""
+
+    @contextmanager
+    def run_clients(self) -> Iterator[WorkloadRunner]:
+        """Run the clients for the duration of the block."""
+        wait_s = min(MAX_SHUTDOWN_WAIT_S, max(client.attempt_limit_s for client in self.clients))
+        with WorkloadRunner(self.clients, self.hz, self.attempt_log, MAX_CONCURRENT_ATTEMPTS, wait_s) as runner:
+            self.runner = runner
+            try:
+                yield runner
+            finally:
+                self.runner = None
+
+    def compute_max_pause_s(self, client: TransactionClient) -> float:
+        """Return the longest time between two answers that is normal for a client."""
+        return client.attempt_limit_s + 1 / self.hz
+
+    def read_attempts(self) -> dict[str, list[Attempt]]:
+        """Return each client's logged attempts, except those that the end of the run cut short."""
+        found: dict[str, list[Attempt]] = {client.name: [] for client in self.clients}
+        for attempt in read_attempt_log(self.attempt_log) if self.attempt_log.exists() else ():
+            if attempt.client in found and attempt.detail != UNFINISHED_DETAIL:
+                found[attempt.client].append(attempt)
+        return found
+
+    def count_before_rejoin(self, before_s: Mapping[str, float]) -> None:
+        """Read back what the named applications had acknowledged until the given times, unless that was done."""
+        attempts = self.read_attempts()
+
+        def count(reader: TransactionReader) -> None:
+            name = reader.client.name
+            known = self.receipts.get_receipts(name)
+            if name in before_s and known.before_s is None:
+                marks = {one.marker for one in attempts[name] if one.ended_s <= before_s[name]}
+                found = reader.read_transactions([one for one in known.receipts.values() if one.mark in marks])
+                if not reader.progress.stop.is_set():
+                    self.receipts.add_first_count(name, found, before_s[name])
+
+        self._run_for_each_application(count, READING, FIRST_COUNT_STALL_S)
+
+    def count_at_end(self, limit_s: float = math.inf) -> None:
+        """Read back every transaction that has no definite result yet, and run the negative control."""
+        self._run_for_each_application(self._count_transactions, READING, FINAL_COUNT_STALL_S, limit_s)
+
+    def delete_transactions(self, limit_s: float = math.inf) -> None:
+        """Delete the transactions that `count_at_end` found, and say how many remain in each application."""
+        attempts = self.read_attempts()
+        self._run_for_each_application(partial(self._delete_found, attempts), DELETING, CLEANUP_STALL_S, limit_s)
+        for client in self.clients:
+            known, title = self.receipts.get_receipts(client.name), client.application.title
+            lost = {mark for mark, result in known.final.items() if result.record is Presence.MISSING}
+            in_doubt = {one.marker for one in attempts[client.name] if one.outcome is AttemptOutcome.INDETERMINATE}
+            if left := len((known.receipts.keys() | in_doubt) - lost - known.deleted):
+                self._note(
+                    Text(
+                        f"up to {left} test records remain in {title.en}; their marks begin with `drill-`",
+                        f"{title.zh}中最多留有 {left} 条测试记录，其标记以 `drill-` 开头",
+                    )
+                )
+
+    def _count_transactions(self, reader: TransactionReader) -> None:
+        name = reader.client.name
+        known = self.receipts.get_receipts(name)
+        receipts = list(known.receipts.values())
+        unread = [one for one in receipts if one.mark not in known.final or is_undecided(known.final[one.mark])]
+        found = reader.read_transactions([one for one in unread if one.mark not in known.deleted])
+        control = known.control
+        if control in {"", ControlResult.UNKNOWN}:
+            present = list_present(receipts, known.final | found)
+            control = reader.run_negative_control(present[-1] if present else None)
+        self.receipts.add_final_count(name, found, control)
+
+    def _delete_found(self, attempts: Mapping[str, Sequence[Attempt]], reader: TransactionReader) -> None:
+        """Delete only what is proven to be the drill's own: after a loss, a user's record can have the same id."""
+        client = reader.client
+        known = self.receipts.get_receipts(client.name)
+        names = {name for step in client.steps.cleanup for name in list_placeholders(step)}
+        kept = {name for step in (*client.steps.write, *client.steps.read) for name in step.keep}
+        if "mark" in names and not names & kept:  # Deleting by mark is always safe, and needs no receipt.
+            in_doubt = (one for one in attempts[client.name] if one.outcome is AttemptOutcome.INDETERMINATE)
+            receipts = [*known.receipts.values(), *(WriteReceipt(one.marker, {}) for one in in_doubt)]
+        elif client.steps.cleanup and known.control == ControlResult.MISSING:
+            receipts = list_present(known.receipts.values(), known.final)
+        else:
+            return
+        remaining = [one for one in receipts if one.mark not in known.deleted]
+        reader.delete_transactions(remaining, partial(self.receipts.add_deletion, client.name))
+
+    def _run_for_each_application(
+        self, work: Callable[[TransactionReader], None], activity: Text, stall_s: float, limit_s: float = math.inf
+    ) -> None:
+        """Run `work` for all writing clients at once, with progress notes. One's failure does not affect the others."""
+        writers, stop = [client for client in self.clients if client.kind.writes], Event()
+        workers = max(1, min(READ_WORKERS, TOTAL_READ_WORKERS // max(1, len(writers))))
+        deadline_s = time.monotonic() + limit_s
+        readers = {
+            client.name: TransactionReader(
+                client, WorkProgress(max(stall_s, client.attempt_limit_s), deadline_s, stop), workers
+            )
+            for client in writers
+        }
+        calls = BackgroundCalls({name: partial(work, reader) for name, reader in readers.items()})
+        try:
+            while calls.pending:
+                for name, result in calls.collect(PROGRESS_INTERVAL_S).items():
+                    if isinstance(result, Exception):
+                        why = describe_unexpected(result)
+                        self._note(Text(make_printable(f"{name}: {why.en}"), make_printable(f"{name}：{why.zh}")))
+                if calls.pending:
+                    self._note(_describe_progress(activity, [readers[name].progress for name in calls.pending]))
+        finally:
+            stop.set()
+
+
+def _describe_progress(activity: Text, batches: Sequence[WorkProgress]) -> Text:
+    done, total = sum(batch.done for batch in batches), sum(batch.total for batch in batches)
+    return Text(
+        f"{activity.en} the applications' test records: {done} of {total}",
+        f"{activity.zh}各应用的测试记录：{done}/{total}",
+    )

@@ -1,0 +1,171 @@
+"""Reads a run's test transactions back through an application's own interface, and deletes them afterwards."""
+
+from __future__ import annotations
+
+import math
+import secrets
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from enum import StrEnum
+from threading import Event, Lock
+
+from dr_drills.workloads.transaction_clients import MARK_PREFIX, TransactionClient, make_printable
+from govcloud.parallel import NoAnswer
+from health.probes.step_values import list_placeholders
+from health.probes.transaction import Presence, ReadResult, WriteReceipt
+
+RETRY_DELAY_S = 1.0
+CERTAINTY = {Presence.UNKNOWN: 0, Presence.MISSING: 1, Presence.PRESENT: 2}
+"""Which of two answers counts: what one instance has is not lost, whatever another instance says."""
+
+
+class ControlResult(StrEnum):
+    """What the negative control, a read of a mark that was never written, found."""
+
+    MISSING = "missing"
+    FOUND = "found"
+    UNKNOWN = "unknown"
+
+
+@dataclass
+class WorkProgress:
+    """Counts the finished items of one application, and says when to give up.
+
+    The work ends after `stall_s` without a finished item, at `deadline_s`, or when `stop` is set.
+    """
+
+    stall_s: float
+    deadline_s: float = math.inf
+    stop: Event = field(default_factory=Event)
+    done: int = 0
+    total: int = 0
+    _advanced_s: float = field(default_factory=time.monotonic)
+    _lock: Lock = field(default_factory=Lock)
+
+    @property
+    def is_over(self) -> bool:
+        return self.stop.is_set() or time.monotonic() > min(self.deadline_s, self._advanced_s + self.stall_s)
+
+    def start_batch(self, total: int) -> None:
+        self.done, self.total, self._advanced_s = 0, total, time.monotonic()
+
+    def record_advance(self) -> None:
+        self._advanced_s = time.monotonic()
+
+    def count_item(self) -> None:
+        with self._lock:
+            self.done, self._advanced_s = self.done + 1, time.monotonic()
+
+
+@dataclass(frozen=True)
+class TransactionReader:
+    """Reads back and deletes the transactions of one application, `workers` at a time."""
+
+    client: TransactionClient
+    progress: WorkProgress
+    workers: int
+
+    def read_transactions(self, receipts: Sequence[WriteReceipt]) -> dict[str, ReadResult]:
+        """Return what the application has of each transaction, by mark.
+
+        A missing record is read a second time. Unknown results are retried for as long as the reads make progress, and
+        so is the missing file of an existing record, because object stores converge after the databases.
+        """
+        file = Presence.UNKNOWN if any(step.counts == "file" for step in self.client.steps.read) else None
+        found = {receipt.mark: ReadResult(Presence.UNKNOWN, file, "it was not read in time") for receipt in receipts}
+        missing_once: set[str] = set()
+
+        def read_until_certain(receipt: WriteReceipt) -> bool:
+            result = found[receipt.mark] = self._read_at_any_instance(receipt, found[receipt.mark])
+            if Presence.MISSING in {result.record, result.file} and receipt.mark not in missing_once:
+                missing_once.add(receipt.mark)
+                self.progress.record_advance()
+                return False
+            return result.record is Presence.MISSING or {result.record, result.file} <= {Presence.PRESENT, None}
+
+        self._repeat_until_done(read_until_certain, receipts)
+        return found
+
+    def run_negative_control(self, present: WriteReceipt | None) -> ControlResult:
+        """Read a mark that was never written, using the other values of a transaction that is `present`.
+
+        A probe that finds it would also find a lost record, or mistake another record with the same id for it.
+        """
+        if present is None:
+            return ControlResult.UNKNOWN
+        receipt = replace(present, mark=f"{MARK_PREFIX}{secrets.token_hex(5)}-000000")
+        result = self.read_transactions([receipt])[receipt.mark]
+        file_steps = [step for step in self.client.steps.read if step.counts == "file"]
+        # A file that is only fetched by its id is rightly found, because the id is that of a real transaction.
+        names_mark = any("mark" in list_placeholders(step) for step in file_steps)
+        answers = {result.record, result.file} if names_mark else {result.record}
+        if Presence.PRESENT in answers:
+            return ControlResult.FOUND
+        return ControlResult.MISSING if answers == {Presence.MISSING} else ControlResult.UNKNOWN
+
+    def delete_transactions(self, receipts: Sequence[WriteReceipt], on_deleted: Callable[[str], None]) -> None:
+        """Run the probe's cleanup steps for each transaction, and pass the mark of each deleted one to `on_deleted`."""
+
+        def delete(receipt: WriteReceipt) -> bool:
+            try:
+                instances = self.client.finder.list_instances()
+            except NoAnswer:
+                return False
+            for instance in instances:
+                try:
+                    self.client.probe.clean_up(instance, receipt)
+                except NoAnswer:
+                    self.client.finder.record_failure(instance)
+                else:
+                    on_deleted(receipt.mark)
+                    return True
+            return False
+
+        self._repeat_until_done(delete, receipts)
+
+    def _read_at_any_instance(self, receipt: WriteReceipt, known: ReadResult) -> ReadResult:
+        try:
+            instances = self.client.finder.list_instances()
+        except NoAnswer as error:
+            return replace(known, reason=f"DNS: {error.what.en}")
+        for instance in instances:
+            result = self.client.probe.read(instance, receipt)
+            if result.record is Presence.UNKNOWN:
+                self.client.finder.record_failure(instance)
+            known = _merge_results(known, result)
+            if {known.record, known.file} <= {Presence.PRESENT, None}:
+                break
+        return known
+
+    def _repeat_until_done(self, work: Callable[[WriteReceipt], bool], receipts: Sequence[WriteReceipt]) -> None:
+        """Call `work` for each receipt, and again for those for which it returned False, until the progress ends."""
+
+        def is_left(receipt: WriteReceipt) -> bool:
+            if self.progress.is_over or not work(receipt):
+                return True
+            self.progress.count_item()
+            return False
+
+        self.progress.start_batch(len(receipts))
+        with ThreadPoolExecutor(self.workers) as pool:
+            while receipts := [one for one, left in zip(receipts, pool.map(is_left, receipts), strict=True) if left]:
+                if self.progress.is_over or self.progress.stop.wait(RETRY_DELAY_S):
+                    return
+
+
+def is_undecided(result: ReadResult) -> bool:
+    """Return whether another read could tell more. The file of a lost record cannot be asked for."""
+    return result.record is Presence.UNKNOWN or (result.record is Presence.PRESENT and result.file is Presence.UNKNOWN)
+
+
+def list_present(receipts: Iterable[WriteReceipt], found: Mapping[str, ReadResult]) -> list[WriteReceipt]:
+    """Return the receipts of the transactions whose record was found."""
+    return [one for one in receipts if one.mark in found and found[one.mark].record is Presence.PRESENT]
+
+
+def _merge_results(known: ReadResult, new: ReadResult) -> ReadResult:
+    record = max(known.record, new.record, key=CERTAINTY.__getitem__)
+    file = max(known.file, new.file, key=CERTAINTY.__getitem__) if known.file and new.file else known.file
+    return ReadResult(record, file, make_printable(new.reason))
