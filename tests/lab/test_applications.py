@@ -1,0 +1,341 @@
+"""The departments' applications on a lab city without the demo: adding, drilling, isolating and breaking them.
+
+GOVCLOUD_TEST_TOPOLOGY names a copy of applications_city.yaml that is deployed on a running lab; without it a city is
+raised. The tests edit that copy. Redmine, Keycloak and the ticker stay in it, and a later run uses them again.
+"""
+
+from __future__ import annotations
+
+import json
+import secrets
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import psycopg
+import pytest
+
+from govcloud.errors import OutsideFailed
+from tests.lab.application_city import (
+    ApplicationCity,
+    list_ready_instances,
+    open_application_city,
+    wait_for_single_instance,
+    watch_processes,
+)
+from tests.lab.serve.approvers import create_approvers
+
+pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
+
+REDMINE, KEYCLOAK, TICKER = "petitions-hotline", "identity-login", "identity-ticker"
+FIRST_RECORD_LIMIT_S, AFTER_DATABASE_LIMIT_S = 300.0, 10.0
+TICK_INTERVAL_S, WATCHED_TICKS = 30, 4
+OTHER_SITE = {"north": "south", "south": "north"}
+SELF_MANAGED = {
+    "template": "external",
+    "tier": "important",
+    "needs": {"db": {"database": "records", "connections": 2}},
+}
+CONNECT = (
+    "import socket, sys; s = socket.socket(); s.settimeout(3); print(s.connect_ex((sys.argv[1], int(sys.argv[2]))))"
+)
+LOG_IN = "import psycopg, sys; print(psycopg.connect(sys.argv[1], dbname=sys.argv[2]).info.dbname)"
+LOGIN_REFUSED = "pg_hba.conf|permission denied|authentication failed|not permitted to log in"
+
+
+@pytest.fixture(scope="module")
+def city() -> Iterator[ApplicationCity]:
+    with open_application_city() as opened:
+        yield opened
+
+
+@pytest.fixture(scope="module")
+def redmine(city: ApplicationCity) -> float | None:
+    return city.add_application("petitions", "hotline", "redmine")
+
+
+@pytest.fixture(scope="module")
+def keycloak(city: ApplicationCity) -> float | None:
+    return city.add_application("identity", "login", "keycloak")
+
+
+@pytest.fixture(scope="module")
+def ticker(city: ApplicationCity) -> list[str]:
+    """Return the hosts of a tiny application that the tests may break."""
+    city.add_application("identity", "ticker", Path(__file__).parent / "ticker")
+    return [instance.name for instance in city.read_application(TICKER).instances]
+
+
+@pytest.fixture(autouse=True)
+def _begin_healthy(city: ApplicationCity) -> None:
+    city.wait_until_healthy()
+
+
+def run_drill(city: ApplicationCity, scenario: str, *options: str | Path) -> dict[str, Any]:
+    """Run a drill that must pass, print its figures, and return its report with `applications` keyed by name."""
+    ended = city.run("drill run", scenario, *options, "--json", expect=None)
+    assert "folder" in ended.document, ended.text
+    report = json.loads((Path(ended.document["folder"]) / "report.json").read_text(encoding="utf-8"))
+    entries = {entry["name"]: entry for entry in report.get("applications", ())}
+    print(f"{scenario}: {report['verdict']}, database {ended.document['whole']}, rows {ended.document['rows']}")
+    for name, entry in entries.items():
+        if not entry["not_measured"]:
+            print(f"  {name}:", {key: entry[key] for key in ("result", "outage", "records", "files")})
+    assert ended.code == 0, ended.text
+    return {**report, "applications": entries}
+
+
+def count_losses(report: dict[str, Any]) -> dict[str, int]:
+    """Check that the drill measured both examples through their own APIs, and return what they lost."""
+    redmine, keycloak = (report["applications"][name] for name in (REDMINE, KEYCLOAK))
+    for entry in (redmine, keycloak):
+        assert (entry["result"], entry["control"]) == ("pass", "missing"), entry
+        assert entry["outage"]["seconds"] <= entry["rto_s"], entry
+    counts = {"issues": redmine["records"], "attachments": redmine["files"], "groups": keycloak["records"]}
+    assert all(one["acknowledged"] > 0 and one["unverified"] == 0 for one in counts.values()), counts
+    return {name: one["lost"] for name, one in counts.items()}
+
+
+def test_database_without_an_application_is_drilled(city: ApplicationCity) -> None:
+    """The cloud has no `kind: app` service, so the built-in SQL probe measures the failover."""
+    site = city.find_primary_site()
+    report = run_drill(city, "site-network-loss-fast", "--site", site)
+
+    assert report["ledger"]["acknowledged"] > 0
+    assert report["ledger"]["lost"] == 0
+    assert city.find_primary_site() == OTHER_SITE[site]
+
+
+def test_cloud_without_the_demo_recovers_from_a_lost_site(city: ApplicationCity) -> None:
+    """One `recover` finds the other site serving, and another rejoins the lost one."""
+    site = city.find_primary_site()
+    city.run("lab cut", "--site", site)
+    try:
+        lost = city.run("recover", "--yes", "--json", expect=1).document["services"]["records"]
+    finally:
+        city.run("lab heal")
+    city.run("recover", "--yes", expect=None)
+    city.wait_until_healthy()
+
+    assert (lost["situation"], lost["leader"]) == ("site-lost", OTHER_SITE[site])
+    assert city.run("recover", "--plan-only", "--json").document["services"]["records"]["situation"] == "well"
+
+
+@pytest.mark.parametrize("example", ["redmine", "keycloak"])
+def test_example_writes_its_first_record_within_five_minutes(request: pytest.FixtureRequest, example: str) -> None:
+    """The time runs from `app add`, and includes the bundle and the deployment."""
+    seconds = request.getfixturevalue(example)
+    if seconds is None:
+        pytest.skip("the running lab already had this application")
+    assert seconds < FIRST_RECORD_LIMIT_S
+
+
+@pytest.mark.usefixtures("redmine")
+def test_attachment_written_at_one_site_is_read_at_all(city: ApplicationCity) -> None:
+    """Redmine is active-active, and its DR instance runs too."""
+    assert {one.site for one in list_ready_instances(city.read_application(REDMINE))} == {"north", "south", "away"}
+    city.write_record(REDMINE)
+
+
+@pytest.mark.usefixtures("redmine", "keycloak")
+def test_site_loss_loses_nothing_and_moves_the_single_instance(city: ApplicationCity) -> None:
+    """The lost site has both the primary and Keycloak. It is only cut off, so its Keycloak must stop by itself."""
+    application = city.read_application(KEYCLOAK)
+    holder = wait_for_single_instance(application)
+    if city.find_primary_site() != holder.site:
+        city.run("switchover", "--to", holder.site, "--yes")
+        city.wait_until_healthy()
+        assert wait_for_single_instance(application) == holder
+
+    with watch_processes(city, application, "java") as history:
+        report = run_drill(city, "site-network-loss-fast", "--site", holder.site)
+
+    assert set(count_losses(report).values()) == {0}
+    assert (report["applications"][REDMINE]["outage"]["after_database_s"] or 0) <= AFTER_DATABASE_LIMIT_S
+    assert max(map(len, history.host_sets)) == 1, history
+    assert history.host_sets[0] == {holder.name}
+    assert {f"{KEYCLOAK}-{OTHER_SITE[holder.site]}-1"} in history.host_sets
+
+
+@pytest.mark.usefixtures("redmine", "keycloak")
+def test_planned_move_to_the_dr_site_and_failback_lose_nothing(city: ApplicationCity) -> None:
+    """The single instance never runs twice on the way."""
+    with watch_processes(city, city.read_application(KEYCLOAK), "java") as history:
+        report = run_drill(city, "full-failback")
+
+    assert set(count_losses(report).values()) == {0}
+    assert max(map(len, history.host_sets)) == 1, history
+    assert city.find_primary_site() in OTHER_SITE
+
+
+@pytest.mark.last
+@pytest.mark.usefixtures("redmine", "keycloak")
+def test_city_loss_needs_a_second_person_and_counts_the_losses(city: ApplicationCity) -> None:
+    """The DR links are cut first, so records must be lost. Both applications serve at the DR site and fail back."""
+    scenario, application = "both-active-lost", city.read_application(KEYCLOAK)
+    key, approval = create_approvers(city.scratch, city.path, ["li.na"])["li.na"], city.scratch / "li.na.approval"
+    refused = city.run("drill run", scenario, "--allow-data-loss", "--json", expect=4)
+    assert refused.document["error"]["code"] == "approval-required"
+    plan = city.run("drill plan", scenario, "--json").document["plan_sha256"]
+    city.run("drill approve", "--plan", plan, "--as", "li.na", "--key", key, "--to", approval)
+
+    with watch_processes(city, application, "java") as history:
+        report = run_drill(city, scenario, "--approval", approval, "--allow-data-loss")
+
+    assert all(lost > 0 for lost in count_losses(report).values())
+    assert max(map(len, history.host_sets)) == 1, history
+    assert {f"{KEYCLOAK}-away-1"} in history.host_sets
+    city.wait_until_healthy()
+    assert city.find_primary_site() in OTHER_SITE
+    assert wait_for_single_instance(application).active
+    city.write_record(REDMINE)
+    city.write_record(KEYCLOAK)
+
+
+def test_scheduled_job_runs_once_in_the_cloud(city: ApplicationCity, ticker: list[str]) -> None:
+    """All three hosts have the timer, so without coordination the job would run three times as often."""
+    began = time.time()
+    time.sleep(WATCHED_TICKS * TICK_INTERVAL_S)
+    logs = (city.run_on(host, "sh", "-c", "cat /var/lib/application/ticks || true") for host in ticker)
+    ticks = [moment for log in logs for moment in map(int, log.split()) if moment >= began]
+
+    assert WATCHED_TICKS - 1 <= len(ticks) <= WATCHED_TICKS + 1, ticks
+
+
+def test_update_reaches_every_host_and_migrates_once(city: ApplicationCity, ticker: list[str]) -> None:
+    """A changed file is a new version of the program."""
+    count = ("identity_ticker_db", "SELECT count(*) FROM migrations")
+    before, version = int(city.query_primary(*count)), secrets.token_hex(4)
+    (city.path.parent / "apps/ticker/opt/ticker/version").write_text(version)
+    city.deploy()
+
+    assert {city.run_on(host, "cat", "/opt/ticker/version") for host in ticker} == {version}
+    assert int(city.query_primary(*count)) == before + 1
+
+
+def test_application_host_cannot_reach_the_control_ports(city: ApplicationCity, ticker: list[str]) -> None:
+    """A DNS host, which needs etcd and Patroni's API, reaches the same ports."""
+
+    def is_reachable(source: str, address: str, port: int) -> bool:
+        return city.run_on(source, "python3", "-c", CONNECT, address, str(port)) == "0"
+
+    ports = {"quorum": 2379, "records": 8008}
+    targets = [(host.address, ports[host.service]) for host in city.read_fleet().hosts if host.service in ports]
+
+    assert len(targets) == 6
+    assert [target for target in targets if not is_reachable("entrance-north-1", *target)] == []
+    assert [target for target in targets if is_reachable(ticker[0], *target)] == []
+
+
+@pytest.mark.usefixtures("redmine")
+def test_application_host_has_no_access_to_the_data_of_another(city: ApplicationCity, ticker: list[str]) -> None:
+    """Its login opens only its own database, its folder shows only its own files, and it holds only its own secrets."""
+    host, (own, other) = ticker[0], city.read_values(TICKER, REDMINE)
+    login = f"host=127.0.0.1 port=15432 sslmode=require user={own['db']['user']} password={own['db']['password']}"
+    assert city.run_on(host, "python3", "-c", LOG_IN, login, own["db"]["name"]) == own["db"]["name"]
+    with pytest.raises(OutsideFailed, match=LOGIN_REFUSED):
+        city.run_on(host, "python3", "-c", LOG_IN, login, other["db"]["name"])
+
+    name, redmine_host = f"{secrets.token_hex(4)}.txt", f"{REDMINE}-north-1"
+    attachment = f"{other['attachments']['path']}/{name}"
+    city.run_on(redmine_host, "touch", attachment)
+    city.run_on(ticker[1], "touch", f"/srv/ticker/own-{name}")
+    visible = city.run_on(host, "ls", "/srv/ticker").split()
+    city.run_on(redmine_host, "rm", attachment)
+    assert f"own-{name}" in visible
+    assert name not in visible
+
+    def find_secret(value: str) -> str:
+        return city.run_on(host, "sh", "-c", 'grep -rlsF -e "$0" /etc /opt /var/lib/govcloud || true', value)
+
+    s3_secret = city.run_on(
+        redmine_host, "sh", "-c", ". /etc/govcloud/application/folder-*; echo $AWS_SECRET_ACCESS_KEY"
+    )
+    assert find_secret(own["db"]["password"])
+    assert not any(map(find_secret, (other["db"]["password"], other["session_key"], s3_secret)))
+
+
+def read_main_pids(city: ApplicationCity, hosts: list[str]) -> set[tuple[str, str]]:
+    show = ("systemctl", "show", "--value", "--property=MainPID", "ticker.service")
+    return {(host, city.run_on(host, *show)) for host in hosts}
+
+
+def require_stopped_rollout(city: ApplicationCity, hosts: list[str], cause: str) -> None:
+    """Deploy a faulty program, and check that it takes down one instance and restarts no other."""
+    before = read_main_pids(city, hosts)
+    ended = city.deploy(expect=None)
+    untouched = {host for host, _ in before & read_main_pids(city, hosts)}
+
+    assert ended.code != 0, ended.text
+    assert cause in ended.text
+    assert len(untouched) == len(hosts) - 1
+    assert {one.name for one in list_ready_instances(city.read_application(TICKER))} == untouched
+    city.write_record(TICKER)
+
+
+def test_program_that_does_not_start_stops_the_rollout(city: ApplicationCity, ticker: list[str]) -> None:
+    """The message has the program's own output, and the corrected program repairs the failed host."""
+    unit = city.path.parent / "apps/ticker/etc/systemd/system/ticker.service.j2"
+    with city.restore_afterwards(unit):
+        unit.write_text(unit.read_text().replace("http.server", "no_such_module"))
+        require_stopped_rollout(city, ticker, "no_such_module")
+
+
+def test_hook_that_hangs_is_killed_and_stops_the_rollout(city: ApplicationCity, ticker: list[str]) -> None:
+    """A child that has left the hook's session is killed too."""
+    hook = {"command": ["/bin/sh", "-c", "setsid sleep 3601 & sleep 3602"], "timeout": "5s"}
+    with city.restore_afterwards(city.path):
+        with city.edit_applications("identity") as applications:
+            applications["ticker"]["program"]["hooks"]["install"] = hook
+        require_stopped_rollout(city, ticker, "application-hook")
+        assert not any("sleep 360" in city.run_on(host, "ps", "-eo", "args") for host in ticker)
+
+
+def test_removed_application_is_refused_until_named_and_keeps_its_data(city: ApplicationCity) -> None:
+    """The refusal changes nothing. After `--retire-data` the login ends, and the rows remain."""
+    key = f"old{secrets.token_hex(3)}"
+    database = f"petitions_{key}_db"
+    with city.restore_afterwards(city.path, "--retire-data", database):
+        with city.edit_applications("petitions") as applications:
+            applications[key] = SELF_MANAGED
+        city.deploy()
+        (values,) = city.read_values(f"petitions-{key}")
+        with city.connect(values) as session:
+            session.execute("CREATE TABLE cases AS SELECT 7 AS id")
+        with city.edit_applications("petitions") as applications:
+            del applications[key]
+
+        refusal = city.deploy("--json", expect=4)
+        assert "application-data-undeclared" in refusal.out
+        assert database in refusal.out
+        city.connect(values).close()
+
+    with pytest.raises(psycopg.OperationalError, match=LOGIN_REFUSED):
+        city.connect(values)
+    assert city.query_primary(database, "SELECT id FROM cases") == "7"
+
+
+def test_forty_databases_fail_over_together_and_stay_apart(city: ApplicationCity) -> None:
+    """Each keeps its row and accepts writes with unchanged connection details. No role may open another's database."""
+    keys, mark = [f"db{number}" for number in range(40)], secrets.token_hex(4)
+    retire = (word for key in keys for word in ("--retire-data", f"petitions_{key}_db"))
+    with city.restore_afterwards(city.path, *retire):
+        with city.edit_applications("petitions") as applications:
+            applications |= dict.fromkeys(keys, SELF_MANAGED)
+        city.deploy()
+        every, site = city.read_values(*(f"petitions-{key}" for key in keys)), city.find_primary_site()
+        for values in every:
+            with city.connect(values) as session:
+                session.execute(f"CREATE TABLE t{mark} AS SELECT current_user::text AS owner")
+
+        run_drill(city, "site-network-loss-fast", "--site", site)
+
+        assert city.find_primary_site() == OTHER_SITE[site]
+        openable = "SELECT datname FROM pg_database WHERE datname ~ '_db$' AND has_database_privilege(oid, 'CONNECT')"
+        for values, neighbour in zip(every, [*every[1:], every[0]], strict=True):
+            with city.connect(values) as session:
+                assert session.execute(f"DELETE FROM t{mark} RETURNING owner").fetchall() == [(values["db"]["user"],)]
+                assert session.execute(openable).fetchall() == [(values["db"]["name"],)]
+            with pytest.raises(psycopg.OperationalError, match=LOGIN_REFUSED):
+                city.connect(values, dbname=neighbour["db"]["name"])
