@@ -322,7 +322,7 @@ def test_forty_databases_fail_over_together_and_stay_apart(city: ApplicationCity
     retire = (word for key in keys for word in ("--retire-data", f"petitions_{key}_db"))
     with city.restore_afterwards(city.path, *retire):
         with city.edit_applications("petitions") as applications:
-            applications |= dict.fromkeys(keys, SELF_MANAGED)
+            applications.update(dict.fromkeys(keys, SELF_MANAGED))
         city.deploy()
         every, site = city.read_values(*(f"petitions-{key}" for key in keys)), city.find_primary_site()
         for values in every:
