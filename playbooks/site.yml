@@ -23,6 +23,8 @@
   ansible.builtin.import_playbook: dns.yml
 - name: Application
   ansible.builtin.import_playbook: app.yml
+- name: Departments' applications
+  ansible.builtin.import_playbook: application.yml
 - name: Monitoring
   hosts: runs_monitoring
   become: true

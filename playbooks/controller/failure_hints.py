@@ -9,6 +9,9 @@ from dataclasses import dataclass
 from govcloud.text import Text
 
 MAX_REASON_LENGTH = 300
+MAX_APPLICATION_REASON_LENGTH = 1600
+"""The failure of a department's program ends with its last lines of output, which show the cause."""
+_APPLICATION_FAILURE = re.compile(r"\[application-[a-z]+\] ")
 
 
 @dataclass(frozen=True)
@@ -20,7 +23,69 @@ class FailureHint:
     fix: Text
 
 
+# These come first, because a program's output may contain any of the phrases that the other hints look for.
+_APPLICATION_FIXES = {
+    "secret": Text(
+        "set the secret with `govcloud app secret`, then deploy again",
+        "请用 `govcloud app secret` 设置该密钥后重新部署",
+    ),
+    "files": Text(
+        "deploy from a machine that has the folder that `program.files` names; the program was not changed",
+        "请在具有 `program.files` 所指文件夹的机器上部署；程序未被改动",
+    ),
+    "template": Text(
+        "correct the template, then deploy again; a template can use only `app` and the application's own needs",
+        "请修正模板后重新部署；模板只能使用 `app` 及该应用自己的 needs",
+    ),
+    "artifact": Text(
+        "check its `sha256`, `to` and `unpack`, update the bundle (`govcloud bundle PATH`), then deploy again",
+        "请核对该制品的 `sha256`、`to` 和 `unpack`，更新软件包（`govcloud bundle PATH`）后重新部署",
+    ),
+    "package": Text(
+        "check `program.packages` and `program.debconf`, update the bundle (`govcloud bundle PATH`), then deploy again",
+        "请核对 `program.packages` 和 `program.debconf`，更新软件包（`govcloud bundle PATH`）后重新部署",
+    ),
+    "hook": Text(
+        "correct the hook or raise its `timeout`, then deploy again, which runs it again",
+        "请修正该钩子或调大其 `timeout` 后重新部署，届时将再次执行",
+    ),
+    "start": Text(
+        "correct the program or raise `start_timeout`, then deploy again; `journalctl -u UNIT` on the host has its log",
+        "请修正程序或调大 `start_timeout` 后重新部署；完整日志见该主机上的 `journalctl -u UNIT`",
+    ),
+    "handover": Text(
+        "this host still has the previous version: read `journalctl -u UNIT` on the standby, correct the program, "
+        "then deploy again",
+        "该主机仍为原版本：请查看备用实例上的 `journalctl -u UNIT`，修正程序后重新部署",
+    ),
+    "lease": Text(
+        "list the earlier database first again, or run `systemctl stop govcloud-application` on all the "
+        "application's hosts, which stops it, and deploy again",
+        "请将原数据库重新列在首位；或在该应用的所有主机上执行 `systemctl stop govcloud-application`"
+        "（应用将停止）后重新部署",
+    ),
+    "stopped": Text(
+        "fix the failure on the host that is named, then deploy again",
+        "请先处理所指主机上的故障，然后重新部署",
+    ),
+    "needs": Text(
+        "check with `govcloud status PATH` that what the application needs is running, then deploy again",
+        "请用 `govcloud status PATH` 确认该应用所依赖的服务正在运行，然后重新部署",
+    ),
+    "mount": Text(
+        "check with `govcloud status PATH` that the object store is running, and that the host has /dev/fuse",
+        "请用 `govcloud status PATH` 确认对象存储正在运行，并确认该主机有 /dev/fuse",
+    ),
+    "folder": Text(
+        "no file was lost: do on the host what the message says, then deploy again",
+        "没有文件丢失：请按提示在该主机上处理后重新部署",
+    ),
+}
 FAILURE_HINTS = (
+    *(
+        FailureHint(f"application-{code}", rf"^[^[]*\[application-{code}\] ", fix)
+        for code, fix in _APPLICATION_FIXES.items()
+    ),
     FailureHint(
         "host-key",
         r"Host key verification failed|REMOTE HOST IDENTIFICATION HAS CHANGED|host key is known for",
@@ -98,9 +163,10 @@ def suggest_fix(reason: str) -> Text:
 
 
 def sanitize_reason(reason: str, secrets: Iterable[str]) -> str:
-    """Return a failure message as one line of at most 300 characters, with secrets redacted."""
+    """Return a failure message as one line of limited length, with secrets redacted."""
     for secret in secrets:
         if secret:
             reason = reason.replace(secret, "[secret]")
     line = " ".join(reason.split())
-    return line if len(line) <= MAX_REASON_LENGTH else f"{line[: MAX_REASON_LENGTH - 1]}…"
+    limit = MAX_APPLICATION_REASON_LENGTH if _APPLICATION_FAILURE.search(line) else MAX_REASON_LENGTH
+    return line if len(line) <= limit else f"{line[: limit - 1]}…"

@@ -49,3 +49,12 @@ def test_sanitize_reason_returns_one_line_of_at_most_300_characters() -> None:
 
     assert found.startswith("a b x")
     assert len(found) == 300
+
+
+def test_application_failure_keeps_its_output_and_its_own_hint() -> None:
+    """Phrases in a program's output do not select the hints for SSH or for other steps."""
+    output = "x" * 900 + " Permission denied [application-secret] Connection refused"
+    reason = f"/usr/local/sbin/govcloud-application: exit code 1; [application-start] It did not start. {output}"
+
+    assert sanitize_reason(reason, ()) == reason
+    assert suggest_fix(reason) == next(hint.fix for hint in FAILURE_HINTS if hint.id == "application-start")

@@ -1,0 +1,5 @@
+---
+- name: Departments' applications
+  hosts: runs_application
+  become: true
+  roles: [application]

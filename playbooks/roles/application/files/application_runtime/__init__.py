@@ -1,0 +1,1 @@
+"""The programs that install and run a department's managed application on one of its hosts."""

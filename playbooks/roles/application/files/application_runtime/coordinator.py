@@ -1,0 +1,79 @@
+"""The agent's link to the application's database: keeps the lease, and reads the results of the jobs."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from application_runtime.jobs import describe_jobs
+from application_runtime.lease import HOLD_SECONDS, ROUND_SECONDS, Candidacy, LeasePolicy
+from application_runtime.records import DatabaseUnavailable, RecordStore, Snapshot
+
+RETRY_SECONDS = 0.25
+JOBS_ONLY_SECONDS = 5.0
+
+
+@dataclass(frozen=True)
+class LeaseView:
+    """The lease as this host last saw it. The program may run here until `deadline`."""
+
+    deadline: float = 0.0
+    holder: str | None = None
+    is_handover_due: bool = False
+    is_database_reachable: bool = False
+
+
+class Coordinator:
+    """Talks to the database in a thread of its own, so that a slow database never delays the supervision."""
+
+    def __init__(self, store: RecordStore, policy: LeasePolicy | None, clock: Callable[[], float]) -> None:
+        self._store, self._policy, self._clock = store, policy, clock
+        self._lock = threading.Lock()
+        self._candidacy = Candidacy.UNAVAILABLE
+        self._snapshot = Snapshot("", {})
+        self._answered_at = float("-inf")
+        self._error = ""
+
+    def declare(self, candidacy: Candidacy) -> LeaseView:
+        """Set the candidacy and return the lease. This is atomic, so a lease that is returned is not being released."""
+        with self._lock:
+            self._candidacy = candidacy
+            if self._policy is None:
+                return LeaseView()
+            is_reachable = self._clock() - self._answered_at < HOLD_SECONDS
+            holder = self._policy.holder if is_reachable else None
+            return LeaseView(self._policy.deadline, holder, self._policy.is_handover_due, is_reachable)
+
+    def describe_jobs(self, names: list[str]) -> dict[str, Any]:
+        return describe_jobs(self._snapshot, names)
+
+    def run(self, stop: threading.Event) -> None:
+        """Take turns with the database until `stop` is set, and then once more, which can release the lease."""
+        while not stop.is_set():
+            is_answered = self.run_round()
+            stop.wait(JOBS_ONLY_SECONDS if not self._policy else ROUND_SECONDS if is_answered else RETRY_SECONDS)
+        if self._policy:
+            self.run_round()
+
+    def run_round(self) -> bool:
+        """Read the records, and make the write that the policy asks for. Return whether the database answered."""
+        try:
+            self._snapshot = snapshot = self._store.read()
+            with self._lock:
+                self._answered_at = self._clock()
+                write = self._policy and self._policy.decide(snapshot, self._candidacy, self._answered_at)
+            if self._policy and write and self._store.swap(snapshot, write.name, write.value):
+                with self._lock:
+                    self._policy.confirm(write)
+        except DatabaseUnavailable as error:
+            self._log_change(f"The database is unavailable: {error}")
+            return False
+        self._log_change("")
+        return True
+
+    def _log_change(self, error: str) -> None:
+        if error != self._error:
+            self._error = error
+            print(error or "The database answers again.", flush=True)

@@ -1,0 +1,33 @@
+"""Kills a single instance's program the moment its agent dies.
+
+The agent's ExecStopPost alone is not enough: in a frozen control group it does not run, and systemd may then block.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import socket
+
+from application_runtime.program_units import ProgramUnits
+from application_runtime.settings import HostPaths, Settings
+
+
+def take_agent_lock(paths: HostPaths) -> None:
+    """Wait for the agent's lock, and hold it until this process ends. Child processes do not inherit this lock."""
+    paths.agent_lock.parent.mkdir(parents=True, exist_ok=True)
+    fcntl.lockf(os.open(paths.agent_lock, os.O_WRONLY | os.O_CREAT, 0o600), fcntl.LOCK_EX)
+
+
+def run_fence(settings: Settings, paths: HostPaths) -> None:
+    """Wait until no agent holds the lock, and kill the program."""
+    units = ProgramUnits(settings, paths)
+    notify_systemd("READY=1")
+    take_agent_lock(paths)
+    units.kill()
+
+
+def notify_systemd(message: str) -> None:
+    if address := os.environ.get("NOTIFY_SOCKET"):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as connection:
+            connection.sendto(message.encode(), address.replace("@", "\0", 1) if address[0] == "@" else address)

@@ -1,0 +1,101 @@
+"""Decides when a host may run an application that has `run: one`. docs/application-runtime.md argues its safety.
+
+Every time here is a reading of this host's own CLOCK_BOOTTIME. No time is stored or compared between hosts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from enum import Enum
+from typing import Any
+
+from application_runtime.records import Snapshot
+
+LEASE, REQUEST = "lease", "lease-request"
+ROUND_SECONDS = 1.0
+HOLD_SECONDS = 10.0
+"""How long a host may run the program after it began its last confirmed write of the lease."""
+KILL_GRACE_SECONDS = 1.0
+"""How long after that the kernel kills an agent that has not killed the program."""
+TAKEOVER_SECONDS = 15.0
+"""How long a contender must see the lease unchanged."""
+FALLBACK_SECONDS = 4.0
+"""How much longer a host waits for each reason that makes other hosts preferable."""
+REQUEST_SECONDS = 5.0
+"""How long a preferred host must keep asking before the holder hands the lease over."""
+
+
+class Candidacy(Enum):
+    """Whether a host wants the lease. A host may be UNAVAILABLE only while no process of the program exists on it."""
+
+    AVAILABLE = "available"
+    FAILED_BEFORE = "failed before"
+    UNAVAILABLE = "unavailable"
+
+
+@dataclass(frozen=True)
+class LeaseWrite:
+    """A compare-and-swap to attempt. If it is confirmed, the host holds the lease until `grants_until`."""
+
+    name: str
+    value: Mapping[str, Any]
+    grants_until: float = 0.0
+
+
+class LeasePolicy:
+    """One host's view of the lease. `boot_id` tells this run of the host from an earlier one, and from a clone."""
+
+    def __init__(self, host: str, boot_id: str, *, is_dr: bool, dr_databases: Collection[str]) -> None:
+        self._identity = {"host": host, "boot_id": boot_id, "is_dr": is_dr}
+        self._dr_databases = dr_databases
+        self.deadline = 0.0
+        """The program may run on this host until this time."""
+        self.holder: str | None = None
+        """The host that the lease named when it was last read, unless the lease had expired."""
+        self.is_handover_due = False
+        """Whether this host holds the lease and should stop the program in favour of a preferred host."""
+        self._version: tuple[str, str] | None = None
+        self._unchanged_since = 0.0
+        self._request: str | None = None
+        self._requested_since = self._requested_at = float("-inf")
+
+    def decide(self, snapshot: Snapshot, candidacy: Candidacy, now: float) -> LeaseWrite | None:
+        """Return the write to attempt. `now` is read after the snapshot has arrived and before the write is sent."""
+        lease = snapshot.find(LEASE)
+        if self._version != (snapshot.epoch, lease.token):
+            self._version, self._unchanged_since = (snapshot.epoch, lease.token), now
+        unchanged = now - self._unchanged_since
+        # A record from an earlier epoch may be older than a lost write that made another host the holder.
+        is_current = lease.epoch == snapshot.epoch
+        is_own = lease.value == self._identity and (is_current or now < self.deadline)
+        is_preferred = self._identity["is_dr"] == (snapshot.server in self._dr_databases)
+        self.holder = lease.value.get("host") if unchanged < TAKEOVER_SECONDS else None
+        self.is_handover_due = self._track_request(snapshot, now) and is_own and not is_preferred
+        if not is_own or candidacy is Candidacy.UNAVAILABLE:
+            self.deadline = 0.0
+        if candidacy is Candidacy.UNAVAILABLE:
+            return LeaseWrite(LEASE, {}) if is_own else None
+        wait = 0.0 if is_current and not lease.value else TAKEOVER_SECONDS
+        wait += FALLBACK_SECONDS * ((not is_preferred) + 2 * (candidacy is Candidacy.FAILED_BEFORE))
+        if is_own or unchanged >= wait:
+            return LeaseWrite(LEASE, self._identity, now + HOLD_SECONDS)
+        is_on_other_side = bool(lease.value) and lease.value["is_dr"] != self._identity["is_dr"]
+        if is_preferred and is_on_other_side and candidacy is Candidacy.AVAILABLE:
+            return LeaseWrite(REQUEST, self._identity)
+        return None
+
+    def confirm(self, write: LeaseWrite) -> None:
+        """Record that a write has taken effect and that its commit was confirmed."""
+        if write.name == LEASE:
+            self.deadline, self.holder = write.grants_until, write.value.get("host")
+
+    def _track_request(self, snapshot: Snapshot, now: float) -> bool:
+        """Return whether another host has been asking for the lease for a while, and still is."""
+        token = snapshot.find(REQUEST).token
+        if self._request not in {None, token}:
+            if now - self._requested_at > REQUEST_SECONDS:
+                self._requested_since = now
+            self._requested_at = now
+        self._request = token
+        return now - self._requested_at <= REQUEST_SECONDS <= self._requested_at - self._requested_since

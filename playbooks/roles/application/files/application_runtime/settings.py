@@ -1,0 +1,197 @@
+"""The settings of an application host, as the role writes them, and the places where the host keeps its state."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+CA_FILE = "/etc/govcloud/tls/ca.crt"
+COMMAND = "/usr/local/sbin/govcloud-application"
+DATA_FOLDER = "/var/lib/application"
+LOOPBACK = "127.0.0.1"
+BUCKET, REGION = "data", "us-east-1"
+AGENT_UNIT = "govcloud-application.service"
+PROGRAM_SLICE = "govcloud-program.slice"
+"""The control group of the program's units and jobs, through which they are all killed at once."""
+
+
+class HostPaths:
+    """The files through which the role, the installer and the agent communicate. `root` is the host's root folder."""
+
+    def __init__(self, root: Path = Path("/")) -> None:
+        self.root = root
+        self.configuration = root / "etc/govcloud/application"
+        self.state = root / "var/lib/govcloud/application"
+        self.desired = self.configuration / "desired.json"
+        """The settings that the last deployment brought."""
+        self.active = self.configuration / "active.json"
+        """The settings in force, which differ from the desired ones until it is this host's turn to be updated."""
+        self.hold = self.state / "updating"
+        """While this file exists the agent keeps the program stopped, so a half-changed program never starts."""
+        self.permit = root / "run/govcloud-application/may-run"
+        """systemd starts the program's units only while this file exists. Only the agent creates it."""
+        self.agent_lock = self.permit.with_name("agent.lock")
+        self.installer_lock = self.state / "installer.lock"
+        self.units = root / "etc/systemd/system"
+        self.cgroup = root / "sys/fs/cgroup/govcloud.slice" / PROGRAM_SLICE
+        self.proxy_socket = root / "run/haproxy/admin.sock"
+
+    def locate(self, path: str) -> Path:
+        """Return the place of an absolute path of the host."""
+        return self.root / path.lstrip("/")
+
+
+@dataclass(frozen=True)
+class Hook:
+    """A hook or, with a `schedule`, a job. `timeout` is in seconds."""
+
+    command: list[str]
+    timeout: int
+    schedule: str = ""
+
+
+@dataclass(frozen=True)
+class Artifact:
+    sha256: str
+    to: str
+    unpack: bool
+
+
+@dataclass(frozen=True)
+class SourceFile:
+    """A file of the program before it is rendered."""
+
+    path: str
+    base64: str
+    is_template: bool
+    is_executable: bool
+
+
+@dataclass(frozen=True)
+class Program:
+    """What to install and run. `files_error` says why the controller could not read the files, if it could not."""
+
+    packages: list[str]
+    debconf: list[str]
+    artifacts: list[Artifact]
+    files: list[SourceFile]
+    files_error: str
+    user: str
+    units: list[str]
+    start_timeout: int
+    hooks: Mapping[str, Hook]
+    jobs: Mapping[str, Hook]
+
+
+@dataclass(frozen=True)
+class Need:
+    """A need. `port` is on the local HAProxy; `name` is a database, an S3 access key or an application."""
+
+    key: str
+    kind: str
+    port: int = 0
+    name: str = ""
+    path: str = ""
+    tls: bool = True
+
+
+@dataclass(frozen=True)
+class Instance:
+    """This host's identity and ports. `port` is the program's own, or None for a worker."""
+
+    host: str
+    site: str
+    address: str
+    is_dr: bool
+    dns_name: str
+    domain: str
+    port: int | None
+    tls: bool
+    https_port: int
+    health_port: int
+    ready_path: str
+    ready_timeout: int
+
+
+@dataclass(frozen=True)
+class Upstream:
+    """A port of the local HAProxy. Each of `servers` has a name, site, address and port; the preferred come first."""
+
+    kind: str
+    name: str
+    port: int
+    servers: list[dict[str, Any]]
+
+
+@dataclass(frozen=True)
+class Settings:
+    """All that a host knows of its application. `peers` has the address of each other host of it, by name."""
+
+    name: str
+    is_single_instance: bool
+    instance: Instance
+    program: Program
+    needs: list[Need]
+    dr_databases: list[str]
+    upstreams: list[Upstream]
+    peers: Mapping[str, str]
+    drain_seconds: int
+    needs_timeout: int
+    secrets: Mapping[str, str] = field(repr=False)
+    certificate: str = field(repr=False)
+    document: Mapping[str, Any] = field(repr=False)
+
+    def list_needs(self, *kinds: str) -> list[Need]:
+        return [need for need in self.needs if need.kind in kinds]
+
+    @property
+    def lease_database(self) -> str:
+        """The service and the name of the database that holds the lease; empty unless the application has one."""
+        if not self.is_single_instance:
+            return ""
+        need = self.list_needs("database")[0]
+        return f"{next(upstream.name for upstream in self.upstreams if upstream.port == need.port)}/{need.name}"
+
+    @property
+    def version(self) -> str:
+        """A digest of what the topology declares as the program. It is the same on every host, and holds no secret."""
+        program = self.document["program"]
+        hooks = {name: hook.command for name, hook in self.program.hooks.items()}
+        return compute_digest([program[key] for key in ("packages", "debconf", "artifacts", "files", "user")], hooks)
+
+
+def compute_digest(*parts: Any) -> str:
+    return sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:16]
+
+
+def parse_settings(document: Mapping[str, Any]) -> Settings:
+    program = document["program"]
+    nested = {
+        "artifacts": [Artifact(**artifact) for artifact in program["artifacts"]],
+        "files": [SourceFile(**file) for file in program["files"]],
+        "hooks": {name: Hook(**hook) for name, hook in program["hooks"].items()},
+        "jobs": {name: Hook(**job) for name, job in program["jobs"].items()},
+    }
+    return Settings(
+        name=document["name"],
+        is_single_instance=document["single_instance"],
+        instance=Instance(**document["instance"]),
+        program=Program(**(program | nested)),
+        needs=[Need(**need) for need in document["needs"]],
+        dr_databases=document["dr_databases"],
+        upstreams=[Upstream(**upstream) for upstream in document["upstreams"]],
+        peers={peer["name"]: peer["address"] for peer in document["peers"]},
+        drain_seconds=document["drain_seconds"],
+        needs_timeout=document["needs_timeout"],
+        secrets=document["secrets"],
+        certificate=document["certificate"],
+        document=document,
+    )
+
+
+def load_settings(path: Path) -> Settings:
+    return parse_settings(json.loads(path.read_text(encoding="utf-8")))

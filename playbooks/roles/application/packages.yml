@@ -1,0 +1,3 @@
+---
+only_with: application
+debian: [e2fsprogs, haproxy, python3-jinja2, python3-psycopg, s3fs, tzdata]
