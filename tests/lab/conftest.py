@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -22,6 +22,13 @@ from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
 STAGE_LIFETIME = pytest.StashKey[ExitStack]()
+APPLICATION_OWNER = """\
+  network-office:
+    sites: [south, away]
+    quota: {vcpus: 4, ram_gb: 8, disk_gb: 64}
+templates:
+  web: {flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}, zone: core, dr_count: 1, openings: [{port: 443, source: core}]}
+"""
 
 
 @dataclass(frozen=True)
@@ -92,7 +99,15 @@ def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config)
     """The small deployed city that the quick tests share. They run in random order, so each must leave it healthy."""
     with ExitStack() as lifetime:
         pytestconfig.stash[STAGE_LIFETIME] = lifetime
-        yield lifetime.enter_context(deployed(DeployedCity(tmp_path_factory.mktemp("stage"), STAGE)))
+        city = DeployedCity(tmp_path_factory.mktemp("stage"), STAGE)
+        yield lifetime.enter_context(deployed(city, add_third_party_application))
+
+
+def add_third_party_application(city: DeployedCity) -> None:
+    """Add Debian's PowerDNS as the managed application THIRD_PARTY_APPLICATION, at the sites that have a proxy."""
+    city.path.write_text(city.path.read_text(encoding="utf-8") + APPLICATION_OWNER, encoding="utf-8")
+    options = ("--template", "web", "--tier", "critical", "--from", "powerdns")
+    city.govcloud.run("app", "add", city.path, "network-office", "zones", *options)
 
 
 def uses_stage(item: pytest.Item | None) -> bool:
@@ -116,8 +131,9 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 
 @contextmanager
-def deployed(made: DeployedCity) -> Iterator[DeployedCity]:
+def deployed(made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _: None) -> Iterator[DeployedCity]:
     made.copy_topology()
+    edit(made)
     tear_down_lab(made.cloud.name, made.layout)  # an earlier session may have been killed
     lacking = "; ".join(
         row.what.en for row in check_prerequisites(made.cloud, made.layout) if not row.ok and not row.fixed_by_up

@@ -28,7 +28,7 @@ from tests.lab.serve.approvers import create_approvers
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
-REDMINE, KEYCLOAK, TICKER = "petitions-hotline", "identity-login", "identity-ticker"
+REDMINE, KEYCLOAK, TICKER = "petitions-hotline", "identity-sso", "identity-ticker"
 FIRST_RECORD_LIMIT_S, AFTER_DATABASE_LIMIT_S = 300.0, 10.0
 TICK_INTERVAL_S, WATCHED_TICKS = 30, 4
 OTHER_SITE = {"north": "south", "south": "north"}
@@ -57,7 +57,7 @@ def redmine(city: ApplicationCity) -> float | None:
 
 @pytest.fixture(scope="module")
 def keycloak(city: ApplicationCity) -> float | None:
-    return city.add_application("identity", "login", "keycloak")
+    return city.add_application("identity", "sso", "keycloak")
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, DeployedCity
 from tests.lab.serve.leftovers import diff_snapshots, snapshot_lab
 from tests.lab.single_site import LAB
 
@@ -76,6 +76,11 @@ def test_site_loss_fails_over_fast_without_data_loss(stage: DeployedCity) -> Non
     assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
     events = [json.loads(line) for line in (Path(drill["folder"]) / "journal.jsonl").read_text().splitlines()]
     assert any(event["row"] == "two-observers" for event in events)
+    (application,) = json.loads((Path(drill["folder"]) / "report.json").read_text())["applications"]
+    print("application:", application)
+    assert (application["name"], application["result"]) == (THIRD_PARTY_APPLICATION, "pass")
+    assert application["records"]["acknowledged"] > 0
+    assert (application["records"]["lost"], application["control"]) == (0, "missing")
 
 
 def test_crashed_primary_recovers_automatically(stage: DeployedCity) -> None:

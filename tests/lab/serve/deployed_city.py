@@ -26,6 +26,8 @@ from topology.model import Cloud
 CITY = Path(__file__).parent / "city.yaml"
 STAGE = Path(__file__).parent / "stage.yaml"
 """The smaller one, for rehearsals."""
+THIRD_PARTY_APPLICATION = "network-office-zones"
+"""The managed application that the fixture `stage` adds to STAGE."""
 SCENARIOS = Path(scenarios.__file__).parent
 DEPLOY_SECONDS = 900.0
 
