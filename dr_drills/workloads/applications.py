@@ -21,7 +21,7 @@ from govcloud.text import Text
 from health.probes.step_values import list_placeholders
 from health.probes.transaction import Presence, WriteReceipt
 
-ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND = 2.0, 20.0
+ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND = 1.0, 20.0
 """The rate of one application's client, and of all of them together."""
 MAX_CONCURRENT_ATTEMPTS = 3
 """A slow application gets fewer attempts, so that the drill does not overload it."""

@@ -21,6 +21,7 @@ program:
       command: [/usr/bin/env, -C, /usr/share/redmine, bin/rake, "redmine:attachments:prune"]
 probe:
   ready: /login
+  timeout: 10s
   headers: {X-Redmine-API-Key: "{probe_key}"}
   write:
     - post: "/uploads.json?filename={mark}.txt"
