@@ -77,7 +77,7 @@ UNFENCE_STOPPED = StepRule(
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.START,
     predicted_s=0.3,
-    timeout_s=5.0,
+    timeout_s=20.0,
     serves=True,
     reason=Text("all databases in the city are stopped, so unfencing is safe", "同城数据库均已停止，可安全解除隔离"),
 )

@@ -157,7 +157,7 @@ UNFENCE = StepRule(
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.START,
     predicted_s=0.3,
-    timeout_s=5.0,
+    timeout_s=20.0,
     reason=Text(
         "the new primary holds the lease, so the returning site rewinds and rejoins as a standby",
         "新主库已持有租约，恢复的中心将回退并以备库身份重新加入",
