@@ -61,7 +61,9 @@ def _build_unready_error(
     reason = Text(f"{instance.name} is not ready: {why.en}", f"{instance.name} 未就绪：{why.zh}")
     if not application.is_managed:
         return NotInstalled(reason)
-    return NoAnswer(reason, is_refused=reading.is_refused) if isinstance(reading, Unknown) else Disproved(*reason)
+    if isinstance(reading, Unknown):
+        return NoAnswer(reason, code="application-instance-unreachable", is_refused=reading.is_refused)
+    return Disproved(*reason)
 
 
 def _list_readiness_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:

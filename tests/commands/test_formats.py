@@ -15,7 +15,6 @@ from commands.registration import run_cli
 from tests.topology.town import BAD, write_town
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"
-SAFE = PORTAL.replace("}", ", dr_count: 1}")
 
 
 @pytest.fixture(autouse=True)
@@ -44,7 +43,7 @@ def count_errors(file: Path) -> int:
 def test_output_files_agree_with_the_exit_code(tmp_path: Path, command: str, code: int) -> None:
     """One run writes every format, and each reports the same result."""
     wrong = {"validate": ("role: dr", "role: rd"), "assess": (PORTAL, PORTAL)}[command]
-    path = write_town(tmp_path, wrong if code else (PORTAL, SAFE))
+    path = write_town(tmp_path, wrong) if code else write_town(tmp_path, (f"    applications:\n      {PORTAL}\n", ""))
     files = [tmp_path / f"answer{ending}" for ending in FORMAT_BY_EXTENSION]
 
     assert run_cli(cli.app, [command, str(path), *[word for file in files for word in ("--to", str(file))]]) == code
