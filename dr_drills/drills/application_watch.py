@@ -70,7 +70,7 @@ class ApplicationWatch:
 
     def check_baseline(self) -> None:
         """Exclude from the run each application that fails although the databases work, and record that."""
-        limit_s = RECOVERY_BASELINE_LIMIT_S if self._resolved.scenario.mends else BASELINE_LIMIT_S
+        limit_s = RECOVERY_BASELINE_LIMIT_S if self._resolved.scenario.is_recovery else BASELINE_LIMIT_S
         until_s = self._clock.monotonic() + limit_s
         pending = self._list_watched()
         while (pending := [one for one in pending if not self._has_held(one, BASELINE_S)]) and (
@@ -102,7 +102,7 @@ class ApplicationWatch:
 
         A drill first waits for the servers that it took down, so that it leaves the cloud as healthy as it found it.
         """
-        if self._declared and not self._resolved.scenario.mends:
+        if self._declared and not self._resolved.scenario.is_recovery:
             self._wait_for_instances(list_findings)
         deadlines = {}
         for client in self._list_watched():
@@ -166,7 +166,7 @@ class ApplicationWatch:
         if failure is not None:
             return Text(f"it was already down before the run: {failure}", f"运行开始前已不可用：{failure}")
         # A real recovery begins with the databases down, so it cannot tell whether the application worked before.
-        if self._resolved.scenario.mends and not any(one.acknowledged for one in attempts):
+        if self._resolved.scenario.is_recovery and not any(one.acknowledged for one in attempts):
             return NEVER_ANSWERED
         return None
 
@@ -184,7 +184,7 @@ class ApplicationWatch:
     def _compute_deadline(self, client: TransactionClient, down_s: float) -> float:
         """Return until when to wait for an application that has been down since `down_s`."""
         now_s = self._clock.monotonic()
-        if self._resolved.scenario.mends:
+        if self._resolved.scenario.is_recovery:
             return now_s + RECOVERY_WAIT_S
         return max(now_s + MIN_WAIT_S, down_s + self._declared[client.name].rto_s + self._resolved.hold_s)
 

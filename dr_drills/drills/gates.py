@@ -28,7 +28,7 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
             where=planned.digest,
             fix=Text("review the current plan: govcloud drill plan", "请查看当前计划：govcloud drill plan"),
         )
-    if planned.resolved.scenario.mends and not planned.steps:
+    if planned.resolved.scenario.is_recovery and not planned.steps:
         raise GateRefused(
             Text("there is nothing to recover", "没有需要恢复的内容"),
             code="nothing-to-recover",

@@ -137,7 +137,7 @@ class RunController:
         self._errors: list[Mapping[str, str]] = []
         self._rejoin_s: float | None = None
         # A real recovery skips the test uploads.
-        self._objects = None if resolved.scenario.mends else self._workload.objects
+        self._objects = None if resolved.scenario.is_recovery else self._workload.objects
         applications = environment.applications or select_no_applications(journal.folder)
         self._applications = ApplicationWatch(applications, resolved, self._log, self._clock, self._note)
 
@@ -163,7 +163,7 @@ class RunController:
         attempt_log = self._folder / ATTEMPTS_FILE
         with uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
             self._run_observed_phases(
-                ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.mends)
+                ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.is_recovery)
             )
         self._count_losses()
 
@@ -175,7 +175,7 @@ class RunController:
         try:
             self._workload.prepare()
         except GovcloudError as error:
-            if not has_made_changes(self._log.events) and not self._resolved.scenario.mends:
+            if not has_made_changes(self._log.events) and not self._resolved.scenario.is_recovery:
                 raise
             self._note(Text(error.say("en"), error.say("zh")))
 
@@ -201,7 +201,7 @@ class RunController:
                 describe_active_faults(self._environment.injector),
                 self._environment.monitor.list_findings(),
             )
-            blockers = () if self._resolved.scenario.mends else (*faults, *list_platform_findings(findings))
+            blockers = () if self._resolved.scenario.is_recovery else (*faults, *list_platform_findings(findings))
             self._log.write(EventKind.GATE, "gate", passed=not blockers, remarks=[*faults, *findings])
             require_no_findings(blockers)
 
@@ -214,7 +214,7 @@ class RunController:
 
     def _measure_baseline(self, waiter: ClientWaiter) -> None:
         with self._log.phase("baseline"):
-            is_recovery = self._resolved.scenario.mends
+            is_recovery = self._resolved.scenario.is_recovery
             served = waiter.wait_until_healthy(BASELINE_S, BASELINE_S if is_recovery else BASELINE_LIMIT_S)
             if not served and not is_recovery:
                 raise build_baseline_error(self._folder / ATTEMPTS_FILE)
@@ -236,7 +236,7 @@ class RunController:
 
     def _recover(self, waiter: ClientWaiter, *, decided: bool) -> None:
         stuck = decided and not self._try_plans(self._resolved.courses)
-        if self._resolved.scenario.mends:
+        if self._resolved.scenario.is_recovery:
             self._prepare_markers()
         with self._log.phase("hold"):
             began_s, is_served = self._clock.monotonic(), False
@@ -285,7 +285,7 @@ class RunController:
         if self._resolved.ends_degraded:
             self._note(suggest_next_step(self._log.events))
             return
-        if self._errors and self._resolved.scenario.mends:  # The plan failed, so waiting would change nothing.
+        if self._errors and self._resolved.scenario.is_recovery:  # The plan failed, so waiting would change nothing.
             return
         began = self._clock.monotonic()
         with self._log.phase("rejoin"):
@@ -304,7 +304,9 @@ class RunController:
     def _list_awaited_findings(self) -> list[str]:
         """Return the `govcloud status` findings that must clear. A real recovery waits only for those it can fix."""
         findings = list_platform_findings(self._environment.monitor.list_findings())
-        return [line for line in findings if not (self._resolved.scenario.mends and NON_DATABASE_FINDING.match(line))]
+        return [
+            line for line in findings if not (self._resolved.scenario.is_recovery and NON_DATABASE_FINDING.match(line))
+        ]
 
     def _count_losses(self) -> None:
         with self._log.phase("count"):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -19,7 +18,7 @@ from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.report.history import DRILLS_FOLDER
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, WrongUsage
 from govcloud.home import StateDirectory
-from govcloud.locks import hold_cloud_lock
+from govcloud.locks import hold_cloud_lock, try_lock
 from govcloud.text import Text
 from topology.planning.plan import RULES_BY_PLAN_KIND
 
@@ -111,12 +110,9 @@ def _is_lock_held(lock: Path) -> bool:
     """Return whether a running process holds a lock. The kernel releases the locks of dead processes."""
     try:
         with lock.open("rb") as file:
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return True
+            return not try_lock(file.fileno(), shared=True)
     except OSError:
         return False
-    return False
 
 
 def require_no_open_run(folder: Path) -> None:

@@ -156,6 +156,11 @@ class Scenario(Strict):
     hold: Duration = 10
     mends: bool = False
 
+    @property
+    def is_recovery(self) -> bool:
+        """Whether the scenario is a real operation instead of a drill. Scenario files say so with the key `mends`."""
+        return self.mends
+
     @model_validator(mode="after")
     def _validate_mends(self) -> Self:
         if self.mends and (self.faults or self.recovery.by != "plan"):

@@ -5,7 +5,6 @@ A bundle that already exists is only verified, unless a refresh is requested.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import shutil
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
+from govcloud.locks import try_lock
 from govcloud.text import Text
 from playbooks.controller.bundle import locks, sums
 from playbooks.controller.bundle.apt import APT_CONFIG_DIR, Apt
@@ -83,10 +83,10 @@ def build_bundle(
     folder = recipe.folder(cache)
     cache.mkdir(parents=True, exist_ok=True)
     lock = cache / f"{folder.name}.lock"
-    with _bundle_lock(lock, fcntl.LOCK_SH):
+    with _bundle_lock(lock, shared=True):
         if folder.exists() and not refresh:
             return _report(folder, verify_bundle(folder), 0)
-    with _bundle_lock(lock, fcntl.LOCK_EX):
+    with _bundle_lock(lock, shared=False):
         stage = cache / f"{folder.name}.part"
         fetched, newer = 0, list[PackageUpdate]()
         for suite_recipe in (recipe, *recipe.newer):
@@ -310,15 +310,13 @@ def _replace_folder(stage: Path, folder: Path) -> None:
 
 
 @contextmanager
-def _bundle_lock(path: Path, how: int) -> Iterator[None]:
+def _bundle_lock(path: Path, *, shared: bool) -> Iterator[None]:
     """Hold the bundle's file lock: shared for reading, exclusive for building."""
     with path.open("a") as file:
-        try:
-            fcntl.flock(file, how | fcntl.LOCK_NB)
-        except BlockingIOError:
+        if not try_lock(file.fileno(), shared=shared):
             what = Text("another process is using or building this bundle", "另一个进程正在使用或构建该软件包目录")
             fix = Text("wait for the other process to finish, then try again", "请等它结束后重试")
-            raise GateRefused(what, code="bundle-locked", where=str(path), fix=fix) from None
+            raise GateRefused(what, code="bundle-locked", where=str(path), fix=fix)
         yield
 
 
