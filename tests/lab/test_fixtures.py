@@ -17,7 +17,7 @@ import tests.lab.conftest
 from tests.lab.conftest import pytest_collection_modifyitems, pytest_runtest_teardown, stage
 
 @contextmanager
-def announce(city):
+def announce(city, edit):
     print("\\nevent up")
     yield city
     print("\\nevent down")

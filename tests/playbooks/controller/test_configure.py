@@ -105,7 +105,7 @@ def test_refresh_configures_every_host(home: StateDirectory) -> None:
     ansible = FakeAnsible()
     run_configure(ansible, ConfigureOptions(refresh=True, yes=True))
 
-    assert len(ansible.runs[0][1]) == 18
+    assert len(ansible.runs[0][1]) == 21
 
 
 def test_changed_role_configures_only_the_hosts_of_its_play(
@@ -159,7 +159,7 @@ def test_later_plays_run_after_a_whole_play_fails(home: StateDirectory) -> None:
 
     assert [plays for plays, _ in ansible.runs] == [["base", "etcd", "app", "configured"], ["app", "configured"]]
     assert {host for host, verdict in verdicts(report).items() if verdict is HostVerdict.FAILED} == ETCDS
-    assert sum(verdict is HostVerdict.CONFIGURED for verdict in verdicts(report).values()) == 14
+    assert sum(verdict is HostVerdict.CONFIGURED for verdict in verdicts(report).values()) == 17
     assert not set(ansible.runs[1][1]) & ETCDS
 
 
@@ -244,7 +244,7 @@ def test_configure_without_the_secrets_of_running_hosts_is_refused(home: StateDi
     (home.folder / "secrets.json").unlink()
     ansible = FakeAnsible()
 
-    with pytest.raises(GateRefused, match="18 host"):
+    with pytest.raises(GateRefused, match="21 host"):
         run_configure(ansible)
     assert ansible.runs == []
     assert not (home.folder / "secrets.json").exists()
