@@ -6,10 +6,10 @@ from typing import Any
 
 from inventories.clusters import sql_identifier
 from inventories.dependencies import require_dependency
+from inventories.endpoints import list_database_proxies
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.object_store import SCANS_BUCKET, access_key, app_account_name
 from topology.kinds import object_store
-from topology.kinds.dns import get_write_port
 from topology.model import SiteRole
 
 ROLES = ("app",)
@@ -53,9 +53,5 @@ def _scan_storage_variables(registry: HostRegistry, host: PlannedHost) -> dict[s
 
 def _list_database_proxies(registry: HostRegistry, host: PlannedHost) -> list[dict[str, Any]]:
     dns_service = require_dependency(registry.cloud, host.service, "dns")
-    port = get_write_port(registry.cloud, dns_service, require_dependency(registry.cloud, host.service, "postgresql"))
-    return [
-        {"site": site, **proxy.peer, "port": port}
-        for site in registry.sites_local_first(host.site)
-        for proxy in registry.of_service(dns_service, site)
-    ]
+    database = require_dependency(registry.cloud, host.service, "postgresql")
+    return list_database_proxies(registry, dns_service, database, host.site)

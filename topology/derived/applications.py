@@ -43,7 +43,7 @@ class ResolvedNeed:
     @property
     def service(self) -> str | None:
         """The database or object store service that holds the need's data."""
-        return self.spec.database or self.spec.bucket or self.spec.store
+        return self.spec.service
 
     @property
     def storage_name(self) -> str:

@@ -48,6 +48,11 @@ class Need(Strict):
     size_gb: Positive | None = None
     name: StorageName | None = None
 
+    @property
+    def service(self) -> str | None:
+        """The database or object store service that holds the need's data."""
+        return self.database or self.bucket or self.store
+
 
 class Artifact(Strict):
     """A file that is not a Debian package. An archive is unpacked into the folder `to`; any other file becomes `to`.

@@ -178,7 +178,7 @@ def _ensure_owner(connection: Connection, owner: str, password: str) -> list[str
 
 
 def _ensure_databases(connection: Connection, owners: Mapping[str, str]) -> Iterator[str]:
-    """Create the missing databases. A new one accepts no connection until everybody but its owner is shut out."""
+    """Create the missing databases. A new one accepts no connection until its access is limited to its owner."""
     query = "select datname, pg_get_userbyid(datdba), datacl is null from pg_database"
     found = {name: (owner, is_public) for name, owner, is_public in connection.execute(query).fetchall()}
     strategy = "file_copy" if len(owners.keys() - found.keys()) > MAX_WAL_LOGGED_DATABASES else "wal_log"
