@@ -21,6 +21,7 @@ from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
+STAGE_VARIABLE = "GOVCLOUD_TEST_STAGE"
 STAGE_LIFETIME = pytest.StashKey[ExitStack]()
 APPLICATION_OWNER = """\
   network-office:
@@ -96,7 +97,13 @@ def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
 
 @pytest.fixture(scope="session")
 def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
-    """The small deployed city that the quick tests share. They run in random order, so each must leave it healthy."""
+    """The small deployed city that the quick tests share. They run in random order, so each must leave it healthy.
+
+    If GOVCLOUD_TEST_STAGE names the folder of a city that is already deployed, that city is used and left running.
+    """
+    if folder := os.environ.get(STAGE_VARIABLE):
+        yield DeployedCity(Path(folder), STAGE)
+        return
     with ExitStack() as lifetime:
         pytestconfig.stash[STAGE_LIFETIME] = lifetime
         city = DeployedCity(tmp_path_factory.mktemp("stage"), STAGE)
