@@ -1,7 +1,11 @@
-"""Typer definitions of the `govcloud drill` commands."""
+"""Typer definitions of the `govcloud drill` commands.
+
+A module named `commands/drill_*_command.py` declares further ones, with their options and help, in its own `commands`.
+"""
 
 from __future__ import annotations
 
+from importlib import import_module
 from pathlib import Path
 
 from commands import options as o
@@ -148,3 +152,7 @@ def drill_schedule(console: Console, path: o.Topology, to: o.TimerFolder = Path(
     from commands import drill_timers as c
 
     return c.schedule_drills(console, path, to)
+
+
+for _module in sorted(Path(__file__).parent.glob("drill_*_command.py")):
+    drill.add_typer(import_module(f"commands.{_module.stem}").commands)

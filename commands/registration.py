@@ -65,9 +65,14 @@ Version = Annotated[
 ]
 
 
-def command(app: typer.Typer, name: str, group: str = "") -> Callable[[Callable[..., int | None]], Callable[..., None]]:
-    """Register a function `(console, ...) -> exit code or None` as a command, with its help from COMMAND_HELP."""
-    command_help = COMMAND_HELP[f"{group} {name}".strip()]
+def command(
+    app: typer.Typer, name: str, group: str = "", *, about: CommandHelp | None = None
+) -> Callable[[Callable[..., int | None]], Callable[..., None]]:
+    """Register a function `(console, ...) -> exit code or None` as a command.
+
+    Its help is `about`, or else its entry in COMMAND_HELP.
+    """
+    command_help = about or COMMAND_HELP[f"{group} {name}".strip()]
 
     def register(function: Callable[..., int | None]) -> Callable[..., None]:
         framed = _wrap_command(function)

@@ -19,6 +19,7 @@ from pydantic import (
 from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
 from topology.language.model_applications import Application, order_by_needs
 from topology.language.model_oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
+from topology.language.model_rehearsals import DrillConsent, Rehearsals
 from topology.language.model_renames import (
     CurrentNames,
     collect_current_names,
@@ -119,6 +120,7 @@ class Tier(Strict):
     backup_days: Annotated[int, Field(ge=1, le=36500, strict=True)] | None = None
     backup_km: Annotated[int, Field(ge=1, le=20000, strict=True)] | None = None
     full_backup: Literal["weekly", "daily"] = "weekly"
+    rehearse_every: Duration | None = None
 
 
 class FlavorSize(Strict):
@@ -171,6 +173,7 @@ class Service(Strict):
     connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190
     parameters: Mapping[ParameterName, ParameterValue] = {}
     pooler: Literal["none", "transaction", "session"] = "none"
+    drills: DrillConsent | None = None
     title: Titles = Titles()
 
 
@@ -237,6 +240,7 @@ class Cloud(Strict):
     rules: Rules = Rules()
     duties: Duties = Duties()
     drills: Mapping[Name, Drill] = {}
+    rehearsals: Rehearsals | None = None
     accepted: tuple[Accepted, ...] = ()
     accepted_drift: tuple[AcceptedDrift, ...] = ()
     _current_names: CurrentNames = PrivateAttr(default_factory=CurrentNames)
@@ -305,6 +309,7 @@ class Cloud(Strict):
             image=template.image,
             volume_gb=template.volume_gb,
             openings=template.openings,
+            drills=application.drills,
             title=application.title,
         )
 

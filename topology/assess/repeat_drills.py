@@ -10,7 +10,7 @@ from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Cloud
 
 _HOST = "primary-host"
-_IRRELEVANT_KEYS = {"title", "renamed_from", "openings", "image", "volume_gb"}
+_IRRELEVANT_KEYS = {"title", "renamed_from", "openings", "image", "volume_gb", "drills", "rehearse_every"}
 
 
 def list_drills_to_repeat(before: Cloud, after: Cloud, scenarios: Iterable[str]) -> Iterator[str]:
@@ -31,10 +31,11 @@ def list_drills_to_repeat(before: Cloud, after: Cloud, scenarios: Iterable[str])
 
 def _fingerprint_services(cloud: Cloud) -> object:
     used = {name: service for name, service in cloud.declared_services.items() if get_kind_spec(service.kind).drilled}
-    tiers = {service.tier: cloud.tiers[service.tier] for service in used.values() if service.tier}
+    objectives = {name: tier.model_dump(exclude=_IRRELEVANT_KEYS) for name, tier in cloud.tiers.items()}
+    tiers = {service.tier: objectives[service.tier] for service in used.values() if service.tier}
     sites = {name: (site.role, site.city, site.power) for name, site in cloud.sites.items()}
     probed = {
-        one.name: (one.spec.model_dump(exclude=_IRRELEVANT_KEYS), cloud.tiers[one.spec.tier])
+        one.name: (one.spec.model_dump(exclude=_IRRELEVANT_KEYS), objectives[one.spec.tier])
         for one in list_applications(cloud)
         if one.spec.probe
     }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from govcloud.text import Text
+from topology.language.rehearsal_descriptions import CONSENT_KEY_DESCRIPTION
 
 APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Application": Text(
@@ -47,6 +48,7 @@ def _describe_method(method: str) -> Text:
 
 APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     "Application": {
+        "drills": CONSENT_KEY_DESCRIPTION,
         "renamed_from": Text(
             "The name in this department that the application was first deployed with. "
             "Its servers, data and DNS name keep that name, so keep this key.",

@@ -4,6 +4,11 @@ from __future__ import annotations
 
 from govcloud.text import Text
 from topology.language.application_descriptions import APPLICATION_KEY_DESCRIPTIONS, APPLICATION_OBJECT_DESCRIPTIONS
+from topology.language.rehearsal_descriptions import (
+    CONSENT_KEY_DESCRIPTION,
+    REHEARSAL_KEY_DESCRIPTIONS,
+    REHEARSAL_OBJECT_DESCRIPTIONS,
+)
 from topology.language.site_descriptions import SITE_KEY_DESCRIPTIONS
 
 OBJECT_DESCRIPTIONS: dict[str, Text] = {
@@ -47,6 +52,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用三方职责。"),
     "Rules": Text("Safety rules that every plan is checked against.", "每个计划都须遵守的安全规则。"),
     "Drill": Text("A failure drill.", "一次故障演练。"),
+    **REHEARSAL_OBJECT_DESCRIPTIONS,
     "Accepted": Text("A validation warning that is suppressed until a date.", "在某日之前予以接受的警告。"),
     "AcceptedDrift": Text("Manual drift that is tolerated until a date.", "在某日之前允许保留的手工添加项。"),
     "Titles": Text("Display text in Chinese, English or both.", "用于显示的自由文本，可中英双语。"),
@@ -90,6 +96,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "rules": Text("The safety rules.", "安全规则。"),
         "duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用职责。"),
         "drills": Text("The failure drills.", "演练。"),
+        "rehearsals": Text(
+            "Permits drills on production. Without it, no fault is injected outside a lab.",
+            "允许在生产环境执行演练。未填写时，不会向实验环境之外注入故障。",
+        ),
         "accepted_drift": Text("Manually created resources that are tolerated.", "允许保留的手工添加项。"),
         "accepted": Text(
             "Warnings of `govcloud validate` that have been reviewed and accepted.",
@@ -129,6 +139,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "Minimum distance in km from each database server to some backup repository; default: another city.",
             "其数据库的每台服务器须有一个备份库至少相距多少公里；未指定时只须位于其他城市。",
         ),
+        "rehearse_every": Text(
+            "How often each failure must be rehearsed before it is overdue; the default depends on `gbt20988`.",
+            "每类故障须多久演练一次，超过即为逾期；默认值取决于 `gbt20988`。",
+        ),
         "full_backup": Text(
             "How often databases get a full backup; GB/T 20988 requires `daily` at level 4 and above.",
             "其数据库的全量备份频率；GB/T 20988 第 4 级及以上要求 `daily`。",
@@ -164,6 +178,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     **APPLICATION_KEY_DESCRIPTIONS,
     "Service": {
         "kind": Text("The type of service.", "服务类型。"),
+        "drills": CONSENT_KEY_DESCRIPTION,
         "department": Text("The department that owns it, one of `departments`.", "所属部门，取自 `departments`。"),
         "placement": Text("Servers per site.", "每个中心的服务器台数。"),
         "tier": Text("The service tier, one of `tiers`.", "服务等级，取自 `tiers`。"),
@@ -262,7 +277,20 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "max_primaries": Text("How many writable primaries a service may have.", "一个服务最多可有的可写主库数。"),
     },
     "Drill": {
-        "scenario": Text("The scenario, one of `govcloud drill list`.", "演练的场景，见 `govcloud drill list`。"),
+        "scenario": Text(
+            "The scenario: one of `govcloud drill list`, or `test-failover` for an isolated test failover.",
+            "演练的场景，见 `govcloud drill list`；`test-failover` 表示隔离切换测试。",
+        ),
+        "host": Text("The target server, for a scenario that takes `--host`.", "所针对的服务器，对应 `--host`。"),
+        "link": Text("The target link, for a scenario that takes `--link`.", "所针对的线路，对应 `--link`。"),
+        "applications": Text(
+            "The applications of a `test-failover`, each as DEPARTMENT-NAME; default: all that allow it.",
+            "`test-failover` 所测试的应用，写作 部门-应用；默认为所有已许可的应用。",
+        ),
+        "source": Text(
+            "Where a `test-failover` takes its data from: the replica at the DR site, or the backups.",
+            "`test-failover` 的数据来源：灾备中心的副本或备份。",
+        ),
         "carrier": Text("The carrier that fails.", "失效的运营商。"),
         "site": Text("The target site, one of `sites`.", "所针对的中心，取自 `sites`。"),
         "service": Text("The target service, one of `services`.", "所针对的服务，取自 `services`。"),
@@ -276,6 +304,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "演练范围：仅推演（`tabletop`）、单个服务（`functional`）或全部（`full`）。",
         ),
     },
+    **REHEARSAL_KEY_DESCRIPTIONS,
     "AcceptedDrift": {
         "id": Text("The resource ID, as shown by `govcloud drift`.", "`govcloud drift` 所显示的 id。"),
         "reason": Text("Why the resource is tolerated.", "保留的理由。"),

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+TEST_FAILOVER = "test-failover"
+"""The scenario name that schedules `govcloud drill test-failover`. It has no scenario file."""
 _ALL_LEVELS = ("tabletop", "functional", "full")
 _WHOLE_CLOUD_LEVELS = ("tabletop", "full")
 
@@ -44,4 +46,5 @@ SCENARIO_REQUIREMENTS: dict[str, ScenarioRequirements] = {
     "survivor-alone": ScenarioRequirements(needs=("site",), levels=_WHOLE_CLOUD_LEVELS, gone=("site", "dr-site")),
     "switchover-and-back": ScenarioRequirements(),
     "sync-lost-then-site-lost": ScenarioRequirements(gone=("other-site", "site")),
+    TEST_FAILOVER: ScenarioRequirements(levels=("functional", "full")),
 }

@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, JsonValue, StringConstraints
 
+from topology.language.model_rehearsals import DrillConsent
 from topology.language.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
 
 MAX_NEEDS = 32
@@ -164,6 +165,7 @@ class Application(Strict):
     dns: Name | None = None
     program: Program | None = None
     probe: Probe | None = None
+    drills: DrillConsent | None = None
 
     @property
     def needed_applications(self) -> tuple[str, ...]:

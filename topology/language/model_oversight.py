@@ -7,7 +7,11 @@ from typing import Annotated, Literal
 
 from pydantic import Field, StringConstraints
 
+from topology.language.model_applications import ApplicationName
 from topology.language.values import Day, Duration, EvidenceUrl, Name, PublicKey, Schedule, Strict, Titles
+
+TargetName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{0,139}$")]
+"""The derived name of a server or link, which may be longer than a declared name."""
 
 
 class Party(Strict):
@@ -43,12 +47,19 @@ class Rules(Strict):
 
 
 class Drill(Strict):
-    """A declared failure drill. `schedule` is a systemd calendar expression."""
+    """A declared failure drill. `schedule` is a systemd calendar expression.
+
+    `applications` and `source` apply only to the scenario `test-failover`.
+    """
 
     scenario: Name
     site: Name | None = None
     carrier: Name | None = None
     service: Name | None = None
+    host: TargetName | None = None
+    link: TargetName | None = None
+    applications: Annotated[tuple[ApplicationName, ...], Field(max_length=100)] = ()
+    source: Literal["replica", "backup"] = "replica"
     schedule: Schedule | None = None
     window: Duration = 7200
     level: Literal["tabletop", "functional", "full"] = "functional"

@@ -6,6 +6,7 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.language import model_applications as applications
+from topology.language.model_oversight import TargetName
 from topology.language.values import Argument, JumpHostAddress, Webhook
 
 _PATH_CHARACTERS = Text(
@@ -71,6 +72,13 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
         Text(
             "write a URL-encoded path that starts with / and has no {values}, such as /health",
             "请写以 / 开头、经 URL 编码且不含 {值} 的路径，如 /health",
+        ),
+    ),
+    (
+        TargetName,
+        Text(
+            "write the name of a server or link in lower-case letters, digits and -",
+            "请用小写字母、数字和 - 写出服务器或线路的名称",
         ),
     ),
     (

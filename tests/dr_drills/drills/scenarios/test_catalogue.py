@@ -17,7 +17,7 @@ from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, SymbolicTarget
 from govcloud.errors import GateRefused, WrongUsage
 from tests.dr_drills import city
-from topology.language.drill_requirements import SCENARIO_REQUIREMENTS, ScenarioRequirements
+from topology.language.drill_requirements import SCENARIO_REQUIREMENTS, TEST_FAILOVER, ScenarioRequirements
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
 
 RECOVERY_SCENARIOS = {
@@ -74,7 +74,8 @@ def test_topology_scenario_table_matches_catalogue() -> None:
         gone = tuple(str(fault.target) for fault in scenario.faults if fault.fault in {"cut", "power"})
         return ScenarioRequirements(scenario.needs, scenario.levels, gone)
 
-    assert {name: known(name) for name in ISSUED} == SCENARIO_REQUIREMENTS
+    with_file = {name: one for name, one in SCENARIO_REQUIREMENTS.items() if name != TEST_FAILOVER}
+    assert {name: known(name) for name in ISSUED} == with_file
 
 
 @pytest.mark.parametrize("site", ["donghai", "anxi"])
