@@ -1,0 +1,112 @@
+"""The stored results of isolated test failovers: `test-failovers/RUN/report.json` in a cloud's state directory."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime
+from pathlib import Path
+from typing import Literal
+
+from pydantic import AwareDatetime, BaseModel, ValidationError
+
+from govcloud.files import write_atomically
+from govcloud.home import StateDirectory
+
+ISOLATED_FAILOVERS_FOLDER = "test-failovers"
+RESULT_FILE = "report.json"
+
+IsolatedVerdict = Literal["pass", "fail", "unknown"]
+DataSource = Literal["replica", "backup"]
+
+
+class StoredMessage(BaseModel):
+    """A message in both languages. `code` is set if it comes from an error."""
+
+    en: str
+    zh: str
+    code: str = ""
+
+
+class IsolatedApplicationResult(BaseModel):
+    """The result for one application. A measurement is None if it was not made.
+
+    `time_to_service_s` runs from the start of the test until the probe passed. `data_age_s` is the most that the
+    application's databases were behind production when they were copied. `reason` explains any verdict but a pass.
+    """
+
+    name: str
+    verdict: IsolatedVerdict = "unknown"
+    time_to_service_s: float | None = None
+    data_age_s: float | None = None
+    address: str = ""
+    reason: StoredMessage | None = None
+
+
+class CopiedData(BaseModel):
+    """A database, or the objects of a bucket or folder. `items` counts its tables or objects."""
+
+    application: str
+    need: str
+    kind: Literal["database", "objects"]
+    source_host: str
+    items: int
+    bytes: int
+    age_s: float | None = None
+
+
+class IsolatedPhase(BaseModel):
+    """A phase of the test. `ended` is None if it did not finish."""
+
+    name: Literal["build", "isolate", "install", "copy", "start", "remove"]
+    began: AwareDatetime
+    ended: AwareDatetime | None = None
+
+
+class IsolatedFailoverResult(BaseModel):
+    """The record of one isolated test failover. It is saved after every phase, so `ended` is None after a crash.
+
+    `resources` is `present` from before the first resource is created until the API has confirmed that all are gone.
+    `kept` means that they were left on purpose, until `deadline`. `applications` includes the needed ones.
+    """
+
+    format: Literal[1] = 1
+    run: str
+    cloud: str
+    site: str
+    source: DataSource
+    operator: str
+    topology_sha256: str = ""
+    began: AwareDatetime
+    ended: AwareDatetime | None = None
+    deadline: AwareDatetime
+    verdict: IsolatedVerdict = "unknown"
+    isolation: IsolatedVerdict = "unknown"
+    resources: Literal["present", "kept", "removed"] = "present"
+    removed: AwareDatetime | None = None
+    applications: list[IsolatedApplicationResult] = []
+    copies: list[CopiedData] = []
+    phases: list[IsolatedPhase] = []
+    errors: list[StoredMessage] = []
+    not_tested: list[StoredMessage] = []
+
+    def is_removal_due(self, now: datetime) -> bool:
+        """Return whether resources may still exist although the deadline has passed."""
+        return self.resources != "removed" and now >= self.deadline
+
+
+def locate_isolated_failover(home: StateDirectory, run: str) -> Path:
+    """Return the folder with a run's journal and report."""
+    return home.folder / ISOLATED_FAILOVERS_FOLDER / run
+
+
+def save_isolated_failover(home: StateDirectory, result: IsolatedFailoverResult) -> None:
+    write_atomically(locate_isolated_failover(home, result.run) / RESULT_FILE, result.model_dump_json(indent=1) + "\n")
+
+
+def read_isolated_failovers(home: StateDirectory) -> tuple[IsolatedFailoverResult, ...]:
+    """Return the results of past test failovers, oldest first, skipping unreadable ones."""
+    results = []
+    for path in (home.folder / ISOLATED_FAILOVERS_FOLDER).glob(f"*/{RESULT_FILE}"):
+        with suppress(OSError, ValidationError):
+            results.append(IsolatedFailoverResult.model_validate_json(path.read_bytes()))
+    return tuple(sorted(results, key=lambda result: (result.began, result.run)))
