@@ -11,7 +11,8 @@ from govcloud.home import StateDirectory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 
-FILE = "/var/lib/prometheus/node-exporter/drills.prom"
+EXPORTER_FOLDER = "/var/lib/prometheus/node-exporter"
+FILE = f"{EXPORTER_FOLDER}/drills.prom"
 ATOMIC_WRITE_SCRIPT = 'printf %s "$2" >"$1.$$" && chmod 644 "$1.$$" && mv "$1.$$" "$1"'
 SSH_TIMEOUT_S = 10.0
 

@@ -1,0 +1,89 @@
+"""Collects a cloud's rehearsals from the journals on this machine and from those that other machines wrote to etcd."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from datetime import datetime
+from pathlib import Path
+
+from dr_drills.coverage.rehearsals import Rehearsal, list_rehearsals
+from dr_drills.coverage.subjects import SubjectCoverage, compute_coverage
+from dr_drills.drills.remote_journals import load_journal_replicas
+from dr_drills.drills.runs import get_drills_directory, list_runs
+from dr_drills.evidence.journal.etcd_client import EtcdClient
+from dr_drills.evidence.journal.etcd_store import build_events_prefix, join_event_lines, parse_intact_events
+from dr_drills.evidence.journal.event import Event
+from dr_drills.evidence.journal.replication import HEADS_PREFIX, parse_run_id
+from govcloud.errors import GovcloudError, InputInvalid
+from govcloud.home import StateDirectory
+from govcloud.text import Text
+from inventories.hosts import build_host_registry
+from stacks.store.sharing import try_pull_state
+from topology.addressing.ledger import load_address_plan
+from topology.model import Cloud
+
+NoteCallback = Callable[[Text], None]
+JournalEvents = Sequence[Event]
+
+
+def load_coverage(
+    cloud: Cloud, home: StateDirectory, now: datetime, note: NoteCallback, topology: Path | None = None
+) -> tuple[SubjectCoverage, ...]:
+    """Return the coverage of a cloud's databases and applications.
+
+    With `topology`, the runs of other machines are fetched too, from the state backend and from the cloud's etcd. A
+    source that cannot be read causes a warning.
+    """
+    if topology:
+        try:
+            try_pull_state(home, note)
+        except GovcloudError as error:
+            note(_describe_missing_runs(error))
+    runs = list_runs(get_drills_directory(home))
+    for error in (run.read_error for run in runs if run.read_error):
+        note(_describe_unreadable_run(error))
+    journals: list[JournalEvents] = [run.events for run in runs]
+    if topology:
+        journals += _fetch_other_journals(cloud, topology, {run.name for run in runs}, note)
+    return compute_coverage(cloud, _list_all_rehearsals(cloud, journals), now)
+
+
+def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallback) -> Iterator[JournalEvents]:
+    """Yield the journals in etcd, except those of the `known` runs. Raises NoAnswer."""
+    for run in map(parse_run_id, etcd.get_prefix(HEADS_PREFIX)):
+        if run not in known:
+            prefix = build_events_prefix(run)
+            try:
+                yield parse_intact_events(join_event_lines(etcd.get_prefix(prefix)), f"{etcd.name}:{prefix}")
+            except InputInvalid as error:
+                note(_describe_unreadable_run(error))
+
+
+def _fetch_other_journals(
+    cloud: Cloud, topology: Path, known: Collection[str], note: NoteCallback
+) -> Iterator[JournalEvents]:
+    try:
+        hosts = build_host_registry(cloud, load_address_plan(cloud, topology))
+        if etcd := load_journal_replicas(topology, hosts, note).quorum:
+            yield from read_etcd_journals(etcd, known, note)
+    except GovcloudError as error:
+        note(_describe_missing_runs(error))
+
+
+def _list_all_rehearsals(cloud: Cloud, journals: Iterable[JournalEvents]) -> Iterator[Rehearsal]:
+    for events in journals:
+        yield from list_rehearsals(cloud, events)
+
+
+def _describe_missing_runs(error: GovcloudError) -> Text:
+    return Text(
+        f"the coverage may lack the runs of other machines: {error.say('en')}",
+        f"演练覆盖情况可能缺少其他运维终端的执行记录：{error.say('zh')}",
+    )
+
+
+def _describe_unreadable_run(error: GovcloudError) -> Text:
+    return Text(
+        f"a run with an unreadable journal does not count: {error.say('en')}",
+        f"日志无法读取的执行记录不予计入：{error.say('zh')}",
+    )

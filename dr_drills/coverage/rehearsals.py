@@ -1,0 +1,150 @@
+"""Works out which kind of failure a run has rehearsed, for which databases and applications, and with what result."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Literal, NamedTuple
+
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.report.application_rules import APPLICATION_RULES, build_application_entries
+from dr_drills.evidence.report.record import RunRecord
+from topology.derived.applications import DeclaredApplication, find_application, list_applications
+from topology.derived.hostnames import server_name
+from topology.language.drill_requirements import TEST_FAILOVER
+from topology.model import Cloud
+from topology.planning.steps import PlanKind
+
+SWITCHOVER = "switchover"
+FAILURE_KINDS = (TEST_FAILOVER, SWITCHOVER, "service", "host", "partition", "site")
+"""The kinds that `drills.allow` accepts, and the planned switchover, from the least disruptive to the most."""
+SINGLE_HOST_KINDS = frozenset({"service", "host"})
+SWITCHOVER_PLANS = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER})
+PRODUCTION, LAB = "production", "lab"
+_LOSS_FAULTS = frozenset({"cut", "power", "freeze"})
+_APPLICATION_RULE_IDS = frozenset(rule.id for rule in APPLICATION_RULES)
+
+
+class Subject(NamedTuple):
+    """What a drill measures: a database service, or an application by its permanent name."""
+
+    kind: Literal["database", "application"]
+    name: str
+
+
+@dataclass(frozen=True)
+class Rehearsal:
+    """One failure that one run rehearsed for one subject.
+
+    `result` is pass, fail or unknown. `environment` is production, lab, or unknown if the run did not record it.
+    """
+
+    subject: Subject
+    failure: str
+    run: str
+    at: datetime
+    environment: str
+    result: str
+
+    def document(self) -> dict[str, str]:
+        return {"run": self.run, "at": self.at.isoformat(), "environment": self.environment, "result": self.result}
+
+
+def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal]:
+    """Yield what the run with this journal has rehearsed; nothing if it stopped before its fault or switchover."""
+    record = RunRecord(tuple(events))
+    script, facts = record.facts.get("script"), record.facts
+    if not script or record.fault_t is None:
+        return
+    faults = [
+        ActiveFault(one["fault"], one["target"]["kind"], one["target"]["name"])
+        for one in record.faults
+        if one["injected_t"] is not None
+    ]
+    has_switched = not script["faults"] and record.find_last(EventKind.STEP_INTENT) is not None
+    plans = [request["kind"] for request in script["courses"]] if has_switched else []
+    links = {name: link["between"] for name, link in (facts.get("links") or {}).items()}
+    # The releases that did not record the environment could inject faults only into a lab.
+    environment = facts.get("environment") or (LAB if faults else "unknown")
+    results = _judge_subjects(record, script["services"])
+    at, hosts = datetime.fromisoformat(events[0].at), [fault.name for fault in faults if fault.kind == "host"]
+    for failure in classify_failures(faults, plans, links):
+        affected = list_dependent_subjects(cloud, _list_owners(cloud, hosts)) if failure in SINGLE_HOST_KINDS else None
+        for subject, result in results.items():
+            if affected is None or subject in affected:
+                yield Rehearsal(subject, failure, str(facts["run"]), at, str(environment), result)
+
+
+def classify_failures(
+    faults: Collection[ActiveFault], plans: Iterable[str], links: Mapping[str, Collection[str]]
+) -> set[str]:
+    """Return the kinds of failure that a drill's faults and plans rehearse. `links` has the two sites of each link.
+
+    A slow link, an API outage or the loss of a redundant link is none of them, because nothing has to fail over.
+    """
+    if not faults:
+        return {SWITCHOVER} if SWITCHOVER_PLANS.intersection(plans) else set()
+    lost = [fault for fault in faults if fault.fault in _LOSS_FAULTS]
+    cut = {fault.name for fault in lost if fault.kind == "link"}
+    connected = {frozenset(sites) for name, sites in links.items() if name not in cut}
+    is_rehearsed = {
+        "service": any(fault.kind == "host" and fault not in lost for fault in faults),
+        "host": any(fault.kind == "host" for fault in lost),
+        "partition": any(frozenset(sites) not in connected for sites in links.values()),
+        "site": any(fault.kind == "site" for fault in lost),
+    }
+    return {kind for kind, found in is_rehearsed.items() if found}
+
+
+def list_dependent_subjects(cloud: Cloud, services: Collection[str]) -> set[Subject]:
+    """Return the databases and applications among `services`, and the applications that need one of `services`."""
+    return {
+        *(Subject("database", name) for name in cloud.of_kind("postgresql") if name in services),
+        *(
+            Subject("application", application.name)
+            for application in list_applications(cloud)
+            if not list_needed_services(cloud, application).isdisjoint(services)
+        ),
+    }
+
+
+def list_needed_services(cloud: Cloud, application: DeclaredApplication) -> set[str]:
+    """Return an application's own name, and the services and applications that it needs, directly or not."""
+    names, pending = {application.name}, [application]
+    while pending:
+        for need in pending.pop().list_needs("database", "bucket", "folder", "application"):
+            if need.service:
+                names.add(need.service)
+            elif (needed := find_application(cloud, need.spec.application or "")) and needed.name not in names:
+                names.add(needed.name)
+                pending.append(needed)
+    return names
+
+
+def _list_owners(cloud: Cloud, hosts: Collection[str]) -> set[str]:
+    """Return the services to which the hosts belong."""
+    return {
+        name
+        for name, service in cloud.services.items()
+        for site, count in service.placement.items()
+        if any(server_name(f"{name}-{site}", number) in hosts for number in range(1, count + 1))
+    }
+
+
+def _judge_subjects(record: RunRecord, services: Iterable[str]) -> dict[Subject, str]:
+    """Return the result of each database of a run, and of each application that the run measured."""
+    platform = _judge_platform(record.ended.data if record.ended else {})
+    results = {Subject("database", name): platform for name in services}
+    for entry in build_application_entries(record):
+        if not entry["not_measured"]:
+            is_known = entry["result"] == "fail" or entry["result"] == platform == "pass"
+            results[Subject("application", entry["name"])] = entry["result"] if is_known else "unknown"
+    return results
+
+
+def _judge_platform(ended: Mapping[str, Any]) -> str:
+    """Return a run's verdict without regard to the applications, so that a database does not fail with one of them."""
+    rules = {reason["rule"] for reason in ended.get("reasons", ())}
+    return "pass" if rules and rules <= _APPLICATION_RULE_IDS else str(ended.get("verdict", "unknown"))

@@ -1,0 +1,92 @@
+"""Tells the monitoring servers that a drill is running, so that they label the alerts that begin meanwhile.
+
+The mark is a metric whose value is its expiry time. Prometheus ignores it after that time, so it ends without any
+action of the controller. The rules that use it are in playbooks/roles/monitoring/templates/alerts.yml.j2.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from threading import Event, Thread
+
+from dr_drills.drills.publish import EXPORTER_FOLDER
+from dr_drills.failover.hosts.ssh import SshCommandRunner
+from govcloud.parallel import Unknown, call_parallel
+from govcloud.text import Text
+
+MARK_FILE = f"{EXPORTER_FOLDER}/drill-mark.prom"
+LIFETIME_S, RENEW_INTERVAL_S = 30, 5.0
+SSH_TIMEOUT_S = 3.0
+# Both times are taken from the server's own clock, because the controller's clock may differ from it.
+WRITE_MARK_SCRIPT = """now=$(date +%s) && printf '%s{drill=%s} %s\\n' \\
+govcloud_drill_mark_began_timestamp_seconds "$2" $((now - $3)) \\
+govcloud_drill_mark_expiry_timestamp_seconds "$2" $((now + $4)) >"$1.$$" && chmod 644 "$1.$$" && mv "$1.$$" "$1"
+"""
+
+
+class DrillMark:
+    """The mark of one drill run on a cloud's monitoring servers."""
+
+    def __init__(self, hosts: SshCommandRunner | None, monitors: Iterable[str], run: str) -> None:
+        self._hosts, self._monitors, self._run = hosts, tuple(monitors), run
+        self._began_s = time.monotonic()
+        self._is_ended = Event()
+        self._renewer = Thread(target=self._renew, daemon=True)
+
+    def start(self) -> dict[str, Text]:
+        """Set the mark and keep renewing it. Return, by server, why the mark could not be set there."""
+        failures = self._write(LIFETIME_S)
+        self._renewer.start()
+        return failures
+
+    def stop_renewing(self) -> None:
+        """Let the mark expire. Until then it covers the alerts that Prometheus has not yet seen to be over."""
+        self._is_ended.set()
+
+    def clear(self) -> None:
+        """End the mark now, for example because a real failure has stopped the drill."""
+        self._is_ended.set()
+        self._renewer.join()  # A renewal that is under way must not overwrite the cleared mark.
+        self._write(0)
+
+    def _renew(self) -> None:
+        while not self._is_ended.wait(RENEW_INTERVAL_S):
+            self._write(LIFETIME_S)
+
+    def _write(self, lifetime_s: int) -> dict[str, Text]:
+        if self._hosts is None:
+            return {}
+        elapsed_s = int(time.monotonic() - self._began_s)
+        values = (json.dumps(self._run, ensure_ascii=False), str(elapsed_s), str(lifetime_s))
+        argv = ("sh", "-c", WRITE_MARK_SCRIPT, "sh", MARK_FILE, *values)
+        calls = {host: partial(self._hosts.run, host, argv, SSH_TIMEOUT_S) for host in self._monitors}
+        results = call_parallel(calls, SSH_TIMEOUT_S + 1)
+        return {host: result.reason for host, result in results.items() if isinstance(result, Unknown)}
+
+
+@contextmanager
+def mark_drill(
+    hosts: SshCommandRunner | None, monitors: Iterable[str], run: str, note: Callable[[Text], None]
+) -> Iterator[DrillMark]:
+    """Label the alerts that begin during the block with `drill=<run>`. An unreachable server causes only a warning.
+
+    After an exception the mark ends at once, because whatever is still wrong then needs attention.
+    """
+    mark = DrillMark(hosts, monitors, run)
+    for host, why in mark.start().items():
+        note(
+            Text(
+                f"the alerts of {host} may lack the drill's label: {why.en}",
+                f"{host} 发出的告警可能不带演练标签：{why.zh}",
+            )
+        )
+    try:
+        yield mark
+    except BaseException:
+        mark.clear()
+        raise
+    mark.stop_renewing()
