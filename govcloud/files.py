@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+PRIVATE_MODE = 0o600
+
 
 @contextmanager
 def add_path_to_errors(path: Path) -> Iterator[None]:
@@ -18,21 +20,26 @@ def add_path_to_errors(path: Path) -> Iterator[None]:
         raise
 
 
-def write_atomically(path: Path, content: bytes | str, mode: int = 0o600) -> None:
+def write_atomically(
+    path: Path, content: bytes | str, mode: int = PRIVATE_MODE, *, create_parents: bool = True
+) -> None:
     """Replace a file atomically, so that readers see the old or the new content in full, also after a crash.
 
-    Missing parent directories are created for the owner only.
+    Missing parent directories are created for the owner only. With `create_parents=False` they raise
+    FileNotFoundError, so that a mistyped path or a deleted directory is noticed.
     """
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if create_parents:
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.{os.getpid()}.new")
     try:
         with (
             add_path_to_errors(path),
-            os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file,
+            os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, PRIVATE_MODE), "wb") as file,
         ):
             file.write(content.encode() if isinstance(content, str) else content)
             file.flush()
-            os.fchmod(file.fileno(), mode)
+            if mode != PRIVATE_MODE:  # file systems without permissions, such as FAT, refuse every chmod
+                os.fchmod(file.fileno(), mode)
             os.fsync(file.fileno())
         temporary.replace(path)
     except BaseException:

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from govcloud.errors import GateRefused
+from govcloud.files import write_atomically
 from govcloud.text import Text
 
 MEMORY_FILE_SYSTEMS = frozenset({"tmpfs", "ramfs"})
@@ -49,11 +50,8 @@ def file_system_type(path: Path) -> str:
 
 
 def write_private(path: Path, text: str) -> None:
-    """Atomically write a file with mode 0600."""
-    temporary = path.with_name(f".{path.name}.{os.getpid()}")
-    with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
-        file.write(text)
-    temporary.replace(path)
+    """Atomically write a file with mode 0600 into a directory that exists."""
+    write_atomically(path, text, create_parents=False)
 
 
 def remove_directory(folder: Path) -> None:

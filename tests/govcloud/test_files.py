@@ -37,3 +37,12 @@ def test_failed_write_keeps_the_old_content_and_names_the_file(tmp_path: Path, m
         write_atomically(path, "new")
 
     assert [(p.name, p.read_text()) for p in tmp_path.iterdir()] == [("state", "old")]
+
+
+def test_missing_directory_is_an_error_if_it_may_not_be_created(tmp_path: Path) -> None:
+    """Nothing is left behind, and the same call succeeds in a directory that exists."""
+    with pytest.raises(FileNotFoundError):
+        write_atomically(tmp_path / "gone" / "key", "text", create_parents=False)
+    write_atomically(tmp_path / "key", "text", create_parents=False)
+
+    assert [path.name for path in tmp_path.iterdir()] == ["key"]
