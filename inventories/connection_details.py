@@ -10,7 +10,6 @@ from urllib.parse import quote, urlencode
 
 from inventories.endpoints import list_database_proxies
 from inventories.hosts import HostRegistry
-from inventories.settings.dns import service_domain
 from inventories.settings.object_store import DATA_BUCKET, access_key
 from topology.derived.applications import (
     HTTPS_PORT,
@@ -19,6 +18,7 @@ from topology.derived.applications import (
     find_application,
     find_dns_service,
 )
+from topology.derived.hostnames import service_domain
 from topology.kinds import object_store
 from topology.model import Cloud, SiteRole
 

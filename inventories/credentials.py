@@ -29,11 +29,11 @@ from inventories.certificates import (
 from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
-from inventories.settings.dns import service_domain
 from inventories.settings.object_store import app_account_name, secret_name, secret_names_by_account
 from stacks.passwords import generate_password
 from topology.derived.application_traffic import list_naming_services
 from topology.derived.applications import PROBE_DATABASE, find_application, list_needs_of_service
+from topology.derived.hostnames import service_domain
 from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.object_store import find_app_store
 

@@ -10,8 +10,9 @@ from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import haproxy
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
 from inventories.settings.named_applications import describe_applications, list_dns_records
+from topology.derived.hostnames import service_domain
 from topology.derived.timings import DNS_CHECK_SECONDS
-from topology.model import Cloud, SiteRole
+from topology.model import SiteRole
 
 ROLES = ("dns", "haproxy")
 ETCD_CLIENT = True
@@ -31,11 +32,6 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         **({APPLICATIONS_VARIABLE: applications} if applications else {}),
         **haproxy.variables(registry, host),
     }
-
-
-def service_domain(cloud: Cloud) -> str:
-    """Return the DNS domain of the cloud's services."""
-    return f"{cloud.name}.internal"
 
 
 def _name_settings(registry: HostRegistry, app: str) -> dict[str, Any]:

@@ -14,9 +14,9 @@ from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import backup
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
 from inventories.settings.disk import DataDirectory
-from inventories.settings.dns import service_domain
 from inventories.settings.named_applications import list_dns_records
 from topology.derived import applications
+from topology.derived.hostnames import service_domain
 from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.dns import list_proxied_databases
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS

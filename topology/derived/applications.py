@@ -9,6 +9,7 @@ from hashlib import sha256
 from typing import Literal
 
 from govcloud.text import Text
+from topology.derived.hostnames import service_domain
 from topology.language.model_applications import Application, Need
 from topology.language.model_renames import CurrentNames
 from topology.model import Cloud
@@ -119,7 +120,7 @@ class DeclaredApplication:
         return tuple(need for need in needs if not kinds or need.kind in kinds)
 
     def build_dns_name(self, cloud: Cloud) -> str:
-        return f"{self.key}.{self.department}.{cloud.name}.internal"
+        return f"{self.key}.{self.department}.{service_domain(cloud)}"
 
 
 def list_applications(cloud: Cloud) -> Iterator[DeclaredApplication]:

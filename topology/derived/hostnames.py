@@ -1,11 +1,18 @@
-"""Derives unique server names that fit the length limit of a host name."""
+"""Derives the cloud's DNS domain, and unique server names that fit the length limit of a host name."""
 
 from __future__ import annotations
 
 from hashlib import sha256
 
+from topology.model import Cloud
+
 HOST_NAME_LIMIT = 63
 _HASH_DIGITS = 8
+
+
+def service_domain(cloud: Cloud) -> str:
+    """Return the DNS domain of the cloud's services and applications."""
+    return f"{cloud.name}.internal"
 
 
 def server_name(base: str, number: int) -> str:
