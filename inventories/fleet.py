@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any, Self
 
 from inventories import components
@@ -134,6 +135,10 @@ class Fleet:
 
     def list_applications(self) -> tuple[DeployedApplication, ...]:
         """Return the departments' applications with a DNS name or a probe, except managed ones outside this fleet."""
+        return self._applications
+
+    @cached_property
+    def _applications(self) -> tuple[DeployedApplication, ...]:
         services = {host.service for host in self.hosts}
         dns_hosts = {host.service: host for host in self.running(Component.DNS)}.values()
         found = (application for host in dns_hosts for application in host.named_applications)
