@@ -104,9 +104,16 @@ class ApplicationStatusView:
     @property
     def is_available(self) -> bool | None:
         """Whether it has a ready instance and all that it needs; None if that is unknown."""
-        is_ready = True if self.ready_instances else None if self.unreachable_instances or not self.instances else False
-        parts = {is_ready, *self.primaries.values(), *self.other_needs.values()}
-        return False if False in parts else None if None in parts else True
+        parts = {self._has_ready_instance, *self.primaries.values(), *self.other_needs.values()}
+        if False in parts:
+            return False
+        return None if None in parts else True
+
+    @property
+    def _has_ready_instance(self) -> bool | None:
+        if self.ready_instances:
+            return True
+        return None if self.unreachable_instances or not self.instances else False
 
     @property
     def last_job_runs(self) -> tuple[JobRun, ...]:
