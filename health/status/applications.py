@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
 from functools import cache
@@ -10,7 +10,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.kinds.object_store import list_object_store_views
+from health.kinds.object_store import ObjectStoreView
 from health.probes.application_agent import InstanceReading, InstanceState, JobRun
 from health.probes.application_instances import (
     DomainCertificateReading,
@@ -174,11 +174,11 @@ def list_certificate_probes(fleet: Fleet, web: ProbeClient, protection: Sequence
 
 
 def list_application_status(
-    fleet: Fleet, readings: Readings, protection: Sequence[Protection]
+    fleet: Fleet, readings: Readings, protection: Sequence[Protection], store_views: Iterable[ObjectStoreView]
 ) -> list[ApplicationStatusView]:
     """Return the status of every application of the topology, whether or not it can be probed."""
     views = {view.name: view for view in _read_applications(fleet, readings, protection)}
-    stores = {store.name: store.accepts_writes for store in list_object_store_views(fleet, readings)}
+    stores = {store.name: store.accepts_writes for store in store_views}
 
     @cache
     def add_needs(name: str) -> ApplicationStatusView:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from govcloud.parallel import call_parallel
+from health.kinds.object_store import ObjectStoreView
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.service_checks import HealthRule, load_service_checks
@@ -124,11 +125,13 @@ def evaluate_health(
 
     `protection` lists the departments' applications to report on.
     """
+    views = tuple(_evaluate_view(view, rules) for view, rules in _list_views_with_rules(fleet, readings, links))
+    stores = [one.view for one in views if isinstance(one.view, ObjectStoreView)]
     return HealthReport(
-        tuple(_evaluate_view(view, rules) for view, rules in _list_views_with_rules(fleet, readings, links)),
+        views,
         tuple(
             EvaluatedApplication(view, _evaluate_view(view, APPLICATION_RULES).findings)
-            for view in list_application_status(fleet, readings, protection)
+            for view in list_application_status(fleet, readings, protection, stores)
         ),
     )
 
