@@ -31,13 +31,14 @@ RESTART_TIMEOUT_S = 600.0
 """How long a restarted server may go without progress in booting and resyncing. Emulated servers boot for minutes."""
 NON_BLOCKING_RULES = frozenset(
     {
-        "S06", "S09", "S10", "S16", "S17", "S19", "S37", "S38", "S39", "S51", "S52", "S55", "S63", "S64", "S73", "S74",
+        "S06", "S09", "S10", "S16", "S17", "S37", "S38", "S39", "S51", "S52", "S55", "S63", "S64", "S73", "S74",
         "S91",
     }
 )  # fmt: skip
 """Health rules that do not block a restart: those on versions, archiving, free space, jobs and maintenance.
 
 They do not show whether replicas are in sync, and the restart may be what fixes them (a resize, for example).
+S19 does block: an etcd member whose access filter has stopped serves no client, although it counts for the quorum.
 """
 MAX_SWITCHOVER_ATTEMPTS = 3
 SWITCHOVER_STALL_S = 10.0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 from threading import Event
 
@@ -14,6 +15,7 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from health.probes.application_agent import InstanceReading, InstanceState
 from health.probes.etcd import read_etcd
+from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
 from health.probes.repository import read_repository
 from health.status.applications import ApplicationStatusView
@@ -77,6 +79,17 @@ def test_problems_of_other_services_do_not_block() -> None:
     assert {rule.id for rule in RULES} > restart_order.NON_BLOCKING_RULES
     assert {finding.where for finding in build_restart_state(STOPPED).problems} == {STANDBY}
     assert build_restart_state(swapped(read_etcd, {"quorum-anxi-1": city.SHUT})).problems
+
+
+@pytest.mark.parametrize("service", ["quorum", "citizen-db"])
+def test_stopped_etcd_filter_blocks_a_restart(service: str) -> None:
+    """Its member refuses all clients, so stopping another member could leave Patroni without etcd."""
+    member = "quorum-anxi-1"
+    stopped = replace(well().of(read_host)[member], etcd_filter_up=False)
+    state = build_restart_state(swapped(read_host, {member: stopped}), service)
+
+    assert [(finding.rule, finding.where) for finding in state.problems] == [("S19", member)]
+    assert find_only_unhealthy_server([member], state) == member
 
 
 def test_only_unhealthy_server_may_restart_first() -> None:
