@@ -1,4 +1,4 @@
-"""The operator's ways out of a mismatch with the state backend: merge both sides, or adopt the backend's state."""
+"""Resolves a mismatch with the state backend by merging both sides, or by adopting the backend's state."""
 
 from __future__ import annotations
 

@@ -26,11 +26,11 @@ from topology.model import Cloud, Tier
 from topology.review.context import ReviewContext
 
 ANY_OWN_SERVER = FailureComponent(ComponentKind.HOST, "")
-"""Stands for the failure of any one of an application's own servers."""
+"""The placeholder for the failure of any one of an application's own servers."""
 CITY_LOSS_LEVEL = 5
 """The lowest GB/T 20988 level that must survive the loss of a city."""
 REBUILD_S = 86_400
-"""An RTO of at least this many seconds leaves time to build servers anew, so it needs no standby servers."""
+"""An RTO of at least this many seconds leaves time to rebuild servers, so it needs no standby servers."""
 _COMPARABLE_KINDS = {
     ComponentKind.FEED: ComponentKind.SITE,
     ComponentKind.DUCT: ComponentKind.LINE,

@@ -78,7 +78,7 @@ def _find_weaker_site_controls(name: str, old: Site, new: Site) -> Iterator[Harm
 
 
 def _rank_role(name: str, standard: str) -> int:
-    """Return the power of a role by its name. An unfamiliar name is taken for the standard role that it stands for."""
+    """Return the power of a role by its name. An unfamiliar name counts as the standard role that it replaces."""
     ranks = (rank for rank, word in enumerate(ROLES_BY_POWER) if word in name.lower())
     return min(ranks, default=ROLES_BY_POWER.index(standard))
 
