@@ -2,32 +2,40 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from datetime import date
+from pathlib import Path
 from typing import TYPE_CHECKING
 
-from govcloud.console import Table
-from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown
+from commands.analysis_results import (
+    FAILING_SEVERITIES,
+    build_assessment_result,
+    build_failure_suite,
+    build_validation_result,
+    list_assessment_details,
+    tabulate_acknowledged,
+    tabulate_findings,
+)
+from commands.assess_changes import change_tables, list_change_notes, summarize_change
+from commands.formats import AnalysisResult
+from govcloud.console import Console, Table
+from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutcomeUnknown
 from govcloud.text import Text
 from topology.changes.rules import CHANGE_RULE_IDS, MOVED_ADDRESSES, NOT_COMPARED_IDS, UNKNOWN_OUTCOME
 from topology.diagnostics.findings import Finding, Severity
 from topology.formats.junit import JunitSuite
 from topology.formats.render import build_case, serialize_acceptance
+from topology.formats.repository import repository_relative_path
 
 if TYPE_CHECKING:
-    from commands.formats import AnalysisResult
     from topology.addressing.addresses import AddressPlan
+    from topology.assess.assessment import Assessment
+    from topology.assess.comparison import TopologyComparison
+    from topology.assess.report import AssessmentReport
+    from topology.language.positions import Places
     from topology.model import Cloud
     from topology.validate import Checked
-
-_FINDING_COLUMNS = (
-    Text("severity", "级别"),
-    Text("rule", "规则"),
-    Text("location", "位置"),
-    Text("problem", "问题"),
-    Text("fix", "处理建议"),
-)
-_ACKNOWLEDGED_COLUMNS = (Text("acknowledged", "已确认"), Text("consequence", "后果"), Text("reason", "理由"))
 
 
 def plan_stacks(cloud: Cloud, addresses: AddressPlan) -> object:
@@ -37,15 +45,81 @@ def plan_stacks(cloud: Cloud, addresses: AddressPlan) -> object:
     return plan_shards(cloud, addresses, dict.fromkeys(cloud.images, ""))
 
 
-def tabulate_findings(findings: Iterable[Finding]) -> Table:
-    rows = ((str(one.severity), one.id, str(one.place), one.message, one.fix) for one in findings)
-    return Table(_FINDING_COLUMNS, tuple(rows))
+def validate_changes(paths: Sequence[Path], revision: str, *, strict: bool) -> AnalysisResult:
+    """Return the result of `validate --base`: the findings that are new since a git revision, and the worst one."""
+    from topology.formats.differences import validate_since
+
+    checked = validate_since(paths, revision, strict=strict, plan_stacks=plan_stacks)
+    return replace(build_validation_result("validate", checked), headline=build_headline(checked))
 
 
-def tabulate_acknowledged(checked: Checked) -> Table:
-    """Return the table of what a change accepts, with the reasons."""
-    rows = ((f"{one.finding.id} {one.finding.path}", one.finding.message, one.reason) for one in checked.acknowledged)
-    return Table(_ACKNOWLEDGED_COLUMNS, tuple(rows))
+def report_deleted_topology(path: Path, revision: str) -> AnalysisResult | None:
+    """Return the result for a topology that existed at a revision and is gone, or None if that is not the case."""
+    from topology.formats.differences import validate_since
+
+    try:
+        checked = validate_since([path], revision)
+    except InputInvalid:
+        return None
+    answer = build_validation_result("assess", checked, repository_relative_path(str(path)))
+    return replace(answer, document=answer.document | {"exit_code": answer.exit_code}, headline=build_headline(checked))
+
+
+def assess_change(
+    console: Console, path: Path, report: AssessmentReport, places: Places, revision: str
+) -> tuple[AnalysisResult, Sequence[Text | Table]]:
+    """Return the assessment of the change since a git revision, and the part of it that opens the HTML report."""
+    from topology.addressing.ledger import load_address_plan
+    from topology.assess.assessment import assess_cloud
+    from topology.changes.review import ReviewSettings
+    from topology.formats.catalogue import RULES
+    from topology.formats.differences import validate_change
+
+    current = report.assessment
+    load_address_plan(current.cloud, path)  # a damaged ledger is invalid input, like an error in the topology
+
+    def assess_revision(cloud: Cloud) -> Assessment:
+        # Equal clouds may differ in the order of their entries, which selects defaults.
+        is_same = cloud.model_dump_json() == current.cloud.model_dump_json()
+        return current if is_same else assess_cloud(cloud, current.measured)
+
+    today = date.today()  # noqa: DTZ011 - the user's local date is intended
+    checked, since = validate_change(path, ReviewSettings(revision, today, plan_stacks, assess_revision))
+    if since:
+        answer = _build_change_result(path, report, places, replace(since, drills=report.drills))
+    else:
+        en, zh = f"{path}: nothing to compare with at {revision}", f"{path}：{revision} 时没有可供比较的版本"
+        console.note(Text(f"{en}; assessing the whole topology", f"{zh}；评估整个拓扑"))
+        answer = build_assessment_result(path, report, places)
+        if report.has_inoperable:
+            return answer, ()
+        answer = replace(answer, messages=())  # without a baseline there can be no regression
+    verdict = replace(add_change_verdict(answer, checked), rules={**RULES, **answer.rules})
+    return verdict, verdict.terminal_output if since else tuple(one.message for one in checked.findings)
+
+
+def _build_change_result(
+    path: Path, report: AssessmentReport, places: Places, since: TopologyComparison
+) -> AnalysisResult:
+    """Return the assessment of a change. In a pull request comment, the full assessment is collapsed."""
+    from topology.assess.findings import ASSESS_RULES, list_failure_findings
+
+    document = since.document()
+    first, tables, last = summarize_change(document), tuple(change_tables(since)), tuple(list_change_notes(since))
+    return AnalysisResult(
+        command="assess",
+        subject=repository_relative_path(str(path)),
+        exit_code=since.exit_code,
+        document=document,
+        suites=(build_failure_suite(path, list_failure_findings(report.assessment, places, since)),),
+        rules=ASSESS_RULES,
+        failing_severities=FAILING_SEVERITIES,
+        terminal_output=(first, *tables, *last),
+        summary=(first, *last),
+        changed=tables,
+        details=list_assessment_details(report),
+        messages=since.messages,
+    )
 
 
 def build_headline(checked: Checked) -> Text | None:

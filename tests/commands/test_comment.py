@@ -6,9 +6,9 @@ import re
 
 import pytest
 
+from commands.analysis_results import build_validation_result
 from commands.comment import MAX_CHARACTERS, MAX_ROWS, escape_markdown, render_comment
 from commands.formats import AnalysisResult
-from commands.validate_assess import build_validation_result
 from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE, checked
 from topology.diagnostics.findings import Finding
