@@ -73,6 +73,7 @@ class IsolatedFailoverResult(BaseModel):
     run: str
     cloud: str
     site: str
+    environment: Literal["lab", "production"] = "lab"
     source: DataSource
     operator: str
     topology_sha256: str = ""
