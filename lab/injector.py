@@ -24,6 +24,7 @@ from lab.site import LabSite
 from lab.up import StageListener, load_sites
 from lab.wan.faults import NetworkFault
 from lab.wan.reconcile import CLEAR_TABLE_SCRIPT, read_faults
+from topology.derived.service_units import SERVICE_UNITS
 from topology.model import Cloud
 
 STATE_FILE = "injected.json"
@@ -36,6 +37,15 @@ fallocate --length "$free" "$1"
 cat /dev/zero >> "$1" 2> /dev/null || true
 """
 """Fills the disk to the last block; `cat` follows `fallocate` because `df` may under-report free space."""
+STOP_UNITS_SCRIPT = 'systemctl stop $(systemctl list-units --plain --no-legend --state=active "$@" | cut -d" " -f1)'
+SIGNAL_UNITS_SCRIPT = """
+signal=$1; shift
+for unit; do ! systemctl is-active --quiet "$unit" || systemctl kill --signal="$signal" "$unit"; done
+"""
+START_UNITS_SCRIPT = """
+for unit; do [ "$(systemctl is-enabled "$unit" 2> /dev/null)" != enabled ] || systemctl start --no-block "$unit"; done
+"""
+SHUTDOWN_GRACE_S = 60.0
 HOST_COMMAND_TIMEOUT_S = 60.0
 LOCK_TIMEOUT_S = 10.0
 API_TABLE = "govcloud_api_outage"
@@ -70,6 +80,11 @@ class LabInjector:
             "freeze": FaultHandler(self._freeze, self._thaw),
             "crash-database": FaultHandler(self._crash_database, self._start_database),
             "stop-database": FaultHandler(self._stop_database, self._start_database),
+            "stop-service": FaultHandler(self._stop_service, self._start_service),
+            "freeze-service": FaultHandler(
+                partial(self._signal_service, "STOP"), partial(self._signal_service, "CONT")
+            ),
+            "stop-server": FaultHandler(self._shut_down, self._power_on),
             "disk-full": FaultHandler(self._fill_disk, self._free_disk),
             "clock-step": FaultHandler(self._skew_clock, self._restore_clock),
             "api-outage": FaultHandler(self._block_api, self._unblock_api),
@@ -190,6 +205,18 @@ class LabInjector:
     def _start_database(self, _kind: str, name: str) -> None:
         self._run_in_host(name, "systemctl", "reset-failed", PATRONI_UNIT)
         self._run_in_host(name, "systemctl", "start", PATRONI_UNIT)
+
+    def _stop_service(self, _kind: str, name: str) -> None:
+        self._run_in_host(name, "sh", "-c", STOP_UNITS_SCRIPT, "stop", *SERVICE_UNITS)
+
+    def _start_service(self, _kind: str, name: str) -> None:
+        self._run_in_host(name, "sh", "-c", START_UNITS_SCRIPT, "start", *SERVICE_UNITS)
+
+    def _signal_service(self, signal: str, _kind: str, name: str) -> None:
+        self._run_in_host(name, "sh", "-c", SIGNAL_UNITS_SCRIPT, "signal", signal, *SERVICE_UNITS)
+
+    def _shut_down(self, _kind: str, name: str) -> None:
+        self._machine(name).stop(SHUTDOWN_GRACE_S)
 
     def _fill_disk(self, _kind: str, name: str) -> None:
         self._run_in_host(name, "bash", "-c", FILL_DISK_SCRIPT, "fill", BALLAST)

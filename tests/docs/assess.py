@@ -66,6 +66,7 @@ DRILLS: dict[str, Drill] = {
 }
 OUTSIDE = {
     "clock-step": "a process is killed and restarts",
+    **dict.fromkeys(("host-network-loss", "server-stop", "service-freeze", "service-stop"), "any host may be chosen"),
     "primary-crash": "a process is killed and restarts",
     "site-network-loss-unattended": "the assessment assumes lease expiry, the fallback of the failover agents",
     "slow-direct-line": "links are slow, not cut",

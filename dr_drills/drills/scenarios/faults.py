@@ -66,8 +66,10 @@ FAULTS: tuple[FaultSpec, ...] = (
         "power",
         ("site", "feed", "host"),
         Text(
-            "sudden power loss: every process is killed, with no clean shutdown and no flush to disk",
-            "立即断电：所有进程被强制终止，没有正常关机，也没有有序落盘",
+            "sudden power loss: every process is killed, with no clean shutdown and no flush to disk; on production"
+            " the hosts are cut off and their services killed, while their kernels and OpenStack keep running",
+            "立即断电：所有进程被强制终止，没有正常关机，也没有有序落盘；"
+            "在生产环境中是切断主机网络并强制终止其服务，内核和 OpenStack 照常运行",
         ),
         Text(
             "power is restored, and everything that was running is started again",
@@ -78,8 +80,9 @@ FAULTS: tuple[FaultSpec, ...] = (
         "freeze",
         ("host",),
         Text(
-            "every process on the host is suspended with its connections open; the clock keeps running",
-            "主机的所有进程被挂起并保留连接；时钟照常运行",
+            "every process on the host is suspended with its connections open; the clock keeps running; on production"
+            " the services are suspended and SSH is blocked",
+            "主机的所有进程被挂起并保留连接；时钟照常运行；在生产环境中是挂起各项服务并阻断 SSH",
         ),
         Text("the processes are resumed", "进程恢复运行"),
     ),
@@ -97,6 +100,31 @@ FAULTS: tuple[FaultSpec, ...] = (
         ("host",),
         Text("the database is shut down cleanly and stays stopped", "数据库正常停止并保持停止"),
         Text("the database is started", "启动数据库"),
+    ),
+    FaultSpec(
+        "stop-service",
+        ("host",),
+        Text("the service on the host is shut down cleanly and stays stopped", "主机上的服务正常停止并保持停止"),
+        Text("the service is started", "启动服务"),
+    ),
+    FaultSpec(
+        "freeze-service",
+        ("host",),
+        Text(
+            "the processes of the service on the host are suspended with their connections open; systemd's watchdog"
+            " may restart them",
+            "主机上服务的进程被挂起并保留连接；systemd 的看门狗可自行重启",
+        ),
+        Text("the processes are resumed", "进程恢复运行"),
+    ),
+    FaultSpec(
+        "stop-server",
+        ("host",),
+        Text(
+            "the server is shut down cleanly; this fault does not expire, so the server stays off until it is healed",
+            "云服务器正常关机；该故障不会自行失效，撤除之前云服务器保持关机",
+        ),
+        Text("the server is started through Nova", "经 Nova 启动云服务器"),
     ),
     FaultSpec(
         "disk-full",

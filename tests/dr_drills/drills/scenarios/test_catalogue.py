@@ -30,9 +30,10 @@ ISSUED = {
     *("dr-isolated", "carrier-loss", "both-active-lost", "slow-direct-line", "disk-full", "api-outage"),
     *("switchover-and-back", "full-failback", "survivor-alone", "frozen-primary", "sync-lost-then-site-lost"),
     *("false-alarm", "site-network-loss-fast", "site-network-loss-unattended", "clock-step"),
+    *("host-network-loss", "server-stop", "service-freeze", "service-stop"),
 }
 CATALOGUE = sorted(ISSUED | RECOVERY_SCENARIOS)
-NEEDED = {"site": "donghai", "carrier": "telecom"}
+NEEDED = {"site": "donghai", "carrier": "telecom", "host": "citizen-db-anxi-1"}
 HOSTS = {("citizen-db", site): f"citizen-db-{site}-1" for site in ("donghai", "anxi", "changle")}
 
 
@@ -50,7 +51,9 @@ def healthy(holder: str = "donghai") -> ClusterState:
 
 
 def build_context(choice: TargetSelection | None = None, holder: str = "donghai") -> ResolutionContext:
-    return ResolutionContext(city.cloud(), {"citizen-db": healthy(holder)}, HOSTS, choice or TargetSelection())
+    return ResolutionContext(
+        city.cloud(), {"citizen-db": healthy(holder)}, HOSTS, choice or TargetSelection(), HOSTS.values()
+    )
 
 
 def written(name: str, holder: str = "donghai", site: str = "donghai") -> ResolvedScenario:

@@ -1,0 +1,367 @@
+"""Sets, renews and removes drill faults on a host. It is sent over SSH, so it uses only the standard library.
+
+Every fault has a lease. Firewall rules stop matching when their set elements time out, and a transient systemd timer
+runs this program with `expire` to undo the rest. Nothing of a leased fault outlives a reboot.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from threading import Lock, Thread
+from typing import Any
+
+Record = dict[str, Any]
+"""A fault on this host: `id`, `key`, `owner`, `lease_s`, `deadline`, `timer`, `renewal`, `action` and `units`."""
+RunTool = Callable[[Sequence[str], str], "subprocess.CompletedProcess[str]"]
+UNIT_PREFIX = "govcloud-fault-"
+DATABASE_UNIT = "patroni.service"
+BOOT_CHECK_MARKER = "run/patroni/started"
+"""Without this file, Patroni first checks that no other cluster took over, as it does after a boot."""
+PLAN_STOP_DROP_IN = "etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
+TOOL_TIMEOUT_S = 20.0
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
+STOPPED_STATES = ("inactive", "failed")
+SUSPENDED_STATES = "TtDZX"
+"""The states in /proc/PID/stat of a process that cannot run. One in disk sleep is suspended as soon as it wakes."""
+
+
+class FaultRefused(Exception):
+    """A request cannot be carried out. The message goes to the controller."""
+
+
+def run_tool(argv: Sequence[str], stdin: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        argv, input=stdin, capture_output=True, text=True, timeout=TOOL_TIMEOUT_S, env=ENVIRONMENT, check=False
+    )
+
+
+def probe_endpoints(endpoints: Sequence[str], seconds: float) -> dict[str, float]:
+    """Return the connection time of each `address:port` that accepts a connection.
+
+    A refusal does not count, because a fence on the probing host produces one too.
+    """
+
+    def connect(endpoint: str) -> float | None:
+        address, _, port = endpoint.rpartition(":")
+        began = time.monotonic()
+        try:
+            socket.create_connection((address, int(port)), seconds).close()
+        except OSError:
+            return None
+        return time.monotonic() - began
+
+    with ThreadPoolExecutor(max(1, len(endpoints))) as pool:
+        times = dict(zip(endpoints, pool.map(connect, endpoints), strict=True))
+    return {endpoint: taken for endpoint, taken in times.items() if taken is not None}
+
+
+class HostFaults:
+    """The faults of one host. `connection` is $SSH_CONNECTION of the session, which firewall rules must exempt."""
+
+    def __init__(self, connection: str = "", root: Path = Path("/"), run: RunTool = run_tool) -> None:
+        self._connection, self._root, self._run = connection, root, run
+        self._leased, self._lasting = root / "run/govcloud-faults", root / "var/lib/govcloud/faults"
+
+    def answer(self, operation: str, arguments: dict[str, Any]) -> Any:
+        """Carry out one request of the controller. Raises FaultRefused."""
+        if operation == "probe":
+            return probe_endpoints(**arguments)
+        operations: dict[str, Callable[..., Any]] = {
+            "describe": self._describe,
+            "set": self._set,
+            "renew": self._renew,
+            "inspect": self._inspect,
+            "remove": self._remove,
+            "expire": self._expire,
+            "list": self._list,
+        }
+        with self._hold_lock():
+            return operations[operation](**arguments)
+
+    def _describe(self) -> dict[str, str]:
+        self._call("nft", "--version")
+        return {"connection": self._connection}
+
+    def _set(self, record: Record, connection: str, rules: str, patterns: list[str], program: str) -> None:
+        """Set a fault. One without `lease_s` is only a note of a fault elsewhere, and stays until it is removed."""
+        if connection != self._connection:
+            raise FaultRefused("the SSH session changed, so the rules would cut it off")
+        for other in self._read_all():
+            if _has_expired(other):
+                self._undo(other)
+            elif other["id"] == record["id"] and other["owner"] == record["owner"]:
+                return
+            elif other["id"] == record["id"] or (other["action"] and record["action"]):
+                raise FaultRefused(f"another fault is in force: {' '.join(other['key'])}")
+        record = {**record, "units": {}, "timer": f"{UNIT_PREFIX}{record['id']}-{os.urandom(3).hex()}"}
+        self._extend_lease(record)
+        if rules:
+            self._call("nft", "-f", "-", stdin=rules)
+        if record["lease_s"]:
+            self._arm_timer(record, program)
+        if record["action"]:  # Processes are touched only once the timer and the record that undo it exist.
+            record["units"] = self._find_running_units(patterns)
+            record["pids"] = self._list_pids(record)
+            if not record["pids"]:
+                raise FaultRefused("none of the services that the fault targets is running")
+            self._write(record)
+            self._apply_action(record)
+
+    def _arm_timer(self, record: Record, program: str) -> None:
+        path = self._leased / f"{record['id']}.py"
+        path.write_text(program, encoding="utf-8")
+        self._call(
+            *("systemd-run", "--quiet", "--collect", f"--unit={record['timer']}", f"--on-active={record['lease_s']}"),
+            *("--timer-property=AccuracySec=100ms", "--description=Ends a govcloud drill fault"),
+            *("--property=Restart=on-failure", "--property=RestartSec=1", "--property=StartLimitIntervalSec=0"),
+            *("/usr/bin/python3", "-I", "-S", str(path), "expire", record["id"]),
+        )
+
+    def _apply_action(self, record: Record) -> None:
+        action, units = record["action"], record["units"]
+        if action in {"stop", "kill"} and DATABASE_UNIT in units:
+            (self._root / BOOT_CHECK_MARKER).unlink(missing_ok=True)
+        if action in {"freeze", "freeze-all"}:
+            self._signal(record, signal.SIGSTOP)
+        if action in {"crash", "kill"}:
+            self._signal(record, signal.SIGKILL)
+        if action in {"stop", "kill"}:  # It fails for a transient unit that is gone; `inspect` judges the result.
+            self._run(("systemctl", "stop", "--no-block", "--", *units), "")
+
+    def _renew(self, fault_id: str) -> None:
+        """Extend a lease. A fault whose lease has run out is never revived."""
+        record = self._require_live(fault_id)
+        self._extend_lease(record)
+        if record["renewal"]:
+            self._call("nft", "-f", "-", stdin=record["renewal"])
+        # A timer that fired early is gone, but then its service keeps retrying until the deadline has passed.
+        if self._run(("systemctl", "restart", f"{record['timer']}.timer"), "").returncode and all(
+            map(_is_stopped, self._read_units([f"{record['timer']}.service"]).values())
+        ):
+            self._undo(record)
+            raise FaultRefused("the timer that ends the fault was removed")
+        if record["action"] in {"kill", "freeze-all"} and self._list_unaffected(record):
+            self._apply_action(record)  # On a host that is really off or frozen, systemd could not restart anything.
+        if record["action"] == "stop" and (started := self._list_started(record)):
+            raise FaultRefused(f"someone started {', '.join(started)}")
+
+    def _inspect(self, fault_id: str) -> dict[str, Any]:
+        """Return what the fault has not affected yet, and how many packets it has dropped."""
+        record = self._require_live(fault_id)
+        pending, dropped = self._list_unaffected(record), 0
+        if record["renewal"]:
+            listed = json.loads(self._call("nft", "-j", "list", "table", "inet", name_table(fault_id)))["nftables"]
+            dropped = sum(entry["counter"]["packets"] for entry in listed if "counter" in entry)
+            if not any(entry.get("set", {}).get("elem") for entry in listed):
+                pending.append("firewall rules")
+        return {"pending": pending, "dropped": dropped, "units": sorted(record["units"])}
+
+    def _remove(self, fault_id: str, owner: str = "") -> list[str]:
+        """Undo a fault, unless it belongs to another `owner` than the one given. Return whatever remains of it."""
+        record = self._read(fault_id)
+        if record is None:
+            self._delete_table(fault_id)
+            return []
+        if owner not in {"", record["owner"]}:
+            return []
+        started = self._undo(record)
+        self._run(("systemctl", "stop", "--no-block", f"{record['timer']}.timer", f"{record['timer']}.service"), "")
+        remaining = [name for name, unit in self._read_units(started).items() if _is_stopped(unit)]
+        remaining += [f"process {pid}" for pid in self._list_pids(record) if _read_process_state(pid) == "T"]
+        return remaining + [
+            name for name in self._call("nft", "list", "tables").split() if name == name_table(fault_id)
+        ]
+
+    def _expire(self, fault_id: str) -> None:
+        if record := self._read(fault_id):
+            if not _has_expired(record):
+                raise FaultRefused("the lease has not run out yet")
+            self._undo(record)
+
+    def _list(self) -> list[list[str]]:
+        """Return the faults in force. Stopped or frozen services count until they are really restored."""
+        return [record["key"] for record in self._read_all() if record["units"] or not _has_expired(record)]
+
+    def _undo(self, record: Record) -> list[str]:
+        """Undo a fault and return the units that were started. The record goes last, so that a failure is retried."""
+        self._delete_table(record["id"])
+        started: list[str] = []
+        if record["action"] in {"freeze", "freeze-all"}:
+            self._signal(record, signal.SIGCONT)
+        elif record["units"]:
+            self._run(("systemctl", "reset-failed", "--", *record["units"]), "")
+            now = self._read_units(list(record["units"]))
+            started = [name for name, unit in record["units"].items() if self._may_start(name, unit, now.get(name, {}))]
+            if started:
+                self._call("systemctl", "start", "--no-block", "--", *started)
+        (self._leased / f"{record['id']}.py").unlink(missing_ok=True)
+        self._locate(record).unlink()
+        return started
+
+    def _may_start(self, name: str, before: dict[str, Any], now: dict[str, str]) -> bool:
+        """Return whether to start a unit again. One that a plan or an operator has switched off since stays off."""
+        if name == DATABASE_UNIT and (self._root / PLAN_STOP_DROP_IN).exists():
+            return False
+        return bool(before["restarts"]) and now.get("UnitFileState") == before["enablement"]
+
+    def _find_running_units(self, patterns: list[str]) -> dict[str, dict[str, Any]]:
+        return {
+            name: {
+                "cgroup": unit.get("ControlGroup", ""),
+                "enablement": unit.get("UnitFileState", ""),
+                # Jobs, mounts and programs are started by their timer or agent, never directly.
+                "restarts": name.endswith((".service", ".timer"))
+                and (name in patterns or unit.get("UnitFileState") == "enabled"),
+            }
+            for name, unit in self._read_units(patterns).items()
+            if unit["ActiveState"] not in {*STOPPED_STATES, "deactivating"} and not name.startswith(UNIT_PREFIX)
+        }
+
+    def _read_units(self, patterns: Sequence[str]) -> dict[str, dict[str, str]]:
+        if not patterns:
+            return {}
+        shown = self._call(
+            "systemctl", "show", "--property=Id,ActiveState,UnitFileState,ControlGroup,Job", "--", *patterns
+        )
+        units = [dict(line.partition("=")[::2] for line in block.splitlines()) for block in shown.split("\n\n")]
+        return {unit["Id"]: unit for unit in units if "Id" in unit}
+
+    def _list_started(self, record: Record) -> list[str]:
+        units = self._read_units([name for name, unit in record["units"].items() if unit["restarts"]])
+        return [name for name, unit in units.items() if unit["ActiveState"] == "active" and not unit.get("Job")]
+
+    def _list_unaffected(self, record: Record) -> list[str]:
+        pids = self._list_pids(record)
+        if record["action"] in {"freeze", "freeze-all"}:
+            pids = [pid for pid in pids if _read_process_state(pid) not in SUSPENDED_STATES]
+        elif record["action"] == "crash":
+            pids = [pid for pid in pids if pid in record["pids"]]
+        return [f"process {pid}" for pid in pids]
+
+    def _list_pids(self, record: Record) -> list[int]:
+        pids: set[int] = set()
+        for cgroup in {unit["cgroup"].strip("/") for unit in record["units"].values()} - {""}:
+            for folder, _, _ in os.walk(self._root / "sys/fs/cgroup" / cgroup):
+                with suppress(OSError):  # The cgroup disappears with its last process.
+                    pids.update(map(int, Path(folder, "cgroup.procs").read_text(encoding="ascii").split()))
+        return sorted(pid for pid in pids if pid > 1 and _read_process_state(pid) not in "ZX")
+
+    def _signal(self, record: Record, number: signal.Signals) -> None:
+        """Signal every process of the units, including those that are forked meanwhile."""
+        signalled: set[int] = set()
+        while pids := set(self._list_pids(record)) - signalled:
+            for pid in pids:
+                with suppress(ProcessLookupError):
+                    os.kill(pid, number)
+            signalled |= pids
+
+    def _delete_table(self, fault_id: str) -> None:
+        table = name_table(fault_id)
+        self._call("nft", "-f", "-", stdin=f"add table inet {table}\ndelete table inet {table}\n")
+
+    def _require_live(self, fault_id: str) -> Record:
+        record = self._read(fault_id)
+        if record is None or _has_expired(record):
+            raise FaultRefused("the fault is gone: it expired, it was healed, or the host rebooted")
+        return record
+
+    def _extend_lease(self, record: Record) -> None:
+        record["deadline"] = time.monotonic() + record["lease_s"] if record["lease_s"] else None
+        self._write(record)
+
+    def _locate(self, record: Record) -> Path:
+        return (self._leased if record["lease_s"] else self._lasting) / f"{record['id']}.json"
+
+    def _write(self, record: Record) -> None:
+        path = self._locate(record)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with path.with_suffix(".new").open("w", encoding="utf-8") as file:
+            file.write(json.dumps(record))
+            file.flush()
+            os.fsync(file.fileno())
+        path.with_suffix(".new").replace(path)
+
+    def _read(self, fault_id: str) -> Record | None:
+        return next((record for record in self._read_all() if record["id"] == fault_id), None)
+
+    def _read_all(self) -> list[Record]:
+        paths = (*self._leased.glob("*.json"), *self._lasting.glob("*.json"))
+        return [json.loads(path.read_text(encoding="utf-8")) for path in paths]
+
+    def _call(self, *argv: str, stdin: str = "") -> str:
+        result = self._run(argv, stdin)
+        if result.returncode:
+            raise FaultRefused(f"{argv[0]} failed: {result.stderr.strip()}")
+        return result.stdout
+
+    @contextmanager
+    def _hold_lock(self) -> Iterator[None]:
+        self._leased.mkdir(mode=0o700, parents=True, exist_ok=True)
+        folder = os.open(self._leased, os.O_RDONLY)
+        try:
+            fcntl.flock(folder, fcntl.LOCK_EX)
+            yield
+        finally:
+            os.close(folder)
+
+
+def name_table(fault_id: str) -> str:
+    """Return the name of a fault's nftables table. It is never the table of a fence."""
+    return f"govcloud_fault_{fault_id}"
+
+
+def _has_expired(record: Record) -> bool:
+    return record["deadline"] is not None and time.monotonic() >= record["deadline"]
+
+
+def _is_stopped(unit: dict[str, str]) -> bool:
+    return unit["ActiveState"] in STOPPED_STATES and not unit.get("Job")
+
+
+def _read_process_state(pid: int) -> str:
+    try:
+        return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0].decode()
+    except (OSError, IndexError):
+        return "X"
+
+
+def serve_requests(faults: HostFaults) -> None:
+    """Answer the JSON requests on stdin in the protocol of `SshConnection`. A request past its deadline is dropped."""
+    lock = Lock()
+
+    def send(response: dict[str, Any]) -> None:
+        with lock:
+            sys.stdout.write(json.dumps(response) + "\n")
+            sys.stdout.flush()
+
+    def answer(request: dict[str, Any]) -> None:
+        try:
+            result = faults.answer(request["words"][0], json.loads(request["stdin"]))
+        except (FaultRefused, OSError, subprocess.TimeoutExpired) as error:
+            send({"id": request["id"], "code": 1, "out": "", "err": str(error)})
+        else:
+            send({"id": request["id"], "code": 0, "out": json.dumps(result), "err": ""})
+
+    send({"clock": time.monotonic()})
+    for line in sys.stdin:
+        request = json.loads(line)
+        if request["until"] > time.monotonic():
+            Thread(target=answer, args=(request,)).start()
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "expire":
+        HostFaults().answer("expire", {"fault_id": sys.argv[2]})
+    else:
+        serve_requests(HostFaults(sys.argv[2]))

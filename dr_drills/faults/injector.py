@@ -1,0 +1,331 @@
+"""Injects faults into any deployed cloud, through SSH and Nova only. docs/production-faults.md explains the design."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Self, TypeVar
+
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
+from dr_drills.faults import errors, servers
+from dr_drills.faults.effects import FaultTargets, HostEffect, name_fault
+from dr_drills.faults.leases import LEASE_S, FaultLapse, LeaseRenewer
+from dr_drills.faults.peers import PeerBaseline
+from dr_drills.faults.rules import SessionAddresses, render_cut, render_renewal
+from dr_drills.faults.sessions import AgentSessions, SshAgentSessions, read_agent_source
+from govcloud.errors import GovcloudError
+from govcloud.parallel import BackgroundCalls, NoAnswer, Unknown, call_parallel, convert_failure
+from govcloud.polling import poll
+from govcloud.text import Text
+from inventories.fences import site_networks
+from inventories.fleet import Fleet
+from inventories.loading import LoadedInventory
+from topology.derived.production_faults import find_fault_support
+
+T = TypeVar("T")
+LOGIN_TIMEOUT_S = 30.0
+EFFECT_TIMEOUT_S = 120.0
+"""How long services may take to stop. It is longer than the 90 s that systemd allows Patroni."""
+POLL_INTERVAL_S = 0.3
+NOTE_REMOVAL_WAIT_S = 3.0
+SLOW_HOST_GRACE_S = 1.0
+"""Once one host has listed its faults, the others get this long plus the time that the first one took."""
+
+
+@dataclass
+class _PreparedFault:
+    """A fault whose hosts have answered. `renewer` exists from its injection until it is healed."""
+
+    effects: Mapping[str, HostEffect]
+    note_keepers: tuple[str, ...]
+    baseline: PeerBaseline | None
+    renewer: LeaseRenewer | None = None
+    evidence: dict[str, Any] = field(default_factory=dict)
+
+
+class HostFaultInjector:
+    """Implements `FaultInjector` with leases that the hosts enforce. It renews its faults until it is closed."""
+
+    def __init__(
+        self, targets: FaultTargets, sessions: AgentSessions, power: servers.ServerPower, lease_s: float = LEASE_S
+    ) -> None:
+        self._targets, self._sessions, self._power, self._lease_s = targets, sessions, power, lease_s
+        self._owner = secrets.token_hex(8)
+        self._prepared: dict[ActiveFault, _PreparedFault] = {}
+        self._connections: dict[str, str] = {}
+        """$SSH_CONNECTION of the session to each host."""
+        self._renewers: list[LeaseRenewer] = []
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stop renewing and close the sessions. Faults that were not healed expire within one lease."""
+        for renewer in self._renewers:
+            renewer.stop()
+        self._sessions.close()
+
+    def prepare(self, faults: Iterable[ActiveFault]) -> None:
+        """Log in to the hosts of all of a drill's faults, and measure what their peers reach. Changes nothing.
+
+        Raises GateRefused if a fault needs a lab, a host does not answer, or the effect could not be verified.
+        """
+        faults = tuple(dict.fromkeys(faults))
+        errors.require_possible(self._targets.cloud, faults)
+        effects = {fault: self._targets.map_effects(fault) for fault in faults if fault not in self._prepared}
+        if not effects:
+            return
+        affected, keepers = {host for hosts in effects.values() for host in hosts}, self._targets.list_note_keepers()
+        failures = _list_failures(_call_hosts({*affected, *keepers}, self._log_in, LOGIN_TIMEOUT_S))
+        keepers = tuple(host for host in keepers if host not in failures)
+        if affected & failures.keys() or not keepers:
+            raise errors.build_unreachable_error(failures)
+        for fault, by_host in effects.items():
+            self._require_own_route(fault, by_host)
+            if fault.fault == servers.SERVER_FAULT:
+                servers.require_running(self._power, fault.name)
+            others = tuple(host for host in keepers if host not in by_host and host != fault.name)
+            self._prepared[fault] = _PreparedFault(by_host, others, self._measure_baseline(fault))
+
+    def inject(self, fault: str, kind: str, name: str) -> None:
+        """Set a fault on all its hosts and verify its effect. If either fails, undo it and raise OutsideFailed."""
+        key = ActiveFault(fault, kind, name)
+        if key not in self._prepared:
+            self.prepare([key])
+        prepared = self._prepared[key]
+        if prepared.renewer and not prepared.renewer.is_stopped:
+            return
+        prepared.renewer = renewer = LeaseRenewer(self._sessions, key, self._lease_s)
+        self._renewers.append(renewer)
+        try:
+            if fault == servers.SERVER_FAULT:
+                self._stop_server(key, prepared)
+            else:
+                self._set_on_hosts(key, prepared, renewer)
+                self._verify(key, prepared)
+        except GovcloudError:
+            with suppress(GovcloudError):  # A host that does not answer undoes the fault when its lease runs out.
+                self._remove(key, owner=self._owner, patience_s=0.0)
+            raise
+
+    def heal(self, fault: str, kind: str, name: str) -> None:
+        """Undo a fault, whoever set it, and verify that it is gone. Raises OutcomeUnknown if a host does not confirm.
+
+        A host that another process has cut off accepts no login, so this waits for its lease to run out.
+        """
+        key = ActiveFault(fault, kind, name)
+        if find_fault_support(fault, kind).is_possible:
+            self._remove(key, owner="", patience_s=self._lease_s * 1.5 if self._may_be_locked_out(key) else 0.0)
+
+    def end_faults(self) -> None:
+        """Start to undo all of this injector's leased faults at once, without waiting. `heal` then confirms each."""
+        for fault, prepared in list(self._prepared.items()):
+            if prepared.renewer and prepared.effects:
+                prepared.renewer.stop()
+                BackgroundCalls(
+                    {host: partial(self._remove_on_host, fault, "", 0.0, host) for host in prepared.effects}
+                )
+
+    def in_force(self) -> set[ActiveFault]:
+        """Return the faults that the hosts report, whoever set them. Raises OutsideFailed if no host answers."""
+        found = self._read_faults()
+        return {
+            fault
+            for fault in found
+            if fault.fault != servers.SERVER_FAULT or not servers.is_running(self._power, fault.name)
+        }
+
+    def list_lapses(self) -> tuple[FaultLapse, ...]:
+        """Return each host on which a fault of this injector ended before it was healed."""
+        return tuple(lapse for renewer in self._renewers for lapse in renewer.lapses)
+
+    def get_evidence(self, fault: ActiveFault) -> dict[str, Any]:
+        """Return, as JSON values, how the effect of an injected fault was verified."""
+        return dict(self._prepared[fault].evidence)
+
+    def is_host_unreachable(self, host: str) -> bool:
+        """Return whether a fault of this injector keeps the controller from logging in to a host."""
+        return any(
+            (fault.fault, fault.name) == (servers.SERVER_FAULT, host)
+            or (host in prepared.effects and fault.kind != "link" and prepared.effects[host].cut is not None)
+            for fault, prepared in self._list_injected()
+        )
+
+    def is_api_unreachable(self, site: str) -> bool:
+        """Return whether the real failure would take a site's OpenStack API with it. No plan may use that API then."""
+        return any((fault.kind, fault.name) == ("site", site) for fault, _ in self._list_injected())
+
+    def _list_injected(self) -> list[tuple[ActiveFault, _PreparedFault]]:
+        return [
+            (fault, one) for fault, one in list(self._prepared.items()) if one.renewer and not one.renewer.is_stopped
+        ]
+
+    def _may_be_locked_out(self, fault: ActiveFault) -> bool:
+        """Return whether a fault of another process may still keep this one from logging in to its hosts."""
+        if fault in self._prepared or not any(effect.cut for effect in self._targets.map_effects(fault).values()):
+            return False
+        try:
+            return fault in self._read_faults()
+        except GovcloudError:
+            return True
+
+    def _log_in(self, host: str) -> None:
+        connection = self._sessions.call(host, "describe", LOGIN_TIMEOUT_S)["connection"]
+        SessionAddresses.parse(connection)
+        self._connections[host] = connection
+
+    def _require_own_route(self, fault: ActiveFault, effects: Mapping[str, HostEffect]) -> None:
+        """Refuse to cut off a host that the sessions come from: it is this machine or its jump host."""
+        clients = {str(SessionAddresses.parse(connection).client) for connection in self._connections.values()}
+        cut = {host for host, effect in effects.items() if effect.cut and fault.kind != "link"}
+        cut |= {fault.name} if fault.fault == servers.SERVER_FAULT else set()
+        for host in self._targets.fleet.hosts:
+            if host.name in cut and host.address in clients:
+                raise errors.build_jump_host_error(fault, host.name)
+
+    def _measure_baseline(self, fault: ActiveFault) -> PeerBaseline | None:
+        if fault.fault not in {"cut", "power"}:
+            return None
+        probes = self._targets.map_peer_probes(fault)
+        baseline = PeerBaseline.measure(self._sessions, probes, with_controller=fault.kind != "link")
+        if not baseline.reached:
+            raise errors.build_unverifiable_error(fault)
+        return baseline
+
+    def _set_on_hosts(self, fault: ActiveFault, prepared: _PreparedFault, renewer: LeaseRenewer) -> None:
+        def set_and_renew(host: str) -> None:
+            began_s = time.monotonic()
+            self._set_on_host(fault, prepared.effects.get(host, HostEffect()), self._lease_s, host)
+            renewer.start(host, began_s, is_affected=host in prepared.effects)
+
+        notes = BackgroundCalls({host: partial(set_and_renew, host) for host in prepared.note_keepers})
+        if failures := _list_failures(_call_hosts(prepared.effects, set_and_renew, self._request_timeout_s)):
+            raise errors.build_not_set_error(fault, failures)
+        notes.collect(SLOW_HOST_GRACE_S)
+
+    def _set_on_host(self, fault: ActiveFault, effect: HostEffect, lease_s: float, host: str) -> None:
+        fault_id, connection = name_fault(fault), self._connections[host]
+        record = {
+            "id": fault_id,
+            "key": fault,
+            "owner": self._owner,
+            "lease_s": lease_s,
+            "action": effect.action,
+            "renewal": render_renewal(fault_id, lease_s) if effect.cut else "",
+        }
+        self._sessions.call(
+            *(host, "set", self._request_timeout_s),
+            record=record,
+            connection=connection,
+            rules=render_cut(fault_id, effect.cut, SessionAddresses.parse(connection), lease_s) if effect.cut else "",
+            patterns=effect.units,
+            program=read_agent_source(),
+        )
+
+    def _verify(self, fault: ActiveFault, prepared: _PreparedFault) -> None:
+        if prepared.baseline and (leaks := prepared.baseline.find_leaks()):
+            raise errors.build_not_effective_error(fault, leaks)
+        reports = _call_hosts(prepared.effects, partial(self._await_effect, fault), EFFECT_TIMEOUT_S + self._lease_s)
+        if failures := _list_failures(reports):
+            raise errors.build_not_effective_error(fault, failures)
+        prepared.evidence = {
+            "hosts": sorted(reports),
+            "lease_s": self._lease_s,
+            "dropped_packets": sum(dropped for dropped in reports.values() if isinstance(dropped, int)),
+            "endpoints_cut_by_peer": prepared.baseline.count_endpoints() if prepared.baseline else {},
+        }
+
+    def _await_effect(self, fault: ActiveFault, host: str) -> int:
+        """Wait until a host reports the fault in full effect, and return how many packets it has dropped."""
+        pending = ""
+        for _ in poll(EFFECT_TIMEOUT_S, POLL_INTERVAL_S):
+            report = self._sessions.call(host, "inspect", self._request_timeout_s, fault_id=name_fault(fault))
+            if not (pending := ", ".join(report["pending"])):
+                return int(report["dropped"])
+        raise NoAnswer(Text(f"not affected: {pending}", f"未受影响：{pending}"), code="fault-not-effective")
+
+    def _stop_server(self, fault: ActiveFault, prepared: _PreparedFault) -> None:
+        """Leave a lasting note first: only a server with such a note is started again."""
+        servers.require_running(self._power, fault.name)
+        leave_note = partial(self._set_on_host, fault, HostEffect(), 0.0)
+        results = _call_hosts(prepared.note_keepers, leave_note, self._request_timeout_s)
+        if len(failures := _list_failures(results)) == len(results):
+            raise errors.build_not_set_error(fault, failures)
+        servers.stop_server(self._power, fault)
+        prepared.evidence = {"hosts": [fault.name], "lease_s": None, "nova_status": servers.SHUT_OFF}
+
+    def _remove(self, fault: ActiveFault, *, owner: str, patience_s: float) -> None:
+        effects = self._targets.map_effects(fault)
+        if (prepared := self._prepared.get(fault)) and prepared.renewer:
+            prepared.renewer.stop()
+        if fault.fault == servers.SERVER_FAULT and fault in self._read_faults():
+            servers.start_server(self._power, fault)
+        keepers = [host for host in self._targets.list_note_keepers() if host not in effects and host != fault.name]
+        notes = BackgroundCalls({host: partial(self._remove_on_host, fault, owner, 0.0, host) for host in keepers})
+        remove = partial(self._remove_on_host, fault, owner, patience_s)
+        failures = _list_failures(_call_hosts(effects, remove, patience_s + self._request_timeout_s))
+        notes.collect(NOTE_REMOVAL_WAIT_S)
+        if failures:
+            raise errors.build_unhealed_error(fault, failures)
+
+    def _remove_on_host(self, fault: ActiveFault, owner: str, patience_s: float, host: str) -> None:
+        until_s = time.monotonic() + patience_s
+        for _ in poll(patience_s, POLL_INTERVAL_S):
+            try:
+                left = self._sessions.call(
+                    host, "remove", self._request_timeout_s, fault_id=name_fault(fault), owner=owner
+                )
+            except NoAnswer:
+                if time.monotonic() >= until_s:
+                    raise
+                continue
+            if names := ", ".join(left):
+                raise NoAnswer(Text(f"not restored: {names}", f"尚未恢复：{names}"), code="fault-heal-unconfirmed")
+            return
+
+    def _read_faults(self) -> set[ActiveFault]:
+        """Ask the note keepers, without waiting long for those that are cut off. A department's host is not asked."""
+        began_s, keepers = time.monotonic(), self._targets.list_note_keepers()
+        calls = BackgroundCalls({host: partial(self._list_on_host, host) for host in keepers})
+        results: dict[str, set[ActiveFault] | Unknown] = {}
+        while finished := calls.take_next(began_s + LOGIN_TIMEOUT_S + 1 - time.monotonic()):
+            results[finished[0]] = result = convert_failure(finished[1])
+            if not isinstance(result, Unknown):
+                late = calls.collect(SLOW_HOST_GRACE_S + time.monotonic() - began_s)
+                return result.union(*(faults for faults in late.values() if isinstance(faults, set)))
+        raise errors.build_unknown_state_error(_list_failures(results))
+
+    def _list_on_host(self, host: str) -> set[ActiveFault]:
+        return {ActiveFault(*key) for key in self._sessions.call(host, "list", LOGIN_TIMEOUT_S)}
+
+    @property
+    def _request_timeout_s(self) -> float:
+        return self._lease_s * 2 / 3
+
+
+def _call_hosts(hosts: Iterable[str], call: Callable[[str], T], seconds: float) -> dict[str, T | Unknown]:
+    return call_parallel({host: partial(call, host) for host in sorted(hosts)}, seconds + 1)
+
+
+def _list_failures(results: Mapping[str, object]) -> dict[str, Text]:
+    return {host: result.reason for host, result in results.items() if isinstance(result, Unknown)}
+
+
+def build_host_fault_injector(inventory: LoadedInventory, spared: Collection[str] = ()) -> HostFaultInjector:
+    """Return the injector for a deployed cloud; it connects on first use. Site and link faults skip `spared` hosts."""
+    cloud, hosts = inventory.cloud, inventory.registry.hosts
+    fleet = Fleet.from_variables(inventory.inventory.variables)
+    entries = {host.name: cloud.sites[host.site].openstack for host in hosts}
+    return HostFaultInjector(
+        FaultTargets(cloud, fleet, site_networks(inventory.registry), spared),
+        SshAgentSessions({host.name: (host.address, inventory.ssh_targets[host.name]) for host in hosts}),
+        NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in inventory.deployed.servers.items()}),
+    )

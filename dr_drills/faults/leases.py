@@ -1,0 +1,72 @@
+"""Renews the lease of one fault on each of its hosts, and records the hosts on which it has lapsed."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+from threading import Event, Thread
+
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.effects import name_fault
+from dr_drills.faults.sessions import AgentSessions
+from govcloud.errors import GovcloudError
+from govcloud.parallel import NoAnswer, describe_unexpected
+from govcloud.text import Text, make_printable
+
+LEASE_S = 15.0
+RENEWALS_PER_LEASE = 5
+
+
+@dataclass(frozen=True)
+class FaultLapse:
+    """A fault that ended on a host before the drill healed it. The drill's measurements are then worthless."""
+
+    fault: ActiveFault
+    host: str
+    reason: Text
+
+
+class LeaseRenewer:
+    """Renews a fault until `stop`. Each host has its own thread, so that a slow host delays no other."""
+
+    def __init__(self, sessions: AgentSessions, fault: ActiveFault, lease_s: float) -> None:
+        self._sessions, self._fault, self._lease_s = sessions, fault, lease_s
+        self._stopped = Event()
+        self.lapses: list[FaultLapse] = []
+
+    def start(self, host: str, set_s: float, *, is_affected: bool) -> None:
+        """Begin to renew on a host whose lease began no earlier than `set_s`. A witness's note is never a lapse."""
+        Thread(target=self._renew_and_report, args=(host, set_s, is_affected), daemon=True).start()
+
+    def stop(self) -> None:
+        self._stopped.set()
+
+    @property
+    def is_stopped(self) -> bool:
+        return self._stopped.is_set()
+
+    def _renew_and_report(self, host: str, set_s: float, is_affected: bool) -> None:  # noqa: FBT001 - a thread's arguments
+        try:
+            self._renew(host, set_s)
+        except Exception as error:  # noqa: BLE001 - whatever ends the renewals also ends the fault
+            cause = error.what if isinstance(error, GovcloudError) else describe_unexpected(error)
+            name = " ".join(self._fault)
+            reason = Text(
+                f"the fault {name} could not be renewed on {host} and has ended there: {make_printable(cause.en)}",
+                f"故障 {name} 未能在 {host} 上续期，已在该主机结束：{make_printable(cause.zh)}",
+            )
+            if is_affected and not self.is_stopped:
+                self.lapses.append(FaultLapse(self._fault, host, reason))
+
+    def _renew(self, host: str, renewed_s: float) -> None:
+        interval_s = self._lease_s / RENEWALS_PER_LEASE
+        while not self._stopped.wait(interval_s):
+            sent_s = time.monotonic()
+            left_s = max(renewed_s + self._lease_s - sent_s, interval_s)
+            try:
+                self._sessions.call(host, "renew", left_s, fault_id=name_fault(self._fault))
+            except NoAnswer:
+                if time.monotonic() + interval_s >= renewed_s + self._lease_s:
+                    raise
+            else:
+                renewed_s = sent_s

@@ -1,0 +1,68 @@
+"""Verifies a cut from outside: what peers and the controller reached before the fault, they must no longer reach."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Self
+
+from dr_drills.faults.effects import PROBE_PORTS
+from dr_drills.faults.host_agent import probe_endpoints
+from dr_drills.faults.sessions import AgentSessions
+from govcloud.parallel import Unknown, call_parallel
+from govcloud.text import Text
+from inventories.fleet import Host
+
+CONTROLLER = "(controller)"
+SSH_PORT = 22
+BASELINE_TIMEOUT_S, MIN_TIMEOUT_S, SLOWDOWN_FACTOR = 1.0, 0.3, 3.0
+ANSWER_TIMEOUT_S = 10.0
+
+
+@dataclass(frozen=True)
+class PeerBaseline:
+    """The endpoints that each peer reached before a fault, with the time that each connection took."""
+
+    sessions: AgentSessions
+    reached: Mapping[str, Mapping[str, float]]
+
+    @classmethod
+    def measure(cls, sessions: AgentSessions, probes: Mapping[str, Sequence[Host]], *, with_controller: bool) -> Self:
+        """Probe the hosts from each peer. Peers that reach nothing, or do not answer, are left out."""
+        endpoints = {
+            peer: [f"{host.address}:{port}" for host in hosts for port in PROBE_PORTS] for peer, hosts in probes.items()
+        }
+        if with_controller:
+            addresses = {host.address for hosts in probes.values() for host in hosts}
+            endpoints[CONTROLLER] = [end for address in addresses if (end := sessions.locate(address, SSH_PORT))]
+        results = _probe(sessions, endpoints, BASELINE_TIMEOUT_S)
+        return cls(sessions, {peer: found for peer, found in results.items() if isinstance(found, dict) and found})
+
+    def count_endpoints(self) -> dict[str, int]:
+        return {peer: len(endpoints) for peer, endpoints in self.reached.items()}
+
+    def find_leaks(self) -> dict[str, Text]:
+        """Return, by peer, what it still reaches. If no peer answers, return why: silence is no proof of a cut."""
+        slowest_s = max(taken for times in self.reached.values() for taken in times.values())
+        endpoints = {peer: list(times) for peer, times in self.reached.items()}
+        results = _probe(self.sessions, endpoints, max(MIN_TIMEOUT_S, SLOWDOWN_FACTOR * slowest_s))
+        silent = {peer: found.reason for peer, found in results.items() if isinstance(found, Unknown)}
+        if len(silent) == len(results):
+            return silent
+        return {
+            peer: Text(f"still reaches {', '.join(found)}", f"仍能访问 {'、'.join(found)}")
+            for peer, found in results.items()
+            if not isinstance(found, Unknown) and found
+        }
+
+
+def _probe(
+    sessions: AgentSessions, endpoints: Mapping[str, Sequence[str]], seconds: float
+) -> dict[str, dict[str, float] | Unknown]:
+    def probe(peer: str) -> dict[str, float]:
+        if peer == CONTROLLER:
+            return probe_endpoints(endpoints[peer], seconds)
+        return dict(sessions.call(peer, "probe", ANSWER_TIMEOUT_S, endpoints=endpoints[peer], seconds=seconds))
+
+    return call_parallel({peer: partial(probe, peer) for peer in endpoints}, ANSWER_TIMEOUT_S + 1)

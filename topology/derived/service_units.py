@@ -1,0 +1,27 @@
+"""The systemd units that a drill stops or freezes when it targets the service on a host."""
+
+from __future__ import annotations
+
+DATABASE_UNIT = "patroni.service"
+PROGRAM_SLICE = "govcloud-program.slice"
+"""Holds the program of a managed application. Only the application's agent may start that program."""
+SERVICE_UNITS = (
+    "etcd.service",
+    DATABASE_UNIT,
+    "pgbouncer.service",
+    "govcloud-failover.service",
+    "pgbackrest.service",
+    "govcloud-lease-agent.service",
+    "haproxy.service",
+    "pdns.service",
+    "govcloud-app.service",
+    "govcloud-application.service",
+    PROGRAM_SLICE,
+    "govcloud-objects.service",
+    "nginx.service",
+    "prometheus.service",
+    "prometheus-alertmanager.service",
+    "prometheus-blackbox-exporter.service",
+    "prometheus-postgres-exporter.service",
+)
+"""The units of every kind of service. A fault affects those that are running on its host."""
