@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from govcloud.console import Console
+from govcloud.errors import InputInvalid
 from govcloud.text import Text
 
 if TYPE_CHECKING:
@@ -19,9 +20,10 @@ if TYPE_CHECKING:
 PATH_VARIABLES = (
     *("HOME", "GOVCLOUD_HOME", "GOVCLOUD_CACHE", "GOVCLOUD_LAB_ROOT", "OS_CLIENT_CONFIG_FILE"),
     *("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE", "AWS_SHARED_CREDENTIALS_FILE", "PGPASSFILE"),
+    *("OS_CLIENT_SECURE_FILE", "AWS_CONFIG_FILE", "AWS_CA_BUNDLE", "REQUESTS_CA_BUNDLE"),
 )
 """Environment variables that hold paths. Those that are set are copied into the systemd unit."""
-SETTING_VARIABLES = ("AWS_PROFILE", "AWS_REGION", "AWS_ENDPOINT_URL", "PGUSER")
+SETTING_VARIABLES = ("AWS_PROFILE", "AWS_REGION", "AWS_ENDPOINT_URL", "PGUSER", "GOVCLOUD_FAULTS")
 SECRET_FILES = {
     "PULUMI_CONFIG_PASSPHRASE": "GOVCLOUD_PASSPHRASE_FILE",
     "AWS_SECRET_ACCESS_KEY": "AWS_SHARED_CREDENTIALS_FILE",
@@ -41,6 +43,16 @@ def describe_invocation() -> UnitEnvironment:
     beside = Path(sys.executable).with_name("govcloud")
     environ = {name: str(Path(os.environ[name]).absolute()) for name in PATH_VARIABLES if os.environ.get(name)}
     environ |= {name: os.environ[name] for name in SETTING_VARIABLES if os.environ.get(name)}
+    # Programs such as pulumi and a site's power-off command may be outside the PATH that systemd sets.
+    if folders := [folder for folder in os.environ.get("PATH", "").split(os.pathsep) if folder.startswith("/")]:
+        environ["PATH"] = os.pathsep.join(dict.fromkeys(folders))
+    if not str(Path.cwd()).isprintable() or str(Path.cwd()).endswith(("\\", " ")):
+        raise InputInvalid(
+            Text("a systemd unit cannot name this working directory", "systemd 单元无法使用该工作目录"),
+            code="timer-directory-unsupported",
+            where=repr(str(Path.cwd())),
+            fix=Text("run the command in another directory", "请在其他目录执行本命令"),
+        )
     return UnitEnvironment(
         beside if beside.exists() else Path(sys.argv[0]).absolute(),
         pwd.getpwuid(os.getuid()).pw_name,

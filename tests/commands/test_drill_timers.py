@@ -145,3 +145,16 @@ def test_drill_schedule_with_unknown_scenario_suggests_a_name(topology: Path) ->
     assert (finding.place.file, finding.place.line) == (str(topology), line)
     assert "both-active-lost" in finding.fix.en
     assert not (topology.parent / "timers").exists()
+
+
+def test_units_of_a_drill_that_is_no_longer_scheduled_are_deleted(topology: Path) -> None:
+    """The units of another cloud with a similar name stay, and the operator is told which timer to disable."""
+    folder, json_console = topology.parent / "timers", console()
+    other = folder / f"govcloud-drill-{NAME}-two-weekly.timer"
+    text = units_of(topology)["weekly.timer"]
+    other.write_text(text.replace(f"of {NAME}", f"of {NAME}-two"), encoding="utf-8")
+    topology.write_text(topology.read_text(encoding="utf-8").replace("  weekly:", "  night:"), encoding="utf-8")
+    drill_timers.schedule_drills(json_console, topology, folder)
+
+    assert set(units_of(topology)) == {"night.service", "night.timer", "two-weekly.timer"}
+    assert f"disable --now govcloud-drill-{NAME}-weekly.timer\n" in stderr_of(json_console)

@@ -211,6 +211,22 @@ DrillNotPassed:
   govcloud_drill_timestamp_seconds{scenario="cut",instance="was-away"}: 1
   govcloud_drill_passed{scenario="cut",instance="a"}: [1, 0]
   govcloud_drill_timestamp_seconds{scenario="cut",instance="a"}: 2
+ScheduledDrillMissed:
+  govcloud_drill_schedule_window_seconds{schedule="weekly",calendar="Sat"}: 7200
+  govcloud_drill_schedule_first_timestamp_seconds{schedule="weekly",calendar="Sat"}: -900000
+  govcloud_drill_scheduled_next_timestamp_seconds{schedule="weekly",calendar="Sat",instance="was-away"}: -600000
+  govcloud_drill_scheduled_next_timestamp_seconds{schedule="weekly",calendar="Sat",instance="a"}: [-6700, -7200]
+ScheduledDrillRefused:
+  govcloud_drill_scheduled_timestamp_seconds{schedule="weekly",controller="a",outcome="refused"}: 2
+  govcloud_drill_scheduled_next_timestamp_seconds{schedule="weekly",controller="a",outcome="refused"}: 900
+  govcloud_drill_scheduled_next_timestamp_seconds{schedule="weekly",controller="b",outcome="passed"}: [900, 1]
+ScheduledDrillFailed:
+  govcloud_drill_scheduled_timestamp_seconds{schedule="weekly",controller="a",outcome="failed"}: 2
+  govcloud_drill_scheduled_timestamp_seconds{schedule="weekly",controller="b",outcome="passed"}: [3, 1]
+  govcloud_drill_scheduled_timestamp_seconds{schedule="weekly",controller="b",outcome="refused"}: 4
+ScheduledDrillUnfinished:
+  govcloud_drill_scheduled_timestamp_seconds{schedule="weekly",outcome="running",instance="was-away"}: -7200
+  govcloud_drill_scheduled_timestamp_seconds{schedule="weekly",outcome="passed",instance="a"}: [-7000, -600000]
 RestoreRehearsalFailed:
   govcloud_restore_rehearsal_passed{database="db",instance="was-away"}: [0, 1]
   govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="was-away"}: 1

@@ -1,3 +1,4 @@
 ---
+monitoring_drills: []
 monitoring_log_days: 186
 monitoring_metric_days: 30

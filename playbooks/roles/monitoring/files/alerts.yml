@@ -1,5 +1,6 @@
 ---
 # The label `rule` names the rule of `govcloud status` that corresponds to the alert.
+# ../templates/alerts.yml.j2 adds the label `drill` when it installs these rules.
 groups:
   - name: databases
     rules:
@@ -413,6 +414,44 @@ groups:
         annotations:
           summary: "The last drill {{ $labels.scenario }} did not pass. See govcloud drill history"
           summary_zh: "最近一次演练 {{ $labels.scenario }} 未通过。请查看 govcloud drill history"
+      # Each attempt reports when the next one is due. Before the first attempt, the time noted by `deploy` is used.
+      - alert: ScheduledDrillMissed
+        expr: >-
+          max by (schedule) (time() - (
+          max by (schedule, calendar) (govcloud_drill_scheduled_next_timestamp_seconds)
+          or min by (schedule, calendar) (govcloud_drill_schedule_first_timestamp_seconds))
+          > max by (schedule, calendar) (govcloud_drill_schedule_window_seconds))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled drill {{ $labels.schedule }} did not start within its window. Check the controller and its timer"
+          summary_zh: "定时演练 {{ $labels.schedule }} 未在时间窗口内启动。请检查控制端及其定时器"
+      # A refusal does not count if another attempt ran the drill for the same scheduled time or a later one.
+      - alert: ScheduledDrillRefused
+        expr: >-
+          max by (schedule, controller, code) (topk by (schedule) (1, govcloud_drill_scheduled_timestamp_seconds{outcome="refused"}))
+          unless on (schedule) max by (schedule) (govcloud_drill_scheduled_next_timestamp_seconds{outcome!="refused"})
+          >= max by (schedule) (govcloud_drill_scheduled_next_timestamp_seconds{outcome="refused"})
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled drill {{ $labels.schedule }} was refused on {{ $labels.controller }} ({{ $labels.code }}). See the journal of its unit"
+          summary_zh: "定时演练 {{ $labels.schedule }} 在 {{ $labels.controller }} 上被拒绝（{{ $labels.code }}）。请查看其 systemd 单元的日志"
+      - alert: ScheduledDrillFailed
+        expr: >-
+          max by (schedule, controller, code) (govcloud_drill_scheduled_timestamp_seconds{outcome="failed"}
+          and topk by (schedule) (1, govcloud_drill_scheduled_timestamp_seconds{outcome!="refused"}))
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled drill {{ $labels.schedule }} did not pass on {{ $labels.controller }} ({{ $labels.code }}). See the journal of its unit"
+          summary_zh: "定时演练 {{ $labels.schedule }} 在 {{ $labels.controller }} 上未通过（{{ $labels.code }}）。请查看其 systemd 单元的日志"
+      - alert: ScheduledDrillUnfinished
+        expr: >-
+          time() - max by (schedule, controller) (govcloud_drill_scheduled_timestamp_seconds{outcome="running"}
+          and topk by (schedule) (1, govcloud_drill_scheduled_timestamp_seconds{outcome!="refused"})) > 2 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled drill {{ $labels.schedule }} started on {{ $labels.controller }} over 2 hours ago and has reported no result. See govcloud drill history"
+          summary_zh: "定时演练 {{ $labels.schedule }} 在 {{ $labels.controller }} 上启动已超过 2 小时，仍未报告结果。请查看 govcloud drill history"
       - alert: RestoreRehearsalFailed
         expr: >-
           max by (database) (govcloud_restore_rehearsal_passed

@@ -19,4 +19,5 @@
       prometheus: [/etc/prometheus/prometheus.yml, /etc/prometheus/rules, /etc/systemd/system/prometheus.service.d, /etc/govcloud/tls]
       govcloud-log-receiver: [/etc/govcloud/log-receiver.conf, /etc/systemd/system/govcloud-log-receiver.service, /etc/govcloud/tls]
       govcloud-log-upkeep.timer: []
+      govcloud-drill-schedules: [/etc/govcloud/drill-schedules.json, /usr/local/lib/govcloud/drill_schedules.py]
   throttle: 1

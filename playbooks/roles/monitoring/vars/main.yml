@@ -9,7 +9,7 @@ monitoring_files:
   - path: /etc/prometheus/alertmanager/cluster.yml
     content: "{{ {'tls_server_config': monitoring_tls_mutual, 'tls_client_config': monitoring_tls_client} | to_nice_yaml }}"
   - path: /etc/prometheus/rules/alerts.yml
-    content: "{{ lookup('ansible.builtin.file', 'alerts.yml', rstrip=false) }}"
+    content: "{{ lookup('ansible.builtin.template', 'alerts.yml.j2') }}"
     check: [promtool, check, rules, "%s"]
   - path: /etc/prometheus/rules/links.yml
     content: "{{ lookup('ansible.builtin.template', 'links.yml.j2') }}"
@@ -31,6 +31,12 @@ monitoring_files:
   - path: /usr/local/sbin/govcloud-log-upkeep
     content: "{{ lookup('ansible.builtin.file', 'log-upkeep', rstrip=false) }}"
     mode: "0755"
+  - {path: /etc/govcloud/drill-schedules.json, content: "{{ monitoring_drills | to_nice_json }}"}
+  - path: /usr/local/lib/govcloud/drill_schedules.py
+    content: "{{ lookup('ansible.builtin.file', 'drill_schedules.py', rstrip=false) }}"
+    mode: "0755"
+  - path: /etc/systemd/system/govcloud-drill-schedules.service
+    content: "{{ lookup('ansible.builtin.file', 'drill-schedules.service', rstrip=false) }}"
   - path: /etc/systemd/system/prometheus.service.d/govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'prometheus.conf.j2') }}"
   - path: /etc/systemd/system/prometheus-alertmanager.service.d/govcloud.conf

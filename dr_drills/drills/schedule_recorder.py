@@ -1,0 +1,71 @@
+"""Records the start and the outcome of a scheduled run, in the state directory and on the monitoring servers."""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing, contextmanager
+from datetime import UTC, datetime
+from pathlib import Path
+
+from dr_drills.drills.cloud import build_ssh_hosts
+from dr_drills.drills.publish import publish_scheduled_run
+from dr_drills.drills.scheduled_runs import ScheduledOutcome, ScheduledRun, save_scheduled_run
+from dr_drills.drills.window import find_next_scheduled_time
+from govcloud.errors import GovcloudError, convert_os_error
+from govcloud.home import get_state_directory
+from govcloud.text import NOTHING, Text
+from inventories.loading import open_inventory
+from topology.model import Cloud
+
+
+class ScheduleRecorder:
+    """Records one attempt to run the scheduled drills in `calendars`, which has their calendar expressions by name.
+
+    A failure to record causes only a warning: it must not stop a drill, and the monitoring servers then raise an alert.
+    """
+
+    def __init__(self, path: Path, cloud: Cloud, calendars: Mapping[str, str], note: Callable[[Text], None]) -> None:
+        self._path, self._cloud, self._note = path, cloud, note
+        self._runs: list[ScheduledRun] = []
+        began, controller = datetime.now(UTC), re.sub(r"[^A-Za-z0-9.-]", "-", socket.gethostname())
+        with self._warn_on_failure():
+            for name, calendar in calendars.items():
+                next_due = find_next_scheduled_time(calendar, began)
+                self._runs.append(
+                    ScheduledRun(drill=name, calendar=calendar, controller=controller, began=began, next_due=next_due)
+                )
+
+    def record_start(self) -> None:
+        """Tell the monitoring servers that the run has started, so that they notice if it never ends."""
+        self._publish()
+
+    def record_outcome(self, outcome: ScheduledOutcome, code: str = "", message: Text = NOTHING) -> None:
+        changes = {"ended": datetime.now(UTC), "outcome": outcome, "code": code, "message": message._asdict()}
+        self._runs = [run.model_copy(update=changes) for run in self._runs]
+        with self._warn_on_failure():
+            for run in self._runs:
+                save_scheduled_run(get_state_directory(self._cloud.name, os.environ), run)
+        self._publish()
+
+    def _publish(self) -> None:
+        if not self._cloud.of_kind("monitoring"):
+            return
+        with self._warn_on_failure():
+            inventory = open_inventory(self._path, os.environ, self._note)
+            monitors = [host.name for host in inventory.registry.of_kind("monitoring")]
+            with closing(build_ssh_hosts(inventory)) as hosts:
+                for run in self._runs:
+                    publish_scheduled_run(run, hosts, monitors, self._note)
+
+    @contextmanager
+    def _warn_on_failure(self) -> Iterator[None]:
+        try:
+            yield
+        except (GovcloudError, OSError) as error:
+            cause = convert_os_error(error) if isinstance(error, OSError) else error
+            self._note(
+                Text(f"cannot record the scheduled run: {cause.say('en')}", f"无法记录本次定时演练：{cause.say('zh')}")
+            )
