@@ -17,7 +17,7 @@ drill = create_group("drill")
 
 @command(drill, "list", "drill")
 def drill_list(console: Console, path: o.MaybeTopology = None) -> int:
-    from commands import drills as c
+    from commands import drill_list as c
 
     return c.list_scenarios(console, path)
 
@@ -69,16 +69,15 @@ def drill_run(
     vouched: o.AttestationFiles = [],
 ) -> int:
     from commands import drills as c
+    from commands.scheduled_runs import run_and_record
     from dr_drills.drills.planning import DrillOptions, resolve_drill_name
+    from dr_drills.drills.scheduled_runs import Invocation
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
     scenario, chosen, named = resolve_drill_name(path, scenario, level, named)
-    return c.run_drill(
-        console,
-        path,
-        scenario,
-        DrillOptions(chosen, named, approval, allow_data_loss, plan, window, attestation_files=tuple(vouched)),
-    )
+    options = DrillOptions(chosen, named, approval, allow_data_loss, plan, window, attestation_files=tuple(vouched))
+    invocation = Invocation(scenario, chosen, named, window)
+    return run_and_record(console, path, invocation, lambda: c.run_drill(console, path, scenario, options))
 
 
 @command(drill, "approve", "drill")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Table
 from govcloud.text import NOTHING, Text
+from topology.language.time_zones import to_local_time
 from topology.language.values import duration
 
 if TYPE_CHECKING:
@@ -14,7 +15,15 @@ if TYPE_CHECKING:
     from dr_drills.drills.resolution import ResolvedScenario
     from dr_drills.drills.runs import RecordedRun
     from dr_drills.drills.scenarios.scenario import Scenario
-    from topology.model import Drill
+    from dr_drills.drills.scheduled_runs import ScheduledRun
+    from topology.model import Cloud
+
+OUTCOME_LABELS = {
+    "running": Text("running", "运行中"),
+    "passed": Text("passed", "通过"),
+    "failed": Text("FAILED", "未通过"),
+    "refused": Text("REFUSED", "被拒绝"),
+}
 
 
 def scenario_table(scenarios: Iterable[Scenario]) -> Table:
@@ -39,8 +48,10 @@ def scenario_table(scenarios: Iterable[Scenario]) -> Table:
     return Table(columns, rows)
 
 
-def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Table:
-    """Return a table of the drills that a topology declares."""
+def drill_table(cloud: Cloud, calendars: Mapping[str, str], last_runs: Mapping[str, ScheduledRun]) -> Table:
+    """Return a table of the drills that a topology declares, each with its last scheduled run."""
+    from dr_drills.drills.scheduled_runs import get_drill_targets
+
     columns = (
         Text("drill", "演练"),
         Text("scenario", "场景"),
@@ -48,19 +59,26 @@ def drill_table(drills: Mapping[str, Drill], calendars: Mapping[str, str]) -> Ta
         Text("level", "级别"),
         Text("schedule", "时间"),
         Text("window", "时间窗口"),
+        Text("last scheduled run", "最近一次定时运行"),
     )
     rows = tuple(
         (
             name,
             one.scenario,
-            " ".join(part for part in (one.site, one.carrier, one.service) if part),
+            " ".join((*get_drill_targets(one).values(), *one.applications)),
             one.level,
             calendars.get(name) or Text("manual", "手动"),
             duration(one.window),
+            _describe_scheduled_run(cloud, last_runs[name]) if name in last_runs else "",
         )
-        for name, one in drills.items()
+        for name, one in cloud.drills.items()
     )
     return Table(columns, rows, title=Text("\nDrills declared in this topology", "\n本拓扑的演练"))
+
+
+def _describe_scheduled_run(cloud: Cloud, run: ScheduledRun) -> Text:
+    began, outcome = f"{to_local_time(cloud, run.began):%Y-%m-%d %H:%M}", OUTCOME_LABELS[run.outcome]
+    return Text(f"{began} {outcome.en} {run.code}".rstrip(), f"{began} {outcome.zh} {run.code}".rstrip())
 
 
 def timeline_table(steps: Sequence[PredictedStep], script: ResolvedScenario) -> Table:

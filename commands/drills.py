@@ -1,4 +1,4 @@
-"""Implementation of the `govcloud drill` commands: list, show, plan, run, approve, vouch, resume, heal, history."""
+"""Implementation of the `govcloud drill` commands: show, plan, run, approve, vouch, resume, heal, history."""
 
 from __future__ import annotations
 
@@ -12,11 +12,9 @@ from commands.drill_live import DrillProgressPrinter
 from commands.drill_summary import summarize_run, summary_table
 from commands.drill_tables import (
     build_failover_table,
-    drill_table,
     planned_steps_table,
     run_rows,
     run_table,
-    scenario_table,
     timeline_table,
 )
 from commands.injector import find_lab
@@ -36,22 +34,6 @@ VERDICT_ERRORS: dict[str, GovcloudError | None] = {
         code="drill-inconclusive",
     ),
 }
-
-
-def list_scenarios(console: Console, path: Path | None = None) -> int:
-    """List the available scenarios and, given a topology, the drills that it declares."""
-    from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
-    from topology.language.time_zones import drill_calendars
-    from topology.load import load_cloud
-
-    found, cloud = [load_named_scenario(name) for name in list_scenario_names()], load_cloud(path) if path else None
-    declared = dict(cloud.drills) if cloud else {}
-    rows = {name: one.model_dump(mode="json") for name, one in declared.items()}
-    scenarios = [one.model_dump(mode="json") for one in found]
-    console.print_document({"ok": True, "exit_code": 0, "scenarios": scenarios, "drills": rows})
-    console.print_table(scenario_table(found))
-    console.print_table(drill_table(declared, drill_calendars(cloud) if cloud else {}))
-    return 0
 
 
 def show_scenario(console: Console, name: str) -> int:

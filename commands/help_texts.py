@@ -249,7 +249,10 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         ("govcloud join s3://govcloud/state", "govcloud join file:///mnt/shared --to cities"),
     ),
     "drill list": CommandHelp(
-        Text("List the available drill scenarios.", "列出全部演练场景。"),
+        Text(
+            "List the drill scenarios and, for a topology, what was last rehearsed and what is overdue.",
+            "列出全部演练场景；指定拓扑时，还列出各项最近一次演练及逾期情况。",
+        ),
         ("govcloud drill list", f"govcloud drill list {_EXAMPLE}"),
     ),
     "drill show": CommandHelp(

@@ -6,10 +6,11 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 
-from dr_drills.coverage.rehearsals import Rehearsal, list_rehearsals
+from dr_drills.coverage.rehearsals import Rehearsal, list_rehearsals, list_test_failover_rehearsals
 from dr_drills.coverage.subjects import SubjectCoverage, compute_coverage
 from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.drills.runs import get_drills_directory, list_runs
+from dr_drills.evidence.isolated_failovers import read_isolated_failovers
 from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import build_events_prefix, join_event_lines, parse_intact_events
 from dr_drills.evidence.journal.event import Event
@@ -45,7 +46,7 @@ def load_coverage(
     journals: list[JournalEvents] = [run.events for run in runs]
     if topology:
         journals += _fetch_other_journals(cloud, topology, {run.name for run in runs}, note)
-    return compute_coverage(cloud, _list_all_rehearsals(cloud, journals), now)
+    return compute_coverage(cloud, _list_all_rehearsals(cloud, home, journals), now)
 
 
 def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallback) -> Iterator[JournalEvents]:
@@ -70,9 +71,11 @@ def _fetch_other_journals(
         note(_describe_missing_runs(error))
 
 
-def _list_all_rehearsals(cloud: Cloud, journals: Iterable[JournalEvents]) -> Iterator[Rehearsal]:
+def _list_all_rehearsals(cloud: Cloud, home: StateDirectory, journals: Iterable[JournalEvents]) -> Iterator[Rehearsal]:
     for events in journals:
         yield from list_rehearsals(cloud, events)
+    for test in read_isolated_failovers(home):
+        yield from list_test_failover_rehearsals(test)
 
 
 def _describe_missing_runs(error: GovcloudError) -> Text:

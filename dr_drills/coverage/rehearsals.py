@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any, Literal, NamedTuple
 
 from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.report.application_rules import APPLICATION_RULES, build_application_entries
 from dr_drills.evidence.report.record import RunRecord
@@ -75,6 +76,14 @@ def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal
         for subject, result in results.items():
             if affected is None or subject in affected:
                 yield Rehearsal(subject, failure, str(facts["run"]), at, str(environment), result)
+
+
+def list_test_failover_rehearsals(test: IsolatedFailoverResult) -> Iterator[Rehearsal]:
+    """Yield what an isolated test failover has rehearsed. An application passes only if the isolation was verified."""
+    for application in test.applications:
+        is_known = application.verdict == "fail" or (test.ended is not None and test.isolation == "pass")
+        subject, result = Subject("application", application.name), application.verdict if is_known else "unknown"
+        yield Rehearsal(subject, TEST_FAILOVER, test.run, test.began, test.environment, result)
 
 
 def classify_failures(

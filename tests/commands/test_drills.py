@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 import cli
-from commands import drills
+from commands import drill_list, drills
 from commands.registration import run_cli
 from dr_drills.drills.lab_access import LabAccess
 from dr_drills.drills.planning import DrillOptions, resolve_drill_name
@@ -58,7 +58,7 @@ def test_drill_list_names_every_scenario_in_one_document() -> None:
     """The JSON document contains the scenarios as they are defined."""
     json_console = console()
 
-    assert drills.list_scenarios(json_console) == 0
+    assert drill_list.list_scenarios(json_console) == 0
     assert len(list(document(json_console)["scenarios"])) > 15  # type: ignore[call-overload]  # a list of the document
 
 
@@ -67,8 +67,8 @@ def test_drill_list_of_a_topology_shows_its_drills_too(topology: Path) -> None:
     plain, json_console = console(), console()
     text_console = Console("en", out=io.StringIO(), err=io.StringIO())
     for each in (json_console, text_console):
-        assert drills.list_scenarios(each, topology) == 0
-    assert drills.list_scenarios(plain) == 0
+        assert drill_list.list_scenarios(each, topology) == 0
+    assert drill_list.list_scenarios(plain) == 0
 
     assert document(plain)["drills"] == {}
     assert list(document(json_console)["drills"]) == ["weekly", "table"]  # type: ignore[call-overload]  # a mapping of the document

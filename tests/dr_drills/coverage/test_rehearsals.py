@@ -1,0 +1,146 @@
+"""What a run counts as: which failure, for whom, where and with what result."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+from typing import Any
+
+import pytest
+
+from dr_drills.coverage.declared import list_declared_coverage
+from dr_drills.coverage.rehearsals import Subject, classify_failures, list_rehearsals, list_test_failover_rehearsals
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
+from dr_drills.evidence.journal.event import Event, EventKind
+from tests.dr_drills import city
+from tests.dr_drills.evidence.report.runs import FACTS, LINKS, START, Builder, measured
+from tests.dr_drills.evidence.report.test_application_rules import application, outage, unmeasured
+from topology.load import load_cloud
+from topology.model import Cloud, Drill
+
+DATABASE, HOTLINE = Subject("database", "citizen-db"), Subject("application", "petitions-hotline")
+SITE_CUT = ActiveFault("cut", "site", "donghai")
+DIRECT_LINKS = [ActiveFault("cut", "link", f"donghai-anxi-{carrier}") for carrier in ("unicom", "telecom")]
+
+
+@cache
+def load_quanzhou() -> Cloud:
+    return load_cloud(city.QUANZHOU)
+
+
+def build_run(
+    faults: Sequence[ActiveFault] = (SITE_CUT,),
+    applications: Sequence[dict[str, Any]] = (),
+    verdict: str = "pass",
+    rules: Sequence[str] = (),
+    **facts: Any,
+) -> tuple[Event, ...]:
+    """Return the journal of a drill with these faults, or of a switchover if there are none."""
+    run, plan = Builder(), "failover" if faults else "switchover"
+    script = {"services": ["citizen-db"], "faults": [one._asdict() for one in faults], "courses": [{"kind": plan}]}
+    run.at(0, EventKind.RUN_BEGAN, **{**FACTS, "script": script, **facts})
+    for fault in faults:
+        for kind in (EventKind.FAULT_INTENT, EventKind.FAULT_INJECTED):
+            run.at(1, kind, fault=fault.fault, target={"kind": fault.kind, "name": fault.name})
+    run.at(2, EventKind.STEP_INTENT, step="step")
+    run.at(3, EventKind.MEASURED, **measured(), applications=list(applications))
+    run.at(4, EventKind.RUN_ENDED, verdict=verdict, reasons=[{"rule": rule} for rule in rules])
+    return tuple(run.events)
+
+
+def judge(events: Sequence[Event]) -> dict[Subject, str]:
+    return {one.subject: one.result for one in list_rehearsals(load_quanzhou(), events)}
+
+
+@pytest.mark.parametrize(
+    ("faults", "plans", "expected"),
+    [
+        ([SITE_CUT], ["failover"], {"site"}),
+        ([ActiveFault("power", "host", "a")], [], {"host"}),
+        ([ActiveFault("crash-database", "host", "a")], [], {"service"}),
+        (DIRECT_LINKS, [], {"partition"}),
+        ([], ["switchover"], {"switchover"}),
+        (DIRECT_LINKS[:1], [], set()),
+        ([one._replace(fault="slow-50ms") for one in DIRECT_LINKS], [], set()),
+        ([ActiveFault("api-outage", "site", "donghai")], [], set()),
+        ([], ["reprotect"], set()),
+    ],
+)
+def test_only_a_real_loss_counts_as_its_kind(faults: list[ActiveFault], plans: list[str], expected: set[str]) -> None:
+    """An easy drill, such as cutting one of two links, must not make a hard one look rehearsed."""
+    assert classify_failures(faults, plans, {name: link["between"] for name, link in LINKS.items()}) == expected
+
+
+@pytest.mark.parametrize(
+    ("entry", "verdict", "rules", "expected"),
+    [
+        (application(), "pass", [], {DATABASE: "pass", HOTLINE: "pass"}),
+        (application(outage=outage(500)), "fail", ["R14"], {DATABASE: "pass", HOTLINE: "fail"}),
+        (application(), "fail", ["R01"], {DATABASE: "fail", HOTLINE: "unknown"}),
+        (application(), "unknown", ["D02"], {DATABASE: "unknown", HOTLINE: "unknown"}),
+        (application(protection="unverified"), "pass", [], {DATABASE: "pass", HOTLINE: "unknown"}),
+        (unmeasured(HOTLINE.name, "protected"), "pass", [], {DATABASE: "pass"}),
+    ],
+)
+def test_each_subject_has_its_own_result(
+    entry: dict[str, Any], verdict: str, rules: list[str], expected: dict[Subject, str]
+) -> None:
+    """An application passes only if it was measured, is protected, and the platform passed too."""
+    assert judge(build_run(applications=[entry], verdict=verdict, rules=rules)) == expected
+
+
+def test_run_counts_only_from_its_fault_on() -> None:
+    """A run that died later is unknown."""
+    events = build_run()
+
+    assert [judge(events[:length]) for length in (0, 1, 2, 3)] == [{}, {}, {}, {DATABASE: "unknown"}]
+
+
+def test_loss_of_a_host_counts_only_for_what_needs_it() -> None:
+    """The database's clients also run while an unrelated host is down, but that rehearses nothing for it."""
+    own, other = (ActiveFault("power", "host", name) for name in ("citizen-db-anxi-1", "certificates-anxi-1"))
+
+    assert judge(build_run([own], [application()])).keys() == {DATABASE, HOTLINE}
+    assert judge(build_run([other], [application()])) == {}
+
+
+@pytest.mark.parametrize(
+    ("faults", "facts", "expected"),
+    [([SITE_CUT], {"environment": "production"}, "production"), ([SITE_CUT], {}, "lab"), ([], {}, "unknown")],
+)
+def test_run_of_an_earlier_release_is_never_production(
+    faults: list[ActiveFault], facts: dict[str, Any], expected: str
+) -> None:
+    """Its journal does not say where it ran."""
+    assert [one.environment for one in list_rehearsals(load_quanzhou(), build_run(faults, **facts))] == [expected]
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"), [({}, "pass"), ({"isolation": "unknown"}, "unknown"), ({"ended": None}, "unknown")]
+)
+def test_test_failover_passes_only_if_isolated_and_finished(changes: dict[str, Any], expected: str) -> None:
+    """The application's own probe has passed in each case."""
+    times = dict.fromkeys(("began", "ended", "deadline"), START)
+    fields = {"run": "r", "cloud": "c", "site": "s", "source": "replica", "operator": "o", "environment": "production"}
+    applications = [{"name": HOTLINE.name, "verdict": "pass"}]
+    test = IsolatedFailoverResult.model_validate(
+        {**times, **fields, "isolation": "pass", "applications": applications, **changes}
+    )
+
+    assert [(one.subject, one.result) for one in list_test_failover_rehearsals(test)] == [(HOTLINE, expected)]
+
+
+@pytest.mark.parametrize(
+    ("drill", "expected"),
+    [
+        (Drill(scenario="city-partition"), {(DATABASE, "partition"), (HOTLINE, "partition")}),
+        (Drill(scenario="host-crash"), {(DATABASE, "host"), (HOTLINE, "host")}),
+        (Drill(scenario="test-failover", applications=(HOTLINE.name,)), {(HOTLINE, "test-failover")}),
+        (Drill(scenario="one-line-cut"), set()),
+        (Drill(scenario="host-crash", level="tabletop"), set()),
+    ],
+)
+def test_declared_drill_covers_what_its_run_would(drill: Drill, expected: set[tuple[Subject, str]]) -> None:
+    """Of Quanzhou's applications, only the hotline has a probe."""
+    assert list_declared_coverage(load_quanzhou(), drill) == expected
