@@ -74,6 +74,8 @@ base_system_files:
     check: [/usr/sbin/nft, -c, -f, "%s"]
     # A reload is one transaction. A restart would flush all rules, fences included, and restart the object store.
     run: [systemctl, reload-or-restart, nftables]
+  - path: /etc/systemd/system/chrony.service.d/govcloud.conf
+    content: "{{ lookup('ansible.builtin.file', 'chrony-restart.conf') }}\n"
   - path: /etc/chrony/conf.d/govcloud.conf
     content: "{{ lookup('ansible.builtin.template', 'chrony.conf.j2') }}"
     restart: chrony
