@@ -1,0 +1,193 @@
+"""The fault agent stops, kills and freezes services, and undoes exactly that when the lease runs out."""
+
+from __future__ import annotations
+
+import signal
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from dr_drills.failover.actions.servers import START_SCRIPT, STOP_DROP_IN
+from dr_drills.faults import host_agent
+from dr_drills.faults.effects import HOST_EFFECTS
+from dr_drills.faults.host_agent import BOOT_CHECK_MARKER, PLAN_STOP_DROP_IN, FaultRefused
+from govcloud.polling import wait_until
+from tests.dr_drills.faults.simulated_host import CONNECTION, SimulatedHost
+
+PATRONI, LEASE_S = "patroni.service", 100.0
+PROCESS_FAULTS = [fault for fault, effect in HOST_EFFECTS.items() if effect.action]
+
+
+@pytest.fixture
+def host(tmp_path: Path) -> Iterator[SimulatedHost]:
+    made = SimulatedHost(tmp_path)
+    made.start(PATRONI)
+    yield made
+    made.close()
+
+
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    fake = SimpleNamespace(now=time.monotonic())
+    monkeypatch.setattr(host_agent, "time", SimpleNamespace(monotonic=lambda: fake.now))
+    return fake
+
+
+def set_fault(host: SimulatedHost, fault: str, owner: str = "us", connection: str = CONNECTION) -> None:
+    effect = HOST_EFFECTS[fault]
+    record = {"id": fault, "key": [fault], "owner": owner, "lease_s": LEASE_S, "action": effect.action, "renewal": ""}
+    host.ask("set", record=record, connection=connection, rules="", patterns=effect.units, program="")
+    assert wait_until(lambda: not host.ask("inspect", fault_id=fault)["pending"], 5.0, 0.01)
+
+
+def create(path: Path) -> Path:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.touch()
+    return path
+
+
+@pytest.mark.parametrize("fault", PROCESS_FAULTS)
+def test_timer_undoes_the_fault_only_after_the_renewed_lease(
+    host: SimulatedHost, clock: SimpleNamespace, fault: str
+) -> None:
+    """A timer that fires early fails, so that systemd tries again. Nothing is left afterwards."""
+    set_fault(host, fault)
+    clock.now += LEASE_S - 1
+    host.ask("renew", fault_id=fault)
+    clock.now += LEASE_S - 1
+    with pytest.raises(FaultRefused):
+        host.fire_timers()
+    assert host.read_state(PATRONI) == ("T" if "freeze" in fault else "")
+
+    clock.now += 2
+    assert host.ask("list") == [[fault]]
+    host.fire_timers()
+
+    assert host.read_state(PATRONI) == "S"
+    assert list((host.root / "run/govcloud-faults").iterdir()) == []
+
+
+def test_late_renewal_does_not_revive_a_fault(host: SimulatedHost, clock: SimpleNamespace) -> None:
+    """A controller that regains its network must not cut a host off again."""
+    set_fault(host, "cut")
+    clock.now += LEASE_S + 1
+
+    with pytest.raises(FaultRefused):
+        host.ask("renew", fault_id="cut")
+    assert host.ask("list") == []
+
+
+@pytest.mark.parametrize("fault", ["power", "stop-database", "stop-service", "crash-database"])
+@pytest.mark.parametrize("stopped_by", ["plan", "operator"])
+def test_expiry_leaves_a_deliberately_stopped_database_down(
+    host: SimulatedHost, clock: SimpleNamespace, fault: str, stopped_by: str
+) -> None:
+    """A plan leaves a drop-in file, and an operator disables the unit."""
+    set_fault(host, fault)
+    if stopped_by == "plan":
+        create(host.root / STOP_DROP_IN.lstrip("/"))
+    else:
+        host.units[PATRONI].enablement = "disabled"
+    clock.now += LEASE_S + 1
+    host.fire_timers()
+
+    assert host.read_state(PATRONI) == ""
+
+
+@pytest.mark.parametrize(("fault", "is_checked"), [("power", True), ("stop-database", True), ("freeze", False)])
+def test_database_that_was_held_down_checks_for_a_takeover(host: SimulatedHost, fault: str, *, is_checked: bool) -> None:
+    """Without its marker, Patroni starts as after a boot. The paths are those that the plans use."""
+    marker = create(host.root / BOOT_CHECK_MARKER)
+    set_fault(host, fault)
+
+    assert marker.exists() is not is_checked
+    assert f"touch /{BOOT_CHECK_MARKER} " in START_SCRIPT
+    assert f"/{PLAN_STOP_DROP_IN}" == STOP_DROP_IN
+
+
+def test_power_kills_everything_and_restarts_only_what_a_boot_would(host: SimulatedHost) -> None:
+    """A stopped unit stays stopped, SSH is left alone, and only the agent may start an application's program."""
+    host.start("etcd.service")
+    host.stop("etcd.service")
+    host.start("ssh.service")
+    host.start("govcloud-program.slice", "static")
+    host.start("govcloud-job-mail.service", "static")
+    host.start("govcloud-catchup.timer")
+    killed = host.units[PATRONI].process
+    set_fault(host, "power")
+    assert [name for name in host.units if host.read_state(name)] == ["ssh.service"]
+
+    assert host.ask("remove", fault_id="power") == []
+    assert killed
+    assert killed.returncode == -signal.SIGKILL
+    assert {name for name in host.units if host.read_state(name)} == {PATRONI, "ssh.service", "govcloud-catchup.timer"}
+    assert host.timers == {}
+
+
+def test_renewal_holds_a_powered_off_host_down_but_reports_a_started_service(host: SimulatedHost) -> None:
+    """Nobody can start a service on a host that is off. Someone who starts a stopped service ends the fault."""
+    set_fault(host, "power")
+    host.start(PATRONI)
+    host.ask("renew", fault_id="power")
+    assert host.read_state(PATRONI) == ""
+    host.ask("remove", fault_id="power")
+
+    set_fault(host, "stop-service")
+    host.start(PATRONI)
+    with pytest.raises(FaultRefused):
+        host.ask("renew", fault_id="stop-service")
+    assert host.read_state(PATRONI) == "S"
+
+
+def test_no_process_is_touched_without_a_timer(host: SimulatedHost) -> None:
+    """Nothing would restart the service."""
+    host.failing = {"systemd-run"}
+
+    with pytest.raises(FaultRefused):
+        set_fault(host, "power")
+    assert host.read_state(PATRONI) == "S"
+
+
+def test_fault_ends_when_its_timer_is_removed(host: SimulatedHost) -> None:
+    """It must not stay in force without its safety net."""
+    set_fault(host, "stop-database")
+    host.timers.clear()
+
+    with pytest.raises(FaultRefused):
+        host.ask("renew", fault_id="stop-database")
+    assert host.read_state(PATRONI) == "S"
+
+
+def test_failed_undo_is_tried_again(host: SimulatedHost, clock: SimpleNamespace) -> None:
+    """The fault stays listed meanwhile."""
+    set_fault(host, "stop-database")
+    clock.now += LEASE_S + 1
+    host.failing = {"start"}
+    with pytest.raises(FaultRefused):
+        host.fire_timers()
+    assert host.ask("list") == [["stop-database"]]
+
+    host.failing = set()
+    host.fire_timers()
+    assert host.read_state(PATRONI) == "S"
+
+
+def test_conflicting_or_pointless_faults_are_refused(host: SimulatedHost) -> None:
+    """Another team's rollback does not remove the fault, and setting one's own fault again changes nothing."""
+    with pytest.raises(FaultRefused):
+        set_fault(host, "cut", connection="10.252.0.9 40001 10.89.0.5 22")
+    set_fault(host, "freeze-service")
+    set_fault(host, "freeze-service")
+    for fault, owner in (("freeze-service", "them"), ("power", "us")):
+        with pytest.raises(FaultRefused):
+            set_fault(host, fault, owner)
+    host.ask("remove", fault_id="freeze-service", owner="them")
+    assert host.read_state(PATRONI) == "T"
+
+    host.ask("remove", fault_id="freeze-service")
+    host.stop(PATRONI)
+    with pytest.raises(FaultRefused):
+        set_fault(host, "stop-database")

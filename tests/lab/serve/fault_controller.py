@@ -1,0 +1,33 @@
+"""A controller that injects faults as on production and renews them until it is killed.
+
+Usage: python -m tests.lab.serve.fault_controller TOPOLOGY FAULT/KIND/NAME...
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import time
+from pathlib import Path
+
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.injector import build_host_fault_injector
+from inventories.loading import open_inventory
+
+LIFETIME_S = 300.0
+
+
+def main(topology: str, *names: str) -> None:
+    faults = [ActiveFault(*name.split("/")) for name in names]
+    with build_host_fault_injector(open_inventory(Path(topology), os.environ, lambda _: None)) as injector:
+        injector.prepare(faults)
+        began = time.monotonic()
+        for fault in faults:
+            injector.inject(*fault)
+        print(json.dumps({"seconds": time.monotonic() - began, **injector.get_evidence(faults[-1])}), flush=True)
+        time.sleep(LIFETIME_S)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
