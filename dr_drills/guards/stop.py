@@ -1,0 +1,110 @@
+"""Sets a cloud's stop switch and waits for its drills to end. Needs neither the drill lock nor SSH to the hosts."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from dr_drills.drills.remote_journals import load_journal_replicas
+from dr_drills.drills.runs import get_drills_directory
+from dr_drills.guards.running import DrillActivity, observe_drills
+from dr_drills.guards.stop_switch import POLL_INTERVAL_S, StopRequest, StopSwitch
+from govcloud.errors import GovcloudError, OutcomeUnknown
+from govcloud.home import get_state_directory
+from govcloud.polling import poll
+from govcloud.text import Text
+from inventories.hosts import build_host_registry
+from topology.addressing.ledger import load_address_plan
+from topology.load import load_cloud
+from topology.model import Cloud
+
+Note = Callable[[Text], None]
+
+
+@dataclass(frozen=True)
+class StopResult:
+    """The result of `drill stop`. `unshared` says why other machines may not see the request, if that is so."""
+
+    request: StopRequest
+    unshared: Text | None
+    ended: tuple[str, ...]
+    activity: DrillActivity
+
+    def list_problems(self, topology: Path) -> list[GovcloudError]:
+        """Return an error for each reason why a drill may still be running or a fault may still be active."""
+        again = Text(f"run `govcloud drill stop {topology}` again", f"请再次执行 `govcloud drill stop {topology}`")
+        problems: list[GovcloudError] = []
+        if self.unshared:
+            what = Text(
+                f"drills are stopped on this machine, but other machines may not know: {self.unshared.en}",
+                f"本机的演练已被停止，但其他运维终端可能尚未得知：{self.unshared.zh}",
+            )
+            fix = Text(
+                "run the same command on a machine that reaches a majority of etcd, or on the one that runs the drill",
+                "请在能访问 etcd 多数派的终端，或正在执行演练的终端上执行同一命令",
+            )
+            problems.append(OutcomeUnknown(what, code="stop-not-shared", fix=fix))
+        elif not self.activity.is_complete:
+            what = Text("etcd stopped answering, so a drill may still be running", "etcd 不再应答，可能仍有演练在进行")
+            problems.append(OutcomeUnknown(what, code="stop-unconfirmed", fix=again))
+        for run in sorted(self.activity.running):
+            what = Text("this drill has not ended yet", "该演练尚未结束")
+            problems.append(OutcomeUnknown(what, code="stop-unconfirmed", where=run, fix=again))
+        for run in sorted(self.activity.interrupted):
+            what = Text("this drill is unfinished and its controller is gone", "该演练尚未结束，且其控制程序已不存在")
+            heal = f"govcloud drill heal {topology} {run}"
+            problems.append(OutcomeUnknown(what, code="stop-run-interrupted", where=run, fix=Text(heal, heal)))
+        return problems
+
+
+def connect_stop_switch(cloud: Cloud, path: Path, note: Note) -> StopSwitch:
+    """Return a cloud's stop switch. It has no etcd if this machine lacks the cloud's credentials."""
+    hosts = build_host_registry(cloud, load_address_plan(cloud, path))
+    return StopSwitch(get_state_directory(cloud.name, os.environ), load_journal_replicas(path, hosts, note).stores)
+
+
+def stop_drills(path: Path, reason: str, patience_s: float, note: Note) -> StopResult:
+    """Set the stop switch, and wait until no drill runs or none has made progress for `patience_s`."""
+    cloud, request = load_cloud(path), StopRequest.create(reason)
+    state_directory = get_state_directory(cloud.name, os.environ)
+    drills_folder, local = get_drills_directory(state_directory), StopSwitch(state_directory, ())
+    seen = observe_drills(local.folder, drills_folder, None).running
+    local_error = None
+    try:
+        # The local copy comes first, because fetching the credentials may wait for a state backend at a lost site.
+        local.store_locally(request)
+    except OSError as error:
+        local_error = error
+    switch = connect_stop_switch(cloud, path, note)
+    unshared = switch.share([request])
+    if unshared and local_error:
+        raise local_error
+    etcd = None if unshared else switch.shared
+    ended, activity = wait_for_drills(lambda: observe_drills(switch.folder, drills_folder, etcd), patience_s, note)
+    return StopResult(
+        request, unshared, tuple(sorted((seen | ended) - activity.running - activity.interrupted)), activity
+    )
+
+
+def wait_for_drills(
+    observe: Callable[[], DrillActivity], patience_s: float, note: Note
+) -> tuple[frozenset[str], DrillActivity]:
+    """Wait while drills run and make progress. Return all that were seen running, and the last observation."""
+    seen: frozenset[str] = frozenset()
+    progress, progressed_at, has_etcd_answered = None, time.monotonic(), False
+    for _ in poll(float("inf"), POLL_INTERVAL_S):
+        activity = observe()
+        for run in sorted(activity.running - seen):
+            note(Text(f"waiting for {run} to undo its faults and end", f"正在等待 {run} 撤除故障并结束"))
+        seen |= activity.running
+        has_etcd_answered |= activity.is_complete
+        # While a site rejoins, etcd may not answer for a moment. That says nothing about the drill.
+        is_known = activity.is_complete or not has_etcd_answered
+        if is_known and activity.progress != progress:
+            progress, progressed_at = activity.progress, time.monotonic()
+        if (is_known and not activity.running) or time.monotonic() - progressed_at >= patience_s:
+            break
+    return seen, activity
