@@ -39,6 +39,7 @@ from topology.review.power_off import POWER_OFF_REVIEWS
 from topology.review.program_lines import read_program_lines
 from topology.review.reachability import REACHABILITY_REVIEWS
 from topology.review.redundancy import REDUNDANCY_REVIEWS
+from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_windows
 from topology.review.secrets import SECRET_REVIEWS
 
 REVIEW_RULES = (
@@ -61,9 +62,12 @@ REVIEW_RULES = (
     *REACHABILITY_REVIEWS,
     *FEASIBILITY_REVIEWS,
     *DRILL_COVERAGE_REVIEWS,
+    *REHEARSAL_REVIEWS,
     *(review for name in SERVICE_KIND_NAMES for review in get_kind_spec(name).reviews),
 )
-_SCHEDULE_RULE_IDS = frozenset(review.rule.id for review in (*DRILL_REVIEWS, *DRILL_COVERAGE_REVIEWS))
+_SCHEDULE_RULE_IDS = frozenset(
+    review.rule.id for review in (*DRILL_REVIEWS, *DRILL_COVERAGE_REVIEWS, *REHEARSAL_REVIEWS)
+)
 
 
 class SkippedCheck(NamedTuple):
@@ -85,7 +89,8 @@ class ReviewResult:
 
 def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> ReviewResult:
     """Run all review rules on a validated cloud. Image and program paths are relative to `folder`."""
-    expressions = (drill.schedule for drill in cloud.drills.values() if drill.schedule)
+    expressions = [drill.schedule for drill in cloud.drills.values() if drill.schedule]
+    expressions += (window.schedule for window in list_windows(cloud))
     now = now or datetime.now(UTC)
     times = evaluate_schedules(expressions, now, cloud.time_zone)
     lines = tuple(read_program_lines(cloud, folder))
@@ -98,7 +103,8 @@ def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | 
         if isinstance(one, FileProblem)
     )
     skipped = tuple(_list_skipped_checks(context))
-    return ReviewResult(tuple(findings), skipped, tuple(_describe_next_drill(context)), context.protection)
+    remarks = (*_describe_next_drill(context), *describe_lab_only_schedules(cloud))
+    return ReviewResult(tuple(findings), skipped, remarks, context.protection)
 
 
 def _list_skipped_checks(context: ReviewContext) -> Iterator[SkippedCheck]:
