@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.checks.application_rules import build_application_check, list_described_applications
 from topology.derived.applications import DeclaredApplication, list_applications
+from topology.derived.hostnames import service_domain
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.language.model_applications import order_by_needs
 from topology.language.suggestions import suggest_value
@@ -97,10 +98,10 @@ def _find_domain_conflicts(cloud: Cloud) -> Iterator[Problem]:
         domain, path = application.spec.domain, (*application.path, "domain")
         if domain is None:
             continue
-        if f".{domain}".endswith(f".{cloud.name}.internal"):
+        if f".{domain}".endswith(f".{service_domain(cloud)}"):
             message = Text(
-                f"govcloud assigns the names in {cloud.name}.internal",
-                f"{cloud.name}.internal 下的域名由 govcloud 分配",
+                f"govcloud assigns the names in {service_domain(cloud)}",
+                f"{service_domain(cloud)} 下的域名由 govcloud 分配",
             )
             own = application.build_dns_name(cloud)
             fix = Text(f"remove `domain`; the application is already {own}", f"请删除 `domain`；该应用已有域名 {own}")

@@ -1,4 +1,4 @@
-"""Checks that each name in `renamed_from` stands for only one department or application."""
+"""Checks that each name in `renamed_from` belongs to only one department or application."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def _find_ambiguous_current_names(cloud: Cloud) -> Iterator[Problem]:
     for application in applications:
         if (name := application.current_name) != application.name and uses[name] > 1:
             message = Text(
-                f"the application's new name in the cloud, {name}, also stands for another application or a service",
+                f"the application's new full name, {name}, is also the name of another application or a service",
                 f"该应用的新全名 {name} 同时指另一个应用或服务",
             )
             yield Problem(application.path, message, Text("choose another new name", "请另取一个新名称"))
