@@ -5,10 +5,11 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-import os
 import secrets
 from dataclasses import asdict, dataclass
 from pathlib import Path
+
+from govcloud.files import write_atomically
 
 PBKDF2_ROUNDS = 1000  # 160 random bits need no slow hash, and every token request pays for it
 
@@ -41,12 +42,7 @@ def ensure_passwords(folder: Path) -> LabPasswords:
 
 def write_private(path: Path, text: str) -> None:
     """Replace the file atomically; it is never readable by anyone but its owner."""
-    draft = path.with_name(f".{path.name}.{os.getpid()}")
-    with os.fdopen(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
-        file.write(text)
-        file.flush()
-        os.fsync(file.fileno())
-    draft.replace(path)
+    write_atomically(path, text, create_parents=False)
 
 
 def keystone_hash(password: str) -> str:
