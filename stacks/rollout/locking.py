@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
 from threading import Event
 
 from govcloud.home import StateDirectory
@@ -14,6 +15,8 @@ from stacks.rollout.obsolete_state import archive_obsolete_state
 from stacks.rollout.stop import graceful_stop
 from stacks.rollout.workspace import Workspace
 from stacks.store.sharing import PushState, hold_shared_state
+
+HoldBackend = Callable[[StateDirectory, str, Callable[[Text], None], Event], AbstractContextManager[PushState]]
 
 
 @contextmanager
@@ -39,11 +42,20 @@ def lock_cloud(
     Yields the event that Ctrl-C sets and a function that uploads the local state immediately. Read-only commands pass
     `needed=False` to run without the backend. Raises GateRefused if another command holds the lock.
     """
+    with hold_local_and_shared_locks(state_dir, command, note, partial(hold_shared_state, needed=needed)) as held:
+        yield held
+
+
+@contextmanager
+def hold_local_and_shared_locks(
+    state_dir: StateDirectory, command: str, note: Callable[[Text], None], hold_backend: HoldBackend
+) -> Iterator[tuple[Event, PushState]]:
+    """Lock the cloud on this machine, and then in the state backend by means of `hold_backend`."""
     state_dir.make()
     with (
         hold_cloud_lock(state_dir.lock, command),
         graceful_stop(note) as stop,
-        hold_shared_state(state_dir, command, note, stop, needed=needed) as push_state,
+        hold_backend(state_dir, command, note, stop) as push_state,
     ):
         yield stop, push_state
 
