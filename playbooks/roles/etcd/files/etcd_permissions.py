@@ -82,7 +82,7 @@ class Account:
 def authorize_request(account: Account, method: str, path: str, body: bytes) -> bytes:
     """Return the body to send to etcd. Raises Forbidden.
 
-    The body is written anew from what was checked, so that etcd cannot read something else into an ambiguous one.
+    The body is serialised again from what was checked, so that etcd cannot read something else into an ambiguous one.
     """
     if method == "GET" and path in PUBLIC_PAGES:
         return b""
