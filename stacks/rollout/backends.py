@@ -10,6 +10,8 @@ from threading import Lock
 from govcloud.errors import GovcloudError
 from stacks.budget import site_timeouts
 from stacks.encryption import open_secrets
+from stacks.isolated_network.api import OpenStackSiteApi
+from stacks.isolated_network.resources import list_isolated_resources
 from stacks.rollout.claims import read_claims
 from stacks.rollout.engines import PULUMI, Engine, require_same_engine, select_engine
 from stacks.rollout.options import RunOptions
@@ -28,6 +30,11 @@ def create_backends(workspace: Workspace, options: RunOptions, terminal: Termina
         domains = {name: site.domain for name, site in workspace.cloud.sites.items()}
         return read_site_inventories(sites, cloud, options.parallel, domains)
 
+    def list_test_failovers(name: str) -> list[str]:
+        site = workspace.cloud.sites[name]
+        api = OpenStackSiteApi(name, site.openstack, site.limits.api)
+        return sorted({one.run for one in list_isolated_resources(api, workspace.cloud.name, ["network"])})
+
     engines = _EngineCache(workspace, options, terminal)
     seconds = site_timeouts(workspace.cloud)
     return DeployBackends(
@@ -36,6 +43,7 @@ def create_backends(workspace: Workspace, options: RunOptions, terminal: Termina
         read_inventories,
         read_claims,
         engines.requests,
+        list_test_failovers,
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 
@@ -37,7 +38,7 @@ def destroy(
     Deployed stacks that have no local state are reported and left in place.
 
     Raises:
-        GateRefused: another command is running, or the plan was not confirmed. Nothing was changed.
+        GateRefused: another command or a test failover is running, or the plan was not confirmed. Nothing was changed.
     """
     started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites)
@@ -46,6 +47,7 @@ def destroy(
         plan = plan_destruction(workspace, options, backends)
         jobs = [StackJob(stack, job_stage(stack)) for stack in plan.stacks if not stack.error]
         if jobs:
+            _refuse_test_failovers(workspace, {stack.site for stack in plan.stacks if not stack.error}, backends)
             _confirm(plan, options, terminal)
             raise_if_interrupted(stop)
         board = ProgressBoard(expected_totals(plan, jobs))
@@ -86,6 +88,22 @@ def _plan_stack_deletion(record: BuildRecord, backends: DeployBackends, trouble:
         return replace(plan, changes=tuple(plan_deletions(backends.engines(record).resources(record.stack))))
     except GovcloudError as error:
         return replace(plan, error=error)
+
+
+def _refuse_test_failovers(workspace: Workspace, sites: Collection[str], backends: DeployBackends) -> None:
+    """Raise GateRefused while a test failover exists. Its port would stop the deletion of a network halfway."""
+    for name in workspace.entries(sorted(sites)):
+        for run in backends.test_failovers(name):
+            command = f"govcloud drill remove-test-failover {workspace.source}"
+            raise GateRefused(
+                Text(
+                    f"a test failover still has resources at {name}; nothing was changed",
+                    f"一个隔离切换测试在 {name} 仍有资源；未做任何修改",
+                ),
+                code="test-failover-in-progress",
+                where=run,
+                fix=Text(f"remove it first: {command}", f"请先清除：{command}"),
+            )
 
 
 def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:

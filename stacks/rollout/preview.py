@@ -60,6 +60,8 @@ class DeployBackends:
     inventories: InventoryReader
     claims: ReadClaims
     requests: RequestCounter = _no_request_counts
+    test_failovers: Callable[[str], Sequence[str]] = lambda _site: ()
+    """Returns the test failovers that have resources at a site. Raises GovcloudError."""
 
 
 def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackends, stop: Event) -> PlanReport:

@@ -10,6 +10,7 @@ from functools import cache, partial
 from typing import Any
 
 from govcloud.errors import GovcloudError
+from stacks.isolated_network.resources import is_overdue_test_network
 from stacks.names import PROJECT as MARK
 from stacks.rollout.claims import find_domain_id
 from stacks.rollout.owners import parse_owner
@@ -128,7 +129,9 @@ def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Read
     def things(connection: Connection, cloud: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
         user = cache(partial(_user_name, connection))
         for item in read(connection):
-            if item.project_id in projects or parse_owner(str(item.description or "")).partition(".")[0] == cloud:
+            mark = str(item.description or "")
+            is_overdue_test = kind == "network" and is_overdue_test_network(mark, cloud)
+            if item.project_id in projects or parse_owner(mark).partition(".")[0] == cloud or is_overdue_test:
                 by = user(item.user_id) if getattr(item, "user_id", None) else ""
                 creation = f"{item.created_at or ''} {by}".strip()
                 yield SiteResource(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=creation)

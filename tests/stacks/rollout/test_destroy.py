@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -77,3 +78,14 @@ def test_destroy_of_an_empty_cloud_does_not_prompt(city: Path, fake_cloud: FakeC
     terminal = FakeTerminal()
     assert destroy(city, RunOptions(), terminal, backends(fake_cloud)).exit_code == 0
     assert terminal.questions == []
+
+
+def test_destroy_is_refused_while_a_test_failover_exists(city: Path, fake_cloud: FakeCloud) -> None:
+    """The test's port is in one of the cloud's networks, whose deletion would fail halfway."""
+
+    def make(*arguments):
+        return replace(backends(fake_cloud)(*arguments), test_failovers=lambda _: ["test-failover-1"])
+
+    with pytest.raises(GateRefused) as caught:
+        destroy(city, RunOptions(yes=True), FakeTerminal(), make)
+    assert (caught.value.code, len(fake_cloud.deployed)) == ("test-failover-in-progress", 6)

@@ -1,0 +1,67 @@
+"""Sends the requests of a test failover to one site's OpenStack, as the account and project in clouds.yaml."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol
+
+from govcloud.errors import GovcloudError
+from stacks.paging import Query, list_all_pages
+from stacks.rollout.sites import call_catching_errors, connect, http_error
+
+NOVA, NEUTRON, CINDER, KEYSTONE = "compute", "network", "block_storage", "identity"
+MIN_TIMEOUT_S = 60.0
+"""Creating and deleting take longer than the queries for which a site's `limits.api` is chosen."""
+
+
+class SiteApi(Protocol):
+    """The OpenStack APIs of one site."""
+
+    site: str
+
+    @property
+    def project_id(self) -> str:
+        """The project in which requests create resources."""
+
+    def has_volumes(self) -> bool:
+        """Return whether the site has block storage, which is optional."""
+
+    def send(self, service: str, method: str, path: str, body: Any = None, query: Query | None = None) -> Any:
+        """Return the JSON response. Deleting what does not exist succeeds. Raises GovcloudError."""
+
+
+class OpenStackSiteApi:
+    """Implements SiteApi with a clouds.yaml entry. Raises GovcloudError if the site is unreachable."""
+
+    def __init__(self, site: str, entry: str, timeout_s: float) -> None:
+        self.site = site
+        self._connection = self._call(lambda: connect(entry, max(timeout_s, MIN_TIMEOUT_S)))
+
+    @property
+    def project_id(self) -> str:
+        return str(self._call(self._connection.session.get_project_id))
+
+    def has_volumes(self) -> bool:
+        return bool(self._call(lambda: self._connection.endpoint_for("block-storage")))
+
+    def send(self, service: str, method: str, path: str, body: Any = None, query: Query | None = None) -> Any:
+        def request() -> Any:
+            adapter = getattr(self._connection, service)
+            response = adapter.request(path, method, json=body, params=query, raise_exc=False)
+            if method == "DELETE" and response.status_code == 404:
+                return None
+            if response.status_code >= 400:
+                raise http_error(f"{service} ({method} {path})", response)
+            return response.json() if response.content and method != "DELETE" else None
+
+        return self._call(request)
+
+    def _call(self, call: Any) -> Any:
+        result = call_catching_errors(self.site, call)
+        if isinstance(result, GovcloudError):
+            raise result
+        return result
+
+
+def list_collection(api: SiteApi, service: str, path: str, key: str, query: Query | None = None) -> list[Any]:
+    """Return the objects under `key` from all pages of a listing."""
+    return list(list_all_pages(lambda page: api.send(service, "GET", path, query=page), key, query))

@@ -1,0 +1,50 @@
+"""Reads back from Neutron and Nova whether a test network really has no connection to anything else."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from ipaddress import ip_network
+from typing import Any
+
+from govcloud.text import Text
+from stacks.isolated_network.api import NEUTRON, SiteApi, list_collection
+from stacks.isolated_network.build import BuiltNetwork
+from stacks.isolated_network.spec import IsolatedNetworkSpec
+
+
+def list_isolation_defects(api: SiteApi, spec: IsolatedNetworkSpec, built: BuiltNetwork) -> list[Text]:
+    """Return each setting that could let a packet leave the test network. Raises GovcloudError."""
+
+    def list_matching(collection: str, **query: Any) -> list[Any]:
+        return list_collection(api, NEUTRON, f"/{collection}", collection.replace("-", "_"), query)
+
+    servers = list(built.server_ids.values())
+    defects = [
+        Text(f"the subnet {subnet['cidr']} has a gateway or DHCP", f"子网 {subnet['cidr']} 有网关或 DHCP")
+        for subnet in list_matching("subnets", network_id=built.network_id)
+        if subnet["gateway_ip"] or subnet["enable_dhcp"] or subnet["host_routes"]
+    ]
+    # OVN adds a port for its metadata agent to every network. It has no address unless the subnet has DHCP.
+    defects += [
+        Text(f"the network has the foreign port {port['id']}", f"网络中有外来端口 {port['id']}")
+        for port in list_matching("ports", network_id=built.network_id)
+        if port["device_id"] not in servers and port["fixed_ips"]
+    ]
+    for port in list_matching("ports", device_id=servers):
+        groups = port["security_groups"]
+        rules = list_matching("security-group-rules", security_group_id=groups) if groups else []
+        defects += _list_port_defects(spec, built, port, rules)
+    return defects
+
+
+def _list_port_defects(spec: IsolatedNetworkSpec, built: BuiltNetwork, port: Any, rules: list[Any]) -> Iterator[Text]:
+    name, is_routed = port["name"] or port["id"], port["id"] == built.outer_port_id
+    if port["network_id"] != built.network_id and not is_routed:
+        yield Text(f"the port {name} is in another network", f"端口 {name} 位于其他网络")
+    if not port["port_security_enabled"] or port["allowed_address_pairs"]:
+        yield Text(f"the port {name} may send from other addresses", f"端口 {name} 可以使用其他源地址")
+    for rule in rules:
+        peer = ip_network(rule["remote_ip_prefix"] or "0.0.0.0/0", strict=False)
+        is_inside = peer.version == 4 and peer.subnet_of(spec.cidr)
+        if rule["direction"] == "egress" and (is_routed or not is_inside):
+            yield Text(f"the port {name} may open connections to {peer}", f"端口 {name} 可以向 {peer} 发起连接")

@@ -1,0 +1,170 @@
+"""Creates the network and the servers of a test failover. Each resource gets its owner mark in the creating request."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from govcloud.errors import OutsideFailed
+from govcloud.polling import poll
+from govcloud.text import Text
+from stacks.isolated_network.api import CINDER, NEUTRON, NOVA, SiteApi
+from stacks.isolated_network.resources import NetworkLease
+from stacks.isolated_network.spec import MARK_KEY, AllowedTraffic, IsolatedNetworkSpec, IsolatedServerSpec
+
+POLL_INTERVAL_S = 1.0
+BUILD_TIMEOUT_S = 1800.0
+"""Nova and Cinder report no progress, and a hypervisor may have to download the image first."""
+DEADLINE_UNIT = "govcloud-test-deadline"
+# cloud-init runs this at every boot. A calendar timer, unlike a relative one, is not restarted by a daemon-reload.
+POWER_OFF_SCRIPT = f"""
+[ "$(date +%s)" -lt "$1" ] || exec systemctl --no-block poweroff
+exec systemd-run --no-block --unit={DEADLINE_UNIT} --on-calendar="@$1" --timer-property=AccuracySec=1s \\
+    systemctl poweroff
+"""
+
+
+@dataclass(frozen=True)
+class BuiltNetwork:
+    """The ids of a test's resources; those of servers and volumes are by server name.
+
+    `outer_address` is the access server's address in the routed network. Operators connect to `login_address`.
+    """
+
+    network_id: str
+    outer_port_id: str
+    outer_address: str
+    login_address: str
+    server_ids: Mapping[str, str]
+    volume_ids: Mapping[str, str]
+
+
+def create_network(api: SiteApi, spec: IsolatedNetworkSpec, lease: NetworkLease) -> str:
+    """Create the empty network, which shows other operators that a test is running, and return its id."""
+    fields = {"name": spec.run, "description": lease.format(spec.mark), "port_security_enabled": True}
+    return str(api.send(NEUTRON, "POST", "/networks", {"network": fields})["network"]["id"])
+
+
+def write_lease(api: SiteApi, spec: IsolatedNetworkSpec, network_id: str, lease: NetworkLease) -> None:
+    api.send(NEUTRON, "PUT", f"/networks/{network_id}", {"network": {"description": lease.format(spec.mark)}})
+
+
+def build_user_data(spec: IsolatedNetworkSpec) -> str:
+    """Return the cloud-init settings: the test's SSH key, no IP forwarding, and the power-off at the deadline."""
+    settings = {
+        "ssh_authorized_keys": [spec.public_key],
+        "bootcmd": [
+            ["sh", "-c", POWER_OFF_SCRIPT, "sh", str(int(spec.deadline.timestamp()))],
+            ["sh", "-c", "echo 0 > /proc/sys/net/ipv4/ip_forward"],
+        ],
+    }
+    return f"#cloud-config\n{json.dumps(settings)}\n"
+
+
+class NetworkBuilder:
+    """Fills the network of a test failover. Its methods raise GovcloudError, and leave the removal to the caller."""
+
+    def __init__(self, api: SiteApi, spec: IsolatedNetworkSpec, network_id: str) -> None:
+        self._api, self._spec, self._network_id = api, spec, network_id
+
+    def build(self) -> BuiltNetwork:
+        """Create everything, and wait until Nova reports all servers as active."""
+        spec = self._spec
+        # Without DHCP the network has no agent that would relay DNS queries or requests for metadata.
+        closed = {"cidr": str(spec.cidr), "ip_version": 4, "gateway_ip": None, "enable_dhcp": False}
+        subnet = self._create("subnet", "subnet", network_id=self._network_id, **closed)["id"]
+        outer = self._create_port("routed", spec.access_port.network_id, spec.outer_traffic)
+        volumes = {server.name: self._create_volume(server) for server in spec.servers if server.volume_gb}
+        servers = {}
+        for server in spec.servers:
+            fixed = [{"subnet_id": subnet, "ip_address": server.address}]
+            port = self._create_port(server.name, self._network_id, server.traffic, fixed_ips=fixed)
+            ports = [outer["id"], port["id"]] if server is spec.access else [port["id"]]
+            servers[server.name] = self._create_server(server, ports, volumes.get(server.name))
+        address = next(one["ip_address"] for one in outer["fixed_ips"] if ":" not in one["ip_address"])
+        login_address = self._create_floating_ip(outer["id"]) if spec.access_port.router_id else address
+        for name, server_id in servers.items():
+            self._await_status(name, "ACTIVE", NOVA, "server", server_id)
+        return BuiltNetwork(self._network_id, outer["id"], address, login_address, servers, volumes)
+
+    def _create(self, kind: str, label: str, **fields: Any) -> Any:
+        body = {kind: {"name": f"{self._spec.run}-{label}", "description": self._spec.mark, **fields}}
+        return self._api.send(NEUTRON, "POST", f"/{kind.replace('_', '-')}s", body)[kind]
+
+    def _read(self, service: str, path: str, key: str) -> Any:
+        return self._api.send(service, "GET", path)[key]
+
+    def _create_port(self, label: str, network_id: str, traffic: Sequence[AllowedTraffic], **fields: Any) -> Any:
+        """Create a port with a security group of its own, which allows only `traffic`."""
+        group = self._create("security_group", label)
+        for default in group["security_group_rules"]:
+            self._api.send(NEUTRON, "DELETE", f"/security-group-rules/{default['id']}")
+        rules = [
+            {
+                "security_group_id": group["id"],
+                "direction": allowed.direction,
+                "ethertype": "IPv4",
+                "protocol": "tcp",
+                "port_range_min": allowed.port,
+                "port_range_max": allowed.port,
+                "remote_ip_prefix": allowed.peer,
+            }
+            for allowed in traffic
+        ]
+        self._api.send(NEUTRON, "POST", "/security-group-rules", {"security_group_rules": rules})
+        secured = {"security_groups": [group["id"]], "port_security_enabled": True}
+        return self._create("port", label, network_id=network_id, **secured, **fields)
+
+    def _create_floating_ip(self, port_id: str) -> str:
+        router = self._read(NEUTRON, f"/routers/{self._spec.access_port.router_id}", "router")
+        network = router["external_gateway_info"]["network_id"]
+        fields = {"floating_network_id": network, "port_id": port_id, "description": self._spec.mark}
+        created = self._api.send(NEUTRON, "POST", "/floatingips", {"floatingip": fields})
+        return str(created["floatingip"]["floating_ip_address"])
+
+    def _create_volume(self, server: IsolatedServerSpec) -> str:
+        fields = {"name": server.name, "description": self._spec.mark, "size": server.volume_gb}
+        if self._spec.volume_zone:
+            fields["availability_zone"] = self._spec.volume_zone
+        return str(self._api.send(CINDER, "POST", "/volumes", {"volume": fields})["volume"]["id"])
+
+    def _create_server(self, server: IsolatedServerSpec, ports: Sequence[str], volume: str | None) -> str:
+        fields: dict[str, Any] = {
+            "name": server.name,
+            "imageRef": server.image_id,
+            "flavorRef": server.flavor_id,
+            "networks": [{"port": port} for port in ports],
+            "metadata": {MARK_KEY: self._spec.mark, "govcloud_service": server.service},
+            # The network has no DHCP and no metadata service, so the address and the user data come on a disk.
+            "config_drive": True,
+            "user_data": base64.b64encode(build_user_data(self._spec).encode()).decode(),
+        }
+        if self._spec.availability_zone:
+            fields["availability_zone"] = self._spec.availability_zone
+        if volume:
+            self._await_status(server.name, "available", CINDER, "volume", volume)
+            root = {"uuid": server.image_id, "source_type": "image", "destination_type": "local", "boot_index": 0}
+            data = {"uuid": volume, "source_type": "volume", "destination_type": "volume", "boot_index": -1}
+            fields["block_device_mapping_v2"] = [root | {"delete_on_termination": True}, data]
+        return str(self._api.send(NOVA, "POST", "/servers", {"server": fields})["server"]["id"])
+
+    def _await_status(self, name: str, wanted: str, service: str, kind: str, resource_id: str) -> None:
+        for _ in poll(BUILD_TIMEOUT_S, POLL_INTERVAL_S):
+            resource = self._read(service, f"/{kind}s/{resource_id}", kind)
+            if resource["status"] == wanted:
+                return
+            if resource["status"].lower().startswith("error"):
+                break
+        state = f"{resource['status']} {(resource.get('fault') or {}).get('message', '')}".strip()
+        raise OutsideFailed(
+            Text(f"the test server or its volume was not created: {state}", f"测试服务器或其云硬盘未能创建：{state}"),
+            code="test-failover-server-failed",
+            where=name,
+            fix=Text(
+                "check the site's free capacity with `govcloud preflight`, or test fewer applications",
+                "请用 `govcloud preflight` 检查该中心的剩余容量，或减少测试的应用",
+            ),
+        )
