@@ -109,9 +109,14 @@ def set_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
 
     `routes` is keyed by the host's fixed IP. `folder` is this process's temporary directory.
     """
-    jumps = dict.fromkeys(route.jump for route in routes.values() if route.jump)
-    chains = {jump: PortForwarder(jump, folder / f"forwards-{n}") for n, jump in enumerate(jumps)}
     _routes.clear()
+    add_routes(routes, folder)
+
+
+def add_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
+    """Add routes as `set_routes` does, but keep those of other hosts."""
+    jumps = dict.fromkeys(route.jump for route in routes.values() if route.jump)
+    chains = {jump: PortForwarder(jump, folder / f"forwards-{n}") for n, jump in enumerate(jumps, len(_routes))}
     _routes.update(
         {
             address: (route.address, chains[route.jump] if route.jump else None)

@@ -47,7 +47,7 @@ def open_scratch_copy(
     service: RestoreService,
     host: str,
     backups: list[BaseBackup] | Unknown,
-    at: datetime,
+    at: datetime | None,
     head: WalHead | None,
     *,
     keep: bool = False,
@@ -55,17 +55,19 @@ def open_scratch_copy(
 ) -> Iterator[ScratchCopy]:
     """Yield a temporary PostgreSQL instance restored to the time `at`, reusing one that --keep left running.
 
-    With `pauses`, the instance stays in recovery for `advance_scratch_copy`. Raises OutsideFailed or InputInvalid.
+    Without `at`, all archived WAL is replayed. With `pauses`, the instance stays in recovery for
+    `advance_scratch_copy`. Raises OutsideFailed or InputInvalid.
     """
-    backup = choose_backup(host, backups, at, head)
+    latest = at or datetime.now(UTC)
+    backup = choose_backup(host, backups, latest, head)
     request = asdict(backup) | {
-        "at": at.isoformat(" "),
+        "at": at.isoformat(" ") if at else "",
         "stanzas": service.stanzas[host],
         "segment": head.segment if head else "",
         "target_timeline": choose_target_timeline(backup, head),
         "pauses": pauses,
     }
-    name = sha256(f"{service.name} {at.isoformat()}".encode()).hexdigest()[:12]
+    name = sha256(f"{service.name} {latest.isoformat()}".encode()).hexdigest()[:12]
     unit, ended, ready = f"govcloud-scratch@{name}", Event(), False
     renewing = Thread(target=_keep_renewing_lease, args=(service, host, name, ended), daemon=True)
     try:

@@ -1,0 +1,224 @@
+"""Copies the applications' databases into the test network, from the DR replica or from a restored backup."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any
+
+from psycopg import sql
+
+from dr_drills.evidence.isolated_failovers import CopiedData
+from dr_drills.failover.hosts.interfaces import CommandRunner
+from govcloud.errors import GateRefused
+from govcloud.text import Text
+from inventories.settings.backup import list_wal_archives
+from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
+from operations.isolated_failover.packages import name_postgresql_version
+from operations.isolated_failover.plan import PlannedCopy
+from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.streams import build_copy_error, pipe_commands
+from operations.restore.plan import BaseBackup, WalHead
+from operations.restore.scratch import open_scratch_copy
+from operations.restore.service import RestoreService
+from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
+
+LIVE_SOCKET = "/var/run/postgresql"
+AS_POSTGRES = ("env", "-C", "/", "runuser", "-u", "postgres", "--")
+QUERY_TIMEOUT_S, SETUP_TIMEOUT_S = 120.0, 600.0
+SPARE_CONNECTIONS = 20
+# A replica that has replayed all that its primary last reported is as new as that report, even if nothing was written.
+DESCRIBE_DATABASE = """
+SELECT json_build_object(
+    'bytes', pg_database_size(current_database()),
+    'tables', (SELECT count(*) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+               WHERE relkind IN ('r', 'p') AND nspname !~ '^(pg_|information_schema$)'),
+    'now', extract(epoch FROM clock_timestamp()),
+    'current_at', extract(epoch FROM greatest(pg_last_xact_replay_timestamp(),
+        (SELECT last_msg_send_time FROM pg_stat_wal_receiver WHERE latest_end_lsn <= pg_last_wal_replay_lsn()))),
+    'extensions', (SELECT coalesce(json_object_agg(extname, nspname ORDER BY e.oid), '{}')
+        FROM pg_extension e JOIN pg_roles r ON r.oid = extowner JOIN pg_namespace n ON n.oid = extnamespace
+        WHERE rolsuper AND extname <> 'plpgsql' AND nspname IN ('public', 'pg_catalog')))
+"""
+DESCRIBE_CLUSTER = """
+SELECT json_build_object('is_replica', pg_is_in_recovery(),
+    'bytes', (SELECT coalesce(json_object_agg(datname, pg_database_size(oid)), '{}') FROM pg_database))
+"""
+
+
+@dataclass(frozen=True)
+class DatabaseSource:
+    """A PostgreSQL server to dump. For a restored backup, `restored_at` and `backup_end` are Unix times."""
+
+    host: str
+    socket: str
+    restored_at: float | None = None
+    backup_end: float | None = None
+
+    def compute_age(self, described: Mapping[str, Any]) -> float | None:
+        """Return the most that a database can be behind production, or None if the server does not show it."""
+        known = [time for time in (described["current_at"], self.backup_end) if time is not None]
+        return round(max(0.0, (self.restored_at or described["now"]) - max(known)), 1) if known else None
+
+
+def run_sql(runner: CommandRunner, host: str, socket: str, database: str, script: str) -> str:
+    """Run SQL as the superuser. It travels on stdin, because it can hold a password."""
+    argv = (*AS_POSTGRES, "psql", "-qAtX", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=terse", "-h", socket, database)
+    return runner.run(host, argv, QUERY_TIMEOUT_S, f"SET search_path = pg_catalog;\n{script}")
+
+
+def measure_databases(production: ProductionCloud, copy: PlannedCopy) -> int:
+    """Return at least the size of the databases to copy. Raises GateRefused if the source cannot supply them."""
+    if production.plan.source == "backup":
+        backups, _ = _list_backups(_open_restore_service(production, copy), copy.source_host)
+        return max(backups, key=lambda backup: backup.ended).size
+    cluster = json.loads(run_sql(production.hosts, copy.source_host, LIVE_SOCKET, "postgres", DESCRIBE_CLUSTER))
+    if not cluster["is_replica"]:
+        raise GateRefused(
+            Text(
+                "the DR site is serving production, so it has no replica to copy",
+                "灾备中心正在承载生产，没有可复制的备库",
+            ),
+            code="test-failover-site-active",
+            where=copy.source_host,
+            fix=Text("fail back first", "请先回切"),
+        )
+    names = [need.storage_name for need in production.plan.list_needs(copy.service)]
+    if missing := [name for name in names if name not in cluster["bytes"]]:
+        raise GateRefused(
+            Text(f"the replica has no database {missing[0]}", f"备库中没有数据库 {missing[0]}"),
+            code="application-not-deployed",
+            where=copy.source_host,
+            fix=Text("run `govcloud deploy PATH` first", "请先执行 `govcloud deploy PATH`"),
+        )
+    return sum(cluster["bytes"][name] for name in names)
+
+
+def start_database_server(
+    production: ProductionCloud, copy: PlannedCopy, hosts: IsolatedHosts, passwords: Mapping[str, str]
+) -> None:
+    """Start an empty PostgreSQL server, on which each database admits only its own application's server."""
+    plan, needs = production.plan, production.plan.list_needs(copy.service)
+    version = name_postgresql_version(production.cloud, copy.service)
+    settings = {
+        **production.cloud.services[copy.service].parameters,
+        "listen_addresses": copy.address,
+        "max_connections": sum(need.spec.connections + AGENT_CONNECTIONS for need in needs) + SPARE_CONNECTIONS,
+        "ssl": "on",
+        "ssl_cert_file": "/etc/govcloud/tls/host.crt",
+        "ssl_key_file": "/etc/govcloud/tls/host.key",
+        "log_min_error_statement": "panic",
+    }
+    clients = [
+        f'hostssl "{need.storage_name}" "{need.storage_name}" {address}/32 scram-sha-256\n'
+        for need in needs
+        for address in (plan.get_copy(need.application).address, plan.access_address)
+    ]
+    files = {
+        "pg_hba.conf": "".join(["local all all peer map=loader\n", *clients]),
+        "pg_ident.conf": "".join(f'loader postgres "{name}"\n' for name in ("postgres", *_list_names(needs))),
+    }
+
+    def run(*argv: str, stdin: str = "") -> None:
+        hosts.runner.run(copy.name, argv, SETUP_TIMEOUT_S, stdin)
+
+    run("chown", "postgres:", "/var/lib/postgresql", "/etc/govcloud/tls/host.key")
+    options = [f"--pgoption={name}={value}" for name, value in settings.items()]
+    run("pg_createcluster", "--locale=C.UTF-8", "--encoding=UTF8", "--port=5432", *options, version, "test")
+    for name, text in files.items():
+        run("tee", f"/etc/postgresql/{version}/test/{name}", stdin=text)
+    run("systemctl", "daemon-reload")
+    run("systemctl", "start", f"postgresql@{version}-test")
+    create = sql.SQL(
+        "CREATE ROLE {0} LOGIN PASSWORD {1}; CREATE DATABASE {0} OWNER {0} TEMPLATE template0;"
+        " REVOKE ALL ON DATABASE {0} FROM PUBLIC;\n"
+    )
+    script = (create.format(sql.Identifier(need.storage_name), passwords[need.secret_name]) for need in needs)
+    run_sql(hosts.runner, copy.name, LIVE_SOCKET, "postgres", "".join(one.as_string() for one in script))
+
+
+def copy_databases(production: ProductionCloud, copy: PlannedCopy, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+    """Copy each database of one service in turn, and yield what was copied. Raises GovcloudError."""
+    with _open_source(production, copy) as source:
+        for need in production.plan.list_needs(copy.service):
+            yield _copy_database(production, source, need, copy, hosts)
+
+
+def _copy_database(
+    production: ProductionCloud, source: DatabaseSource, need: ResolvedNeed, copy: PlannedCopy, hosts: IsolatedHosts
+) -> CopiedData:
+    name = need.storage_name
+    before = json.loads(run_sql(production.hosts, source.host, source.socket, name, DESCRIBE_DATABASE))
+    install = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA {} CASCADE;\n")
+    extensions = [install.format(*map(sql.Identifier, pair)).as_string() for pair in before["extensions"].items()]
+    if extensions:
+        run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, "".join(extensions))
+    dump = (*AS_POSTGRES, "nice", "pg_dump", "-Fc", "-Z1", "--no-subscriptions", "-h", source.socket, name)
+    # The load runs functions that a department wrote, so it logs in as the application and not as the superuser.
+    # That role may not comment on an extension that the superuser has installed.
+    load = (*AS_POSTGRES, "pg_restore", "--exit-on-error", "--no-owner", "--no-acl", "--no-publications")
+    load += ("--no-tablespaces", *(["--no-comments"] if extensions else []), "-U", name, "-d", name)
+    origin = production.inventory.registry.by_name[source.host].address, production.inventory.ssh_targets[source.host]
+    pipe_commands(build_root_command(*origin, dump), hosts.build_command(copy.name, *load), name, production.note)
+    after = json.loads(run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, DESCRIBE_DATABASE))
+    if after["tables"] != before["tables"]:
+        raise build_copy_error(name, f"the source had {before['tables']} tables, but the copy has {after['tables']}")
+    return CopiedData(
+        application=need.application,
+        need=need.key,
+        kind="database",
+        source_host=source.host,
+        items=after["tables"],
+        bytes=after["bytes"],
+        age_s=source.compute_age(before),
+    )
+
+
+@contextmanager
+def _open_source(production: ProductionCloud, copy: PlannedCopy) -> Iterator[DatabaseSource]:
+    """Yield the replica, or a temporary server with all that the DR site's backup repository has received."""
+    host = copy.source_host
+    if production.plan.source == "replica":
+        yield DatabaseSource(host, LIVE_SOCKET)
+        return
+    service = _open_restore_service(production, copy)
+    began = float(production.hosts.run(host, ("date", "+%s.%N"), QUERY_TIMEOUT_S))
+    backups, head = _list_backups(service, host)
+    with open_scratch_copy(service, host, backups, None, head) as scratch:
+        ended = next(backup.ended for backup in backups if backup.label == scratch.backup)
+        yield DatabaseSource(host, scratch.socket, began, ended)
+
+
+def _open_restore_service(production: ProductionCloud, copy: PlannedCopy) -> RestoreService:
+    inventory, host = production.inventory, copy.source_host
+    stanzas = [stanza for where, stanza in list_wal_archives(inventory.registry, copy.service) if where == host]
+    return RestoreService(
+        name=copy.service,
+        path=production.path,
+        cloud=inventory.cloud,
+        digest=production.digest,
+        home=inventory.home,
+        inventory=inventory,
+        hosts=production.hosts,
+        stanzas={host: sorted(stanzas, key=lambda stanza: stanza == copy.service)},
+        note=production.note,
+    )
+
+
+def _list_backups(service: RestoreService, host: str) -> tuple[list[BaseBackup], WalHead]:
+    backups = [BaseBackup(**one) for one in service.run_tool(host, "scratch", "backups", *service.stanzas[host])]
+    newest = service.run_tool(host, "scratch", "newest", *service.stanzas[host])
+    if not backups or not newest:
+        raise GateRefused(
+            Text(f"the repository has no backup of {service.name}", f"该备份库没有 {service.name} 的备份"),
+            code="test-failover-source-missing",
+            where=host,
+            fix=Text("wait for the first backup, or use --source replica", "请等待首次备份，或使用 --source replica"),
+        )
+    return backups, WalHead(newest["segment"], newest["forks"])
+
+
+def _list_names(needs: Sequence[ResolvedNeed]) -> list[str]:
+    return [need.storage_name for need in needs]

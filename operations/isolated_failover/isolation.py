@@ -1,0 +1,111 @@
+"""Proves from inside that a test network is closed, before any data or any program of a department enters it."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from dr_drills.failover.hosts.interfaces import CommandRunner
+from govcloud.errors import AnswerNo, OutcomeUnknown
+from govcloud.text import Text
+from inventories.hosts import HostRegistry
+from operations.isolated_failover.hosts import call_all
+from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS, IsolatedFailoverPlan
+from stacks.isolated_network.build import DEADLINE_UNIT
+from stacks.isolated_network.spec import SSH_PORT
+from topology.kinds import MANAGED_APPLICATION
+
+Target = tuple[str, int]
+PROBE_SCRIPT = Path(__file__).parent / "on_hosts" / "try_connections.py"
+PROBE_TIMEOUT_S = 90.0
+MAX_TARGETS = 8
+PRODUCTION_PORTS = {
+    "postgresql": CLIENT_PORTS["database"],
+    "object-store": CLIENT_PORTS["store"],
+    "repository": 443,
+    "dns": 53,
+    MANAGED_APPLICATION: CLIENT_PORTS["application"],
+}
+"""A port of each kind of service that other servers of the cloud may reach."""
+
+
+def list_outside_targets(registry: HostRegistry, plan: IsolatedFailoverPlan) -> list[Target]:
+    """Return ports of the cloud's own hosts that a test server must not reach, those at the test's site first."""
+    hosts = [host for host in registry.hosts if registry.service(host).kind in PRODUCTION_PORTS]
+    hosts.sort(key=lambda host: host.site != plan.site)
+    return [(host.address, PRODUCTION_PORTS[registry.service(host).kind]) for host in hosts[:MAX_TARGETS]]
+
+
+def prove_isolation(
+    plan: IsolatedFailoverPlan, outside: Sequence[Target], test: CommandRunner, production: CommandRunner
+) -> None:
+    """Try to reach production from every test server, and check that each will power itself off.
+
+    Two controls make a failed connection meaningful: a production host must reach one of the same targets, and each
+    test server must reach what it is allowed to. Raises AnswerNo for a leak, and OutcomeUnknown if a control fails.
+    """
+
+    def probe(runner: CommandRunner, host: str, inside: Sequence[Target], gateway: str = "") -> Any:
+        request = json.dumps({"inside": inside, "outside": outside, "gateway": gateway})
+        argv = ("python3", "-I", "-c", PROBE_SCRIPT.read_text(encoding="utf-8"))
+        return json.loads(runner.run(host, argv, PROBE_TIMEOUT_S, request))
+
+    calls = {
+        plan.neighbor.name: partial(probe, production, plan.neighbor.name, ()),
+        ACCESS_SERVER: partial(probe, test, ACCESS_SERVER, [(copy.address, SSH_PORT) for copy in plan.copies]),
+    }
+    for copy in plan.copies:
+        allowed = [rule for rule in plan.list_traffic(copy.address) if rule.direction == "egress"]
+        inside = [(copy.address, SSH_PORT), *((rule.peer.removesuffix("/32"), rule.port) for rule in allowed)]
+        calls[copy.name] = partial(probe, test, copy.name, inside, plan.access_address)
+    readings = call_all(calls)
+    control = readings.pop(plan.neighbor.name)
+    require_no_defects(list(_list_leaks(readings, outside)))
+    silent = [host for host, reading in readings.items() if not all(reading["inside"])]
+    if silent or not any(control["outside"]):
+        raise OutcomeUnknown(
+            Text(
+                "isolation is not proved, because connections that are allowed failed too",
+                "允许的连接也失败了，因此未能证明网络已隔离",
+            ),
+            code="test-failover-isolation-unproved",
+            where=", ".join(silent) or plan.neighbor.name,
+            fix=Text("check the site's network with `govcloud status`", "请用 `govcloud status` 检查该中心的网络"),
+        )
+    argv = ("systemctl", "show", "--value", "--property=ActiveState", f"{DEADLINE_UNIT}.timer")
+    for host, state in call_all({host: partial(test.run, host, argv, PROBE_TIMEOUT_S) for host in readings}).items():
+        if state.strip() != "active":
+            raise AnswerNo(
+                Text("the server would not power itself off at the deadline", "该服务器不会在截止时间自行关机"),
+                code="test-failover-deadline-unarmed",
+                where=host,
+                fix=Text("use an image whose cloud-init runs `bootcmd`", "请使用 cloud-init 会执行 `bootcmd` 的镜像"),
+            )
+
+
+def _list_leaks(readings: Mapping[str, Any], outside: Sequence[Target]) -> Iterator[Text]:
+    for host, reading in readings.items():
+        for (address, port), is_answered in zip(outside, reading["outside"], strict=True):
+            if is_answered:
+                yield Text(f"{host} reached {address}:{port}", f"{host} 能够连到 {address}:{port}")
+        if host == ACCESS_SERVER and reading["forwards"]:
+            yield Text(f"{host} forwards packets", f"{host} 会转发数据包")
+        if host != ACCESS_SERVER and reading["has_gateway"]:
+            yield Text(f"{host} has a route through a gateway", f"{host} 有经过网关的路由")
+
+
+def require_no_defects(defects: Sequence[Text]) -> None:
+    """Raise AnswerNo if there is any reason why the network is not isolated."""
+    if defects:
+        en, zh = "; ".join(one.en for one in defects[:4]), "；".join(one.zh for one in defects[:4])
+        raise AnswerNo(
+            Text(f"the test network is not isolated: {en}", f"测试网络未隔离：{zh}"),
+            code="test-failover-not-isolated",
+            fix=Text(
+                "ask the site's team whether Neutron enforces port security and security groups",
+                "请向该中心团队确认 Neutron 是否强制执行端口安全与安全组",
+            ),
+        )

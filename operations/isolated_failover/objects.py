@@ -1,0 +1,43 @@
+"""Copies the applications' buckets and folders into the test network, from the DR site's replica of the store."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+from dr_drills.evidence.isolated_failovers import CopiedData
+from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
+from operations.isolated_failover.plan import PlannedCopy
+from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.streams import pipe_commands
+from topology.derived.applications import ResolvedNeed
+
+COPY_SCRIPT = Path(__file__).parent / "on_hosts" / "copy_objects.py"
+STORE_PYTHON = "/opt/govcloud/object-store/bin/python"
+LISTING_TIMEOUT_S = 3600.0
+
+
+def _build_argv(action: str, need: ResolvedNeed) -> tuple[str, ...]:
+    script = COPY_SCRIPT.read_text(encoding="utf-8")
+    return ("env", "EVENTLET_NO_GREENDNS=yes", "nice", STORE_PYTHON, "-IB", "-c", script, action, need.storage_name)
+
+
+def measure_objects(production: ProductionCloud, copy: PlannedCopy) -> int:
+    """Return the size of the objects to copy from one store. Raises OutsideFailed."""
+    return sum(
+        json.loads(production.hosts.run(copy.source_host, _build_argv("measure", need), LISTING_TIMEOUT_S))["bytes"]
+        for need in production.plan.list_needs(copy.service)
+    )
+
+
+def copy_objects(production: ProductionCloud, copy: PlannedCopy, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+    """Copy each account of one store in turn, and yield what the test store then holds. Raises OutsideFailed."""
+    inventory, host = production.inventory, copy.source_host
+    origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
+    for need in production.plan.list_needs(copy.service):
+        export = build_root_command(*origin, _build_argv("export", need))
+        load = hosts.build_command(copy.name, *_build_argv("import", need))
+        pipe_commands(export, load, need.storage_name, production.note)
+        stored = json.loads(hosts.runner.run(copy.name, _build_argv("measure", need), LISTING_TIMEOUT_S))
+        yield CopiedData(application=need.application, need=need.key, kind="objects", source_host=host, **stored)

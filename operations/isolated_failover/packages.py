@@ -1,0 +1,124 @@
+"""Gives each test server its certificates and a local package repository with only what that server installs."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable
+from hashlib import sha256
+from pathlib import Path
+
+import yaml
+
+from operations.isolated_failover.credentials import IsolatedCredentials
+from operations.isolated_failover.hosts import IsolatedHosts
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedCopy
+from operations.isolated_failover.streams import send_files
+from playbooks.controller.runner import PLAYBOOKS_DIR
+from topology.language.releases import RELEASES
+from topology.model import Cloud
+
+REPOSITORY = "/var/lib/govcloud-packages"
+APT_TIMEOUT_S = 3600.0
+APT_SETTINGS = """\
+Dir::Etc::sourcelist "/etc/apt/govcloud.list";
+Dir::Etc::sourceparts "/dev/null";
+Acquire::Languages "none";
+APT::Install-Recommends "false";
+APT::Periodic::Enable "0";
+"""
+INSTALL = ("env", "DEBIAN_FRONTEND=noninteractive", "SYSTEMD_OFFLINE=1", "apt-get", "-y", "-q", "install")
+BASE_PACKAGES = ("ca-certificates", "nftables")
+_SIMULATED_INSTALL = re.compile(r"^Inst (\S+?)(?::\w+)? (?:\[\S+\] )?\((\S+) ", re.MULTILINE)
+
+
+def name_postgresql_version(cloud: Cloud, service: str) -> str:
+    return str(RELEASES[cloud.release_of(service)].postgresql)
+
+
+def supply_server(
+    cloud: Cloud,
+    plan: IsolatedFailoverPlan,
+    copy: PlannedCopy,
+    hosts: IsolatedHosts,
+    credentials: IsolatedCredentials,
+    bundle: Path,
+) -> None:
+    """Push the settings and packages that a server needs, and install the basic ones. Raises OutsideFailed."""
+    release = cloud.release_of(copy.service)
+    folder = bundle if release == cloud.releases[0] else bundle / release
+    unpack = hosts.build_command(copy.name, "sh", "-c", "umask 022; exec tar -x -m -p -C /")
+    send_files(unpack, _build_settings(copy, credentials, folder), copy.name)
+    hosts.runner.run(copy.name, ("apt-get", "-q", "update"), APT_TIMEOUT_S)
+    # The server's own apt knows what its image lacks. Separate steps can choose other alternatives than one step does.
+    steps = _list_installation_steps(cloud, plan, copy)
+    simulated = "".join(
+        hosts.runner.run(copy.name, (*INSTALL, "--simulate", *packages), APT_TIMEOUT_S)
+        for packages in dict.fromkeys((*steps, tuple(name for step in steps for name in step)))
+    )
+    paths = select_package_files((folder / "Packages").read_text(encoding="utf-8"), simulated)
+    files: dict[str, Path | str] = {f"{REPOSITORY}/{path}": folder / path for path in paths}
+    send_files(unpack, files | _list_other_files(plan, copy, bundle, folder), copy.name)
+    hosts.runner.run(copy.name, (*INSTALL, *steps[0]), APT_TIMEOUT_S)
+    hosts.runner.run(copy.name, ("update-ca-certificates", "--fresh"), APT_TIMEOUT_S)
+
+
+def select_package_files(index: str, simulated: str) -> list[str]:
+    """Return the files that a simulated installation needs. They come from the index, never from the server's text."""
+    wanted, paths = set(_SIMULATED_INSTALL.findall(simulated)), []
+    for stanza in index.split("\n\n"):
+        fields = dict(re.findall(r"^(Package|Version|Filename): (\S+)$", stanza, re.MULTILINE))
+        if (fields.get("Package"), fields.get("Version")) in wanted:
+            paths.append(fields["Filename"])
+    return paths
+
+
+def _list_installation_steps(cloud: Cloud, plan: IsolatedFailoverPlan, copy: PlannedCopy) -> list[tuple[str, ...]]:
+    """Return the packages of each installation on a server. The roles and the program do all but the first."""
+    if copy.kind == "database":
+        own = [(*BASE_PACKAGES, f"postgresql-{name_postgresql_version(cloud, copy.service)}")]
+    elif copy.kind == "store":
+        own = [BASE_PACKAGES, _read_role_packages("object_store")]
+    else:
+        program = next(one.spec.program for one in plan.applications if one.name == copy.service)
+        own = [BASE_PACKAGES, _read_role_packages("application"), tuple(program.packages if program else ())]
+    return [*filter(None, own), *([_read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
+
+
+def _read_role_packages(role: str) -> tuple[str, ...]:
+    return tuple(yaml.safe_load((PLAYBOOKS_DIR / "roles" / role / "packages.yml").read_bytes())["debian"])
+
+
+def _build_settings(copy: PlannedCopy, credentials: IsolatedCredentials, folder: Path) -> dict[str, Path | str]:
+    pair = credentials.certificates[copy.name]
+    return {
+        "/usr/sbin/policy-rc.d": "#!/bin/sh\nexit 101\n",
+        "/etc/postgresql-common/createcluster.conf": "create_main_cluster = false\n",
+        "/etc/apt/apt.conf.d/90govcloud": APT_SETTINGS,
+        "/etc/apt/govcloud.list": f"deb [trusted=yes] file:{REPOSITORY} ./\n",
+        f"{REPOSITORY}/Packages": folder / "Packages",
+        "/etc/ca-certificates.conf": "# Written by govcloud: only /usr/local/share/ca-certificates is trusted\n",
+        "/usr/local/share/ca-certificates/govcloud.crt": credentials.ca_certificate,
+        "/etc/govcloud/tls/ca.crt": credentials.ca_certificate,
+        "/etc/govcloud/tls/host.crt": pair.certificate,
+        "/etc/govcloud/tls/host.key": pair.key,
+    }
+
+
+def _list_other_files(
+    plan: IsolatedFailoverPlan, copy: PlannedCopy, bundle: Path, folder: Path
+) -> dict[str, Path | str]:
+    """Return the wheels of an object store, or the artifacts of an application and of no other."""
+
+    def place(paths: Iterable[Path], root: Path) -> dict[str, Path | str]:
+        return {f"{REPOSITORY}/{path.relative_to(root)}": path for path in paths}
+
+    if copy.kind == "store":
+        pinned = folder / "requirements" / "object_store.txt"
+        return place([pinned, *sorted(folder.glob("wheels/*.whl"))], folder) | {
+            "/etc/govcloud/repositories.json": json.dumps([f"file://{REPOSITORY}"]),
+            "/etc/govcloud/requirements.sums": sha256(pinned.read_bytes()).hexdigest(),
+            "/usr/local/sbin/govcloud-venv": PLAYBOOKS_DIR / "roles" / "base" / "files" / "govcloud_venv.py",
+        }
+    programs = [one.spec.program for one in plan.applications if one.name == copy.service and one.spec.program]
+    return place((bundle / "artifacts" / one.sha256 for program in programs for one in program.artifacts), bundle)

@@ -1,0 +1,117 @@
+"""The phases of a test failover, from an empty network to probed applications."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from threading import Event
+
+from dr_drills.evidence.isolated_failovers import IsolatedApplicationResult
+from dr_drills.evidence.journal.event import EventKind
+from govcloud.errors import AnswerNo, OutsideFailed
+from operations.isolated_failover.credentials import IsolatedCredentials
+from operations.isolated_failover.databases import copy_databases, start_database_server
+from operations.isolated_failover.hosts import IsolatedHosts, call_all, open_isolated_hosts
+from operations.isolated_failover.isolation import list_outside_targets, prove_isolation, require_no_defects
+from operations.isolated_failover.objects import copy_objects
+from operations.isolated_failover.packages import supply_server
+from operations.isolated_failover.plan import PlannedCopy
+from operations.isolated_failover.probing import probe_application
+from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.record import RunRecord, store_error, store_message
+from operations.isolated_failover.roles import RoleRunner
+from stacks.isolated_network.api import SiteApi
+from stacks.isolated_network.audit import list_isolation_defects
+from stacks.isolated_network.build import BuiltNetwork, NetworkBuilder
+from stacks.isolated_network.spec import IsolatedNetworkSpec
+from topology.derived.applications import DeclaredApplication
+
+
+@dataclass(frozen=True)
+class PreparedTest:
+    """A test that has passed all checks and has created nothing yet. `folder` holds its SSH key, in memory."""
+
+    production: ProductionCloud
+    api: SiteApi
+    spec: IsolatedNetworkSpec
+    credentials: IsolatedCredentials
+    bundle: Path
+    folder: Path
+
+
+@dataclass(frozen=True)
+class IsolatedNetwork:
+    """A test network whose servers accept SSH. Its methods raise GovcloudError."""
+
+    test: PreparedTest
+    record: RunRecord
+    built: BuiltNetwork
+    hosts: IsolatedHosts
+    roles: RoleRunner
+
+    def prove_isolation(self) -> None:
+        production = self.test.production
+        with self.record.record_phase("isolate"):
+            targets = list_outside_targets(production.inventory.registry, production.plan)
+            try:
+                require_no_defects(list_isolation_defects(self.test.api, self.test.spec, self.built))
+                prove_isolation(production.plan, targets, self.hosts.runner, production.hosts)
+            except AnswerNo:
+                self.record.result.isolation = "fail"
+                raise
+            self.record.result.isolation = "pass"
+
+    def bring_up_applications(self) -> None:
+        """Install the servers, copy the data, and start and probe the applications."""
+        production, record = self.test.production, self.record
+        with record.record_phase("install"):
+            call_all({copy.name: partial(self._install_server, copy) for copy in production.plan.copies})
+        with record.record_phase("copy"):
+            # Objects come last, so that the files to which a copied row refers are copied too.
+            for kind, copy_data in (("database", copy_databases), ("store", copy_objects)):
+                for copy in (copy for copy in production.plan.copies if copy.kind == kind):
+                    record.save(EventKind.STEP_INTENT, f"copy {copy.service}", source_host=copy.source_host)
+                    record.result.copies.extend(copy_data(production, copy, self.hosts))
+        with record.record_phase("start"):
+            calls = {one.name: partial(self._start_application, one) for one in production.plan.applications}
+            results = call_all(calls)
+            record.result.applications = [results[name] for name in calls]
+
+    def _install_server(self, copy: PlannedCopy) -> None:
+        production, credentials = self.test.production, self.test.credentials
+        supply_server(production.cloud, production.plan, copy, self.hosts, credentials, self.test.bundle)
+        self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name))
+        if copy.kind == "database":
+            start_database_server(production, copy, self.hosts, credentials.passwords)
+
+    def _start_application(self, application: DeclaredApplication) -> IsolatedApplicationResult:
+        copy, run = self.test.production.plan.get_copy(application.name), self.record.result
+        ages = [one.age_s for one in run.copies if (one.application, one.kind) == (application.name, "database")]
+        age_s = None if None in ages else max(filter(None, ages), default=0.0 if ages else None)
+        result = IsolatedApplicationResult(name=application.name, address=copy.address, data_age_s=age_s)
+        try:
+            self.roles.start_application(copy)
+        except OutsideFailed as error:
+            result.verdict, result.reason = "fail", store_error(error)
+            return result
+        result.verdict, reason = probe_application(self.test.production, application, self.hosts, self.test.credentials)
+        result.reason = store_message(reason) if reason else None
+        if result.verdict != "fail":
+            result.time_to_service_s = round((datetime.now(UTC) - run.began).total_seconds(), 1)
+        return result
+
+
+@contextmanager
+def build_isolated_network(test: PreparedTest, record: RunRecord, network_id: str) -> Iterator[IsolatedNetwork]:
+    """Create the servers and log in to them. Leaving the block ends all work on them, but removes nothing."""
+    inventory, plan, stop = test.production.inventory, test.production.plan, Event()
+    with ExitStack() as stack:
+        stack.callback(stop.set)
+        with record.record_phase("build"):
+            built = NetworkBuilder(test.api, test.spec, network_id).build()
+            hosts = stack.enter_context(open_isolated_hosts(inventory, plan, built, test.folder, stop))
+        yield IsolatedNetwork(test, record, built, hosts, RoleRunner(inventory, plan, hosts, test.credentials, stop))

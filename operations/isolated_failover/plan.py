@@ -1,0 +1,239 @@
+"""Plans a test failover: the applications, the DR site, the hosts that supply data, and the test servers. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from ipaddress import IPv4Network
+from typing import Literal
+
+from dr_drills.evidence.isolated_failovers import DataSource
+from govcloud.errors import GateRefused, InputInvalid
+from govcloud.text import Text
+from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings.backup import list_wal_archives
+from stacks.isolated_network.spec import SSH_PORT, AllowedTraffic
+from topology.derived.applications import (
+    HEALTH_PORT,
+    HTTPS_PORT,
+    DeclaredApplication,
+    ResolvedNeed,
+    find_application,
+    list_applications,
+)
+from topology.derived.hostnames import server_name
+from topology.kinds import object_store
+from topology.language.drill_requirements import TEST_FAILOVER
+from topology.model import Cloud, SiteRole
+
+CopyKind = Literal["database", "store", "application"]
+CLIENT_PORTS: dict[CopyKind, int] = {"database": 5432, "store": object_store.PORT, "application": HTTPS_PORT}
+ACCESS_SERVER = "test-access"
+SUBNET_CANDIDATES = ("192.168.252.0/24", "172.31.252.0/24", "10.255.252.0/24", "100.127.252.0/24")
+FIRST_HOST_NUMBER = 10
+
+
+@dataclass(frozen=True)
+class PlannedCopy:
+    """A test server that stands in for a service. `source_host` is the production host that supplies its data."""
+
+    name: str
+    service: str
+    kind: CopyKind
+    address: str
+    source_host: str = ""
+
+
+@dataclass(frozen=True)
+class IsolatedFailoverPlan:
+    """What a test failover builds. `applications` has the chosen ones and all that they need.
+
+    `neighbor` is the production host in whose network the access server gets its routed port.
+    """
+
+    site: str
+    source: DataSource
+    applications: tuple[DeclaredApplication, ...]
+    cidr: IPv4Network
+    copies: tuple[PlannedCopy, ...]
+    neighbor: PlannedHost
+
+    @property
+    def access_address(self) -> str:
+        return str(self.cidr[FIRST_HOST_NUMBER])
+
+    def get_copy(self, service: str) -> PlannedCopy:
+        return next(copy for copy in self.copies if copy.service == service)
+
+    def list_copies(self, kind: CopyKind) -> tuple[PlannedCopy, ...]:
+        return tuple(copy for copy in self.copies if copy.kind == kind)
+
+    def list_needs(self, service: str) -> tuple[ResolvedNeed, ...]:
+        """Return the databases, or the buckets and folders, that are copied from a service."""
+        return tuple(need for one in self.applications for need in one.list_needs() if need.service == service)
+
+    def list_traffic(self, address: str) -> tuple[AllowedTraffic, ...]:
+        """Return the security group rules of the server at an address."""
+        rules = set()
+        for client, server, port in self._list_connections():
+            if address == client:
+                rules.add(AllowedTraffic("egress", f"{server}/32", port))
+            elif address == server:
+                rules.add(AllowedTraffic("ingress", f"{client}/32", port))
+        return tuple(sorted(rules))
+
+    def _list_connections(self) -> Iterator[tuple[str, str, int]]:
+        """Yield the client, the server and the port of all that is allowed. Nothing connects to the access server."""
+        for copy in self.copies:
+            ports = (SSH_PORT, CLIENT_PORTS[copy.kind], *([HEALTH_PORT] if copy.kind == "application" else []))
+            yield from ((self.access_address, copy.address, port) for port in ports)
+        for application in self.applications:
+            for need in application.list_needs("database", "bucket", "folder", "application"):
+                server = self.get_copy(need.service or need.spec.application or "")
+                yield self.get_copy(application.name).address, server.address, CLIENT_PORTS[server.kind]
+
+
+def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApplication, ...]:
+    """Return the named applications, by default all managed ones that allow a test failover, with all that they need.
+
+    Raises InputInvalid for an unknown name, and GateRefused if one is self-managed or there is none.
+    """
+    waiting = [_require_application(cloud, name) for name in names] or [
+        one
+        for one in list_applications(cloud)
+        if one.is_managed and one.spec.drills and TEST_FAILOVER in one.spec.drills.allow
+    ]
+    if not waiting:
+        raise GateRefused(
+            Text("no managed application allows a test failover", "没有托管应用允许隔离切换测试"),
+            code="test-failover-nothing-selected",
+            where=cloud.name,
+            fix=Text(
+                "add `drills: {allow: [test-failover]}` to an application",
+                "请为应用添加 `drills: {allow: [test-failover]}`",
+            ),
+        )
+    selected: dict[str, DeclaredApplication] = {}
+    while waiting:
+        application = waiting.pop(0)
+        if not application.is_managed:
+            raise _build_self_managed_error(application)
+        if selected.setdefault(application.name, application) is application:
+            needs = application.list_needs("application")
+            waiting += [_require_application(cloud, need.spec.application or "") for need in needs]
+    return tuple(selected.values())
+
+
+def plan_isolated_failover(registry: HostRegistry, names: Sequence[str], source: DataSource) -> IsolatedFailoverPlan:
+    """Plan the test at the first DR site that has all the data. Raises InputInvalid or GateRefused."""
+    cloud = registry.cloud
+    applications = select_applications(cloud, names)
+    refusals = []
+    for site in dict.fromkeys(host.site for host in registry.hosts if registry.role(host) is SiteRole.DR):
+        try:
+            return _plan_at_site(registry, applications, site, source)
+        except GateRefused as refusal:
+            refusals.append(refusal)
+    if refusals:
+        raise refusals[0]
+    raise GateRefused(
+        Text("the cloud has no hosts at a DR site", "该云在灾备中心没有主机"),
+        code="test-failover-source-missing",
+        where=cloud.name,
+        fix=Text("place the services at a site with `role: dr`", "请把服务部署到 `role: dr` 的中心"),
+    )
+
+
+def _plan_at_site(
+    registry: HostRegistry, applications: tuple[DeclaredApplication, ...], site: str, source: DataSource
+) -> IsolatedFailoverPlan:
+    kinds: dict[str, CopyKind] = {
+        need.service: "database" if need.kind == "database" else "store"
+        for application in applications
+        for need in application.list_needs()
+        if need.service
+    }
+    sources = {service: _find_source_host(registry, service, kind, site, source) for service, kind in kinds.items()}
+    kinds |= {application.name: "application" for application in applications}
+    cidr = choose_subnet(registry.cloud)
+    if len(kinds) > cidr.num_addresses - FIRST_HOST_NUMBER - 2:
+        raise GateRefused(
+            Text(
+                f"{len(kinds)} servers do not fit into one test network", f"一个测试网络容纳不下 {len(kinds)} 台服务器"
+            ),
+            code="test-failover-too-large",
+            fix=Text("choose fewer applications with --application", "请用 --application 选择较少的应用"),
+        )
+    copies = tuple(
+        PlannedCopy(server_name(f"test-{service}", 1), service, kind, str(cidr[number]), sources.get(service, ""))
+        for number, (service, kind) in enumerate(kinds.items(), FIRST_HOST_NUMBER + 1)
+    )
+    local = [host for host in registry.hosts if host.site == site]
+    neighbor = min(local, key=lambda host: registry.service(host).kind != "postgresql")
+    return IsolatedFailoverPlan(site, source, applications, cidr, copies, neighbor)
+
+
+def _find_source_host(registry: HostRegistry, service: str, kind: CopyKind, site: str, source: DataSource) -> str:
+    if kind == "database" and source == "backup":
+        hosts = [registry.by_name[host] for host, _ in list_wal_archives(registry, service)]
+        what = Text(f"{service} has no backup repository at {site}", f"{service} 在 {site} 没有备份库")
+        fix = Text(
+            "place an object store there, or use --source replica", "请在该中心部署对象存储，或使用 --source replica"
+        )
+    else:
+        hosts = list(registry.of_service(service))
+        what = Text(f"{service} has no replica at {site}", f"{service} 在 {site} 没有副本")
+        fix = Text(
+            "add the site to the service's `placement`; for a database, --source backup also works",
+            "请把该中心加入服务的 `placement`；数据库也可以使用 --source backup",
+        )
+    if found := next((host.name for host in hosts if host.site == site), None):
+        return found
+    raise GateRefused(what, code="test-failover-source-missing", where=f"services.{service}", fix=fix)
+
+
+def choose_subnet(cloud: Cloud) -> IPv4Network:
+    """Return a subnet that the cloud does not use, so that a test address is never that of a production host."""
+    used = [network for zone in cloud.zones for network in cloud.ranges_of(zone)]
+    used += [network for site in cloud.sites for network in cloud.management_at(site)]
+    for candidate in map(IPv4Network, SUBNET_CANDIDATES):
+        if not any(candidate.overlaps(network) for network in used):
+            return candidate
+    listed = ", ".join(SUBNET_CANDIDATES)
+    raise GateRefused(
+        Text(
+            f"the cloud uses all addresses for a test network: {listed}", f"该云占用了测试网络的全部候选地址：{listed}"
+        ),
+        code="test-failover-subnet-unavailable",
+        where="zones",
+        fix=Text(
+            "keep one of them out of `zones` and `management`", "请勿在 `zones` 与 `management` 中使用其中一个网段"
+        ),
+    )
+
+
+def _require_application(cloud: Cloud, name: str) -> DeclaredApplication:
+    if application := find_application(cloud, name):
+        return application
+    raise InputInvalid(
+        Text(f"the topology has no application {name}", f"拓扑中没有应用 {name}"),
+        code="application-unknown",
+        where=cloud.name,
+        fix=Text("`govcloud app list PATH` shows the names", "`govcloud app list PATH` 可列出应用名称"),
+    )
+
+
+def _build_self_managed_error(application: DeclaredApplication) -> GateRefused:
+    return GateRefused(
+        Text(
+            "this application is self-managed, so govcloud cannot install a copy of it or test those that need it",
+            "该应用由部门自行管理，govcloud 无法安装其副本，也无法测试依赖它的应用",
+        ),
+        code="test-failover-self-managed",
+        where=application.current_name,
+        fix=Text(
+            "choose other applications; `govcloud restore PATH --at TIME --database NAME --keep` provides a copy of its"
+            " database",
+            "请选择其他应用；`govcloud restore PATH --at 时刻 --database 名称 --keep` 可提供其数据库的副本",
+        ),
+    )

@@ -1,0 +1,79 @@
+"""Runs an application's own probe against its test instance."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from dr_drills.evidence.isolated_failovers import IsolatedVerdict
+from govcloud.parallel import NoAnswer
+from govcloud.polling import poll
+from govcloud.text import Text
+from health.probes.credentials import ProbeCredentials
+from health.probes.host_commands import run_limited
+from health.probes.transaction import Presence, TransactionProbe
+from health.smoke_tests.application_records import create_mark
+from inventories.applications import ApplicationInstance, DeployedApplication
+from inventories.components import ProxyEndpoint
+from inventories.fleet import Fleet
+from operations.isolated_failover.credentials import IsolatedCredentials
+from operations.isolated_failover.hosts import IsolatedHosts
+from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan
+from operations.isolated_failover.production import ProductionCloud
+from topology.derived.applications import DeclaredApplication
+
+PROBE_TIMEOUT_S, RETRY_INTERVAL_S = 60.0, 2.0
+"""A program that has just become ready may still fail its first requests."""
+UNVERIFIED = Text(
+    "it started, but has no probe that writes and reads a record", "应用已启动，但没有写入并读回记录的探针"
+)
+
+
+def redirect_application(deployed: DeployedApplication, plan: IsolatedFailoverPlan) -> DeployedApplication:
+    """Return the application with test addresses only, so that no step of its probe can reach production."""
+    own, databases = plan.get_copy(deployed.name), {}
+    for key, database in deployed.databases.items():
+        server = plan.get_copy(database.service)
+        endpoint = ProxyEndpoint(
+            name=server.name, site=plan.site, address=server.address, port=CLIENT_PORTS["database"]
+        )
+        databases[key] = replace(database, proxies=(endpoint,))
+    instance = ApplicationInstance(own.name, plan.site, own.address, active=False)
+    return replace(deployed, instances=(instance,), databases=databases)
+
+
+def probe_application(
+    production: ProductionCloud, application: DeclaredApplication, hosts: IsolatedHosts, keys: IsolatedCredentials
+) -> tuple[IsolatedVerdict, Text | None]:
+    """Return the verdict for an instance whose agent is ready, and the reason unless it is a pass."""
+    known = Fleet.from_variables(production.inventory.inventory.variables).list_applications()
+    deployed = next((one for one in known if one.name == application.name), None)
+    if deployed is None:
+        return "unknown", UNVERIFIED
+    deployed = redirect_application(deployed, production.plan)
+
+    def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
+        return run_limited(hosts.build_command(host, *argv), stdin, seconds)
+
+    probe = TransactionProbe(deployed, ProbeCredentials(keys.ca_certificate, passwords=keys.passwords), run_on_host)
+    steps = application.spec.probe
+    writes = bool(steps and steps.write and steps.read)
+    for _ in poll(PROBE_TIMEOUT_S, RETRY_INTERVAL_S):
+        if (problem := find_probe_problem(probe, deployed.instances[0], writes=writes)) is None:
+            is_verified = writes or (application.spec.data == "none" and bool(steps and steps.ready))
+            return ("pass", None) if is_verified else ("unknown", UNVERIFIED)
+    return "fail", problem
+
+
+def find_probe_problem(probe: TransactionProbe, instance: ApplicationInstance, *, writes: bool) -> Text | None:
+    """Check readiness and, with `writes`, write a record and read it back. Return what failed, if anything."""
+    try:
+        probe.check_ready(instance)
+        if not writes:
+            return None
+        found = probe.read(instance, probe.write(instance, create_mark()))
+    except NoAnswer as error:
+        return error.what
+    if found.record is Presence.PRESENT and found.file in {None, Presence.PRESENT}:
+        return None
+    return Text(f"the written record was not found: {found.reason}", f"未能读回写入的记录：{found.reason}")

@@ -1,0 +1,130 @@
+"""Runs production's own Ansible roles on the test servers, with variables that lead only into the test network."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass
+from threading import Event
+from typing import Any
+
+from govcloud.errors import OutsideFailed
+from govcloud.text import Text, make_printable
+from inventories.ansible import mark_unsafe, ssh_options
+from inventories.application_secrets import build_secret_variables, list_secret_forms
+from inventories.hosts import HostRegistry, PlannedHost
+from inventories.loading import LoadedInventory
+from inventories.settings import application, object_store
+from operations.isolated_failover.credentials import IsolatedCredentials
+from operations.isolated_failover.hosts import IsolatedHosts
+from operations.isolated_failover.packages import REPOSITORY
+from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan, PlannedCopy
+from playbooks.controller.events import AnsibleEvent, TaskOutcome, TaskResult
+from playbooks.controller.failure_hints import sanitize_reason, suggest_fix
+from playbooks.controller.runner import AnsibleRun, run_plays
+
+DATA_DIRECTORIES = {
+    "database": ("/var/lib/postgresql", ["postgresql"]),
+    "store": (object_store.DATA.path, ["govcloud-objects"]),
+    "application": (application.DATA.path, list(application.DATA.units)),
+}
+
+
+def build_application_variables(
+    registry: HostRegistry, plan: IsolatedFailoverPlan, copy: PlannedCopy, passwords: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the variables of an application's only test instance: production's, without its peers and its jobs."""
+    department = registry.cloud.services[copy.service].department
+    host = PlannedHost(copy.name, plan.site, copy.service, 1, department, "", copy.address)
+    variables = application.variables(registry, host)
+    upstreams = []
+    for upstream in variables["application_upstreams"]:
+        server = plan.get_copy(upstream["name"])
+        entry = {"name": server.name, "site": plan.site, "address": server.address, "port": CLIENT_PORTS[server.kind]}
+        upstreams.append(upstream | {"servers": [entry]})
+    secrets = build_secret_variables(registry.cloud, passwords)["application_secrets"]
+    return variables | {
+        "application_program": variables["application_program"] | {"jobs": {}},
+        "application_upstreams": upstreams,
+        "application_dr_databases": [database.address for database in plan.list_copies("database")],
+        "application_peers": [],
+        "application_drain_seconds": 0,
+        "application_secrets": {copy.service: secrets[copy.service]},
+        "application_certificates": {},
+        "base_repositories": [{"url": f"file://{REPOSITORY}"}],
+    }
+
+
+def build_store_variables(
+    registry: HostRegistry, plan: IsolatedFailoverPlan, copy: PlannedCopy, passwords: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the variables of an object store with one server, and with only the tested applications' accounts."""
+    production = object_store.variables(registry, registry.by_name[copy.source_host])
+    needs = plan.list_needs(copy.service)
+    server = {"name": copy.name, "address": copy.address, "site": plan.site, "replica": 0, "loopback": "127.0.0.2"}
+    return {
+        **{name: production[name] for name in ("object_store_port", "object_store_peer_ports", "object_store_path")},
+        "object_store_cluster": f"test/{copy.service}",
+        "object_store_quorum": 1,
+        "object_store_servers": [server],
+        "object_store_buckets": {need.storage_name: object_store.DATA_BUCKET for need in needs},
+        "object_store_keys": {need.storage_name: passwords[need.secret_name] for need in needs},
+    }
+
+
+@dataclass(frozen=True)
+class RoleRunner:
+    """Configures test servers, each in an Ansible run of its own. Its methods raise OutsideFailed."""
+
+    inventory: LoadedInventory
+    plan: IsolatedFailoverPlan
+    hosts: IsolatedHosts
+    credentials: IsolatedCredentials
+    stop: Event
+
+    def prepare_storage(self, copy: PlannedCopy, volume: str | None) -> None:
+        """Mount a server's volume and, on the copy of an object store, start an empty store."""
+        roles, variables = [], {}
+        if volume:
+            path, units = DATA_DIRECTORIES[copy.kind]
+            size = self.inventory.cloud.services[copy.service].volume_gb
+            roles.append("disk")
+            variables |= {"disk_volume": volume, "disk_gb": size, "disk_path": path, "disk_units": units}
+        if copy.kind == "store":
+            roles.append("object_store")
+            variables |= build_store_variables(self.inventory.registry, self.plan, copy, self.credentials.passwords)
+        if roles:
+            self._run_roles(copy, roles, variables)
+
+    def start_application(self, copy: PlannedCopy) -> None:
+        """Install an application, and wait until its agent reports it as ready."""
+        variables = build_application_variables(self.inventory.registry, self.plan, copy, self.credentials.passwords)
+        self._run_roles(copy, ["application"], variables)
+
+    def _run_roles(self, copy: PlannedCopy, roles: list[str], variables: Mapping[str, Any]) -> None:
+        address, target = self.hosts.targets[copy.name]
+        connection = {
+            "ansible_host": address,
+            "ansible_user": target.user,
+            "ansible_ssh_private_key_file": str(target.key),
+            "ansible_ssh_common_args": shlex.join(ssh_options(target, address)),
+            "govcloud_service": copy.service,
+        }
+        hosts = {"all": {"hosts": {copy.name: mark_unsafe({**connection, **variables})}}}
+        play = json.dumps({"name": "Test failover", "hosts": "all", "become": True, "roles": roles})
+        events: list[AnsibleEvent] = []
+        end = run_plays(AnsibleRun([play], hosts, {}, [copy.name]), self.inventory.folder, events.append, self.stop)
+        failed = {TaskOutcome.FAILED, TaskOutcome.UNREACHABLE}
+        reasons = [event.reason for event in events if isinstance(event, TaskResult) and event.outcome in failed]
+        if not reasons and not end.code:
+            return
+        passwords = self.credentials.passwords
+        forms = [form for name, value in passwords.items() for form in (value, *list_secret_forms(name, value))]
+        reason = make_printable(sanitize_reason(reasons[0] if reasons else end.text or end.status, forms), 1000)
+        raise OutsideFailed(
+            Text(f"the installation failed: {reason}", f"安装失败：{reason}"),
+            code="test-failover-install-failed",
+            where=copy.name,
+            fix=suggest_fix(reason),
+        )

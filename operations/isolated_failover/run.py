@@ -1,0 +1,248 @@
+"""Runs an isolated test failover: checks that it may start, runs its phases, and removes it whatever happens."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from pathlib import Path
+
+from dr_drills.guards.policy import require_test_failover_permitted
+from dr_drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
+
+from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts, connect_to_cloud
+from dr_drills.drills.lab_access import FindLab
+from dr_drills.drills.remote_journals import get_journal_replicas
+from dr_drills.evidence.approvals.operator_identity import get_operator_name
+from dr_drills.evidence.isolated_failovers import (
+    DataSource,
+    IsolatedApplicationResult,
+    IsolatedFailoverResult,
+    locate_isolated_failover,
+)
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.journal.file import Journal
+from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, convert_os_error
+from govcloud.interrupts import allow_interrupts, install_signal_handlers
+from govcloud.text import Text
+from inventories.loading import open_inventory, stack_output_reader
+from inventories.process_dirs import own_process_dir
+from inventories.runtime import write_private
+from inventories.ssh_keys import derive_public_key, generate_ssh_key
+from operations.isolated_failover.credentials import create_credentials
+from operations.isolated_failover.databases import measure_databases
+from operations.isolated_failover.hosts import KEY_FILE
+from operations.isolated_failover.inspection import locate_access_folders, write_access_folders
+from operations.isolated_failover.lease import claim_site, hold_lease
+from operations.isolated_failover.network_spec import build_network_spec
+from operations.isolated_failover.objects import measure_objects
+from operations.isolated_failover.phases import PreparedTest, build_isolated_network
+from operations.isolated_failover.plan import plan_isolated_failover
+from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.record import RunRecord, list_untested, share_records
+from operations.isolated_failover.removal import LeftoverRemover, build_busy_error, connect_to_site
+from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
+from stacks.isolated_network.build import write_lease
+from stacks.isolated_network.quota import require_quota
+from stacks.isolated_network.resources import NetworkLease, remove_isolated_resources
+
+NoteCallback = Callable[[Text], None]
+
+
+@dataclass(frozen=True)
+class IsolatedFailoverRequest:
+    """What to test. No `applications` means all that allow it. The deadline is `lifetime_s` after the start."""
+
+    applications: tuple[str, ...]
+    source: DataSource
+    keep: bool
+    lifetime_s: int
+
+
+class RunAborter:
+    """Ends the main thread's work from another thread, as Ctrl-C would, and remembers why."""
+
+    def __init__(self) -> None:
+        self._lock, self._is_armed = threading.Lock(), False
+        self.reason: GovcloudError | None = None
+
+    def abort(self, reason: GovcloudError) -> None:
+        with self._lock:
+            self.reason = self.reason or reason
+            if self._is_armed:
+                self._is_armed = False
+                signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)
+
+    @contextmanager
+    def allow_abort(self) -> Iterator[None]:
+        """Let one signal or one call of `abort` end the block with KeyboardInterrupt."""
+        install_signal_handlers()
+        with allow_interrupts(1):
+            try:
+                with self._lock:
+                    self._is_armed = self.reason is None
+                if self.reason:
+                    raise KeyboardInterrupt
+                yield
+            finally:
+                with self._lock:
+                    self._is_armed = False
+
+
+def run_isolated_failover(
+    path: Path, request: IsolatedFailoverRequest, find_lab: FindLab, note: NoteCallback
+) -> RunRecord:
+    """Run a test failover and return its closed record, which holds the errors of a test that has begun.
+
+    Raises GovcloudError if the test is refused. Nothing has then been created or recorded.
+    """
+    inventory = open_inventory(path, os.environ, note, find_bundle)
+    plan = plan_isolated_failover(inventory.registry, request.applications, request.source)
+    connection = connect_to_cloud(path, find_lab, note)
+    is_production = connection.lab is None
+    with closing(connection.hosts or build_ssh_hosts(inventory)) as hosts:
+        names = [application.name for application in plan.applications]
+        require_test_failover_permitted(connection, names, production=is_production)
+        test = _prepare_test(
+            ProductionCloud(path, connection.digest, inventory, hosts, plan, note), connection, request
+        )
+        run, aborter = test.spec.run, RunAborter()
+
+        def stop(stop_request: StopRequest) -> None:
+            aborter.abort(GateRefused(stop_request.describe(), code="drills-stopped", where=run))
+
+        result = _create_result(test, is_production=is_production)
+        facts = result.model_dump(mode="json", include={"cloud", "environment", "operator", "topology_sha256"})
+        folder, heads = locate_isolated_failover(inventory.home, run), get_journal_replicas(connection).heads_only()
+        with (
+            watch_stop_switch(open_stop_switch(connection), run, stop, production=is_production),
+            Journal.begin(folder, run, facts, targets=heads) as journal,
+        ):
+            record = RunRecord(inventory.home, result, journal, note)
+            # A signal during the removal is delivered afterwards, when there is nothing left to interrupt.
+            with suppress(KeyboardInterrupt), allow_interrupts(0):
+                run_and_remove(test, record, aborter, partial(_run_phases, test, record, aborter, keep=request.keep))
+    share_records(inventory.home, note)
+    return record
+
+
+def _prepare_test(
+    production: ProductionCloud, connection: CloudConnection, request: IsolatedFailoverRequest
+) -> PreparedTest:
+    """Remove what earlier tests have left, and make every check that needs no new resource."""
+    cloud, plan, inventory, note = production.cloud, production.plan, production.inventory, production.note
+    topology_dir = production.path if production.path.is_dir() else production.path.parent
+    api = connect_to_site(cloud, plan.site)
+    remover = LeftoverRemover(inventory.home, lambda: get_journal_replicas(connection).heads_only(), note)
+    earlier = remover.remove_tests(api, with_kept=False)
+    for error in (*earlier.errors, *(build_busy_error(run, lease) for run, lease in earlier.remaining.items())):
+        raise error
+    if (bundle := find_bundle(cloud, topology_dir)) is None:
+        raise bundle_missing_error(production.path)
+    sizes = {copy.service: measure_databases(production, copy) for copy in plan.list_copies("database")}
+    sizes |= {copy.service: measure_objects(production, copy) for copy in plan.list_copies("store")}
+    now, key, folder = datetime.now(UTC), generate_ssh_key(), own_process_dir(inventory.folder)
+    write_private(folder / KEY_FILE, key)
+    spec = build_network_spec(
+        cloud,
+        plan,
+        stack_output_reader(inventory.home, topology_dir, os.environ, note),
+        sizes,
+        run=f"test-failover-{now:%Y%m%dT%H%M%SZ}-{secrets.token_hex(2)}",
+        operator=get_operator_name(),
+        deadline=now.replace(microsecond=0) + timedelta(seconds=request.lifetime_s),
+        public_key=derive_public_key(key),
+    )
+    require_quota(api, spec)
+    credentials = create_credentials(cloud, plan, connection.credentials.passwords)
+    return PreparedTest(production, api, spec, credentials, bundle, folder)
+
+
+def _create_result(test: PreparedTest, *, is_production: bool) -> IsolatedFailoverResult:
+    plan = test.production.plan
+    return IsolatedFailoverResult(
+        run=test.spec.run,
+        cloud=test.spec.cloud,
+        site=plan.site,
+        environment="production" if is_production else "lab",
+        source=plan.source,
+        operator=test.spec.operator,
+        topology_sha256=test.production.digest,
+        began=datetime.now(UTC),
+        deadline=test.spec.deadline,
+        applications=[IsolatedApplicationResult(name=application.name) for application in plan.applications],
+        not_tested=list_untested(plan),
+    )
+
+
+def run_and_remove(test: PreparedTest, record: RunRecord, aborter: RunAborter, work: Callable[[], None]) -> None:
+    """Do the work, record its error, and then remove all resources unless the work has kept them."""
+    try:
+        with aborter.allow_abort():
+            work()
+    except GovcloudError as error:
+        record.add_error(aborter.reason or error)
+    except OSError as error:
+        record.add_error(convert_os_error(error))
+    except KeyboardInterrupt:
+        record.add_error(aborter.reason or Interrupted(Text("interrupted", "已中断"), code="interrupted"))
+    finally:
+        record.journal.undoing = True
+        if record.result.resources != "kept":
+            _remove_test(test, record)
+        record.end()
+
+
+def _remove_test(test: PreparedTest, record: RunRecord) -> None:
+    shutil.rmtree(locate_access_folders(record.home, test.spec.run), ignore_errors=True)
+    try:
+        with record.record_phase("remove"):
+            remove_isolated_resources(test.api, test.spec.cloud, test.spec.run, lambda _: None)
+            record.mark_removed()
+    except GovcloudError as error:
+        record.add_error(error if error.code == "test-failover-removal-incomplete" else _explain_leftovers(error))
+
+
+def _explain_leftovers(error: GovcloudError) -> OutcomeUnknown:
+    return OutcomeUnknown(
+        Text(f"the test's resources may remain: {error.what.en}", f"测试资源可能仍然存在：{error.what.zh}"),
+        code="test-failover-removal-unconfirmed",
+        where=error.where,
+        fix=Text(
+            "when the site answers again, run `govcloud drill remove-test-failover PATH`",
+            "该中心恢复响应后，请执行 `govcloud drill remove-test-failover PATH`",
+        ),
+    )
+
+
+def _run_phases(test: PreparedTest, record: RunRecord, aborter: RunAborter, *, keep: bool) -> None:
+    spec, production = test.spec, test.production
+    overdue = OutcomeUnknown(
+        Text("the test reached its deadline before it finished", "测试未完成即已到达截止时间"),
+        code="test-failover-deadline-reached",
+        where=spec.run,
+        fix=Text("run it again with a longer --deadline", "请加大 --deadline 后重新执行"),
+    )
+    record.save(EventKind.STEP_INTENT, "create", mark=spec.mark, servers=[server.name for server in spec.servers])
+    share_records(record.home, production.note)
+    network_id = claim_site(test.api, spec)
+    with (
+        hold_lease(test.api, spec, network_id, partial(aborter.abort, overdue)),
+        build_isolated_network(test, record, network_id) as network,
+    ):
+        network.prove_isolation()
+        network.bring_up_applications()
+        if keep:
+            write_access_folders(production, network.hosts, test.credentials.ca_certificate, spec.run)
+    if keep:
+        with allow_interrupts(0):
+            record.save(EventKind.STEP_INTENT, "keep")
+            write_lease(test.api, spec, network_id, NetworkLease("kept", spec.deadline, spec.operator))
+            record.result.resources = "kept"
