@@ -1,0 +1,27 @@
+"""Names the organisations and departments that a drill involves."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+from dr_drills.papers.wording import get_title
+from govcloud.text import Text
+from topology.derived.applications import list_applications
+from topology.language.model_oversight import Party
+from topology.model import Cloud
+
+
+def list_owning_departments(cloud: Cloud, names: Collection[str]) -> list[Text]:
+    """Return the titles of the departments that own the named services and applications, in file order."""
+    owners = {service.department for name, service in cloud.services.items() if name in names}
+    owners |= {one.department for one in list_applications(cloud) if one.name in names}
+    return [_name_department(cloud, name) for name in cloud.departments if name in owners]
+
+
+def _name_department(cloud: Cloud, name: str) -> Text:
+    current_name = str(cloud.current_names.translate_path(("departments", name))[1])
+    return get_title(cloud.departments[name].title, current_name)
+
+
+def list_party_titles(parties: Mapping[str, Party]) -> list[Text]:
+    return [get_title(party.title, name) for name, party in parties.items()]

@@ -1,0 +1,107 @@
+"""Selects the papers that a command asks for, and writes each in both languages."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from dr_drills.drills.remote_journals import load_journal_replicas
+from dr_drills.drills.scheduled_runs import read_scheduled_runs
+from dr_drills.evidence.journal.replication import ReplicationTargets
+from dr_drills.papers.page import LANGUAGES, render_paper_html
+from dr_drills.papers.paper import Paper
+from dr_drills.papers.plan_paper import build_plan_paper
+from dr_drills.papers.run_papers import build_run_papers
+from dr_drills.papers.runs import StoredRun, list_stored_runs, select_runs
+from dr_drills.papers.verification import OffSiteHeads
+from dr_drills.papers.year_plan import YearPlan, build_year_plan
+from govcloud.files import write_atomically
+from govcloud.home import get_state_directory
+from govcloud.text import Text
+from inventories.hosts import build_host_registry
+from stacks.store.sharing import try_pull_state
+from topology.addressing.ledger import load_address_plan
+from topology.language.time_zones import to_local_time
+from topology.load import load_cloud
+
+PAPER_MODE = 0o644
+
+
+@dataclass(frozen=True)
+class PaperRequest:
+    """Which papers to write: those of the named `runs`, or else the plan and the runs of `year` (default: this year).
+
+    `is_offline` forbids contacting the places that hold copies of the journal heads.
+    """
+
+    folder: Path
+    year: int | None = None
+    runs: Sequence[str] = ()
+    is_plan_only: bool = False
+    is_offline: bool = False
+
+
+@dataclass(frozen=True)
+class WrittenPapers:
+    """The files that were written, by paper and language. `runs` are all that the papers list, oldest first."""
+
+    plan: YearPlan | None
+    plan_files: Mapping[str, str]
+    runs: Sequence[StoredRun]
+    run_files: Mapping[str, Mapping[str, Mapping[str, str]]]
+
+    def document(self) -> dict[str, Any]:
+        return {
+            "plan": {**self.plan.document(), "files": self.plan_files} if self.plan else None,
+            "runs": [
+                {
+                    "run": run.name,
+                    "kind": str(run.account.kind) if run.account else None,
+                    "began": run.began.isoformat(),
+                    "environment": run.account.environment if run.account else None,
+                    "result": run.result,
+                    "evidence": str(run.verification.state),
+                    "evidence_problems": [one._asdict() for one in run.verification.problems],
+                    "confirmed_by": list(run.verification.confirmed_by),
+                    "files": self.run_files.get(run.name, {}),
+                }
+                for run in self.runs
+            ],
+        }
+
+
+def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callable[[Text], None]) -> WrittenPapers:
+    """Write the requested papers of the topology at `path`. Raises WrongUsage for an unknown run."""
+    cloud, targets = load_cloud(path), ReplicationTargets()
+    home = get_state_directory(cloud.name, os.environ)
+    if not request.is_offline:
+        try_pull_state(home, note)
+    if not request.is_offline and home.folder.is_dir():
+        targets = load_journal_replicas(path, build_host_registry(cloud, load_address_plan(cloud, path)), note)
+    stored = list_stored_runs(cloud, home, OffSiteHeads(targets, note))
+    if request.runs:
+        plan, plan_files, runs = None, {}, select_runs(stored, request.runs, home.folder)
+    else:
+        year = request.year or to_local_time(cloud, now).year
+        plan = build_year_plan(cloud, year, stored, read_scheduled_runs(home), now)
+        plan_files, runs = _write_paper(build_plan_paper(plan), request.folder, f"plan-{plan.year}"), list(plan.runs)
+    run_files = {
+        run.name: {
+            name: _write_paper(one, request.folder / run.name, name) for name, one in build_run_papers(run).items()
+        }
+        for run in runs
+        if not request.is_plan_only
+    }
+    return WrittenPapers(plan, plan_files, runs, run_files)
+
+
+def _write_paper(paper: Paper, folder: Path, name: str) -> dict[str, str]:
+    folder.mkdir(parents=True, exist_ok=True)
+    files = {lang: folder / f"{name}.{lang}.html" for lang in LANGUAGES}
+    for lang, file in files.items():
+        write_atomically(file, render_paper_html(paper, lang), PAPER_MODE)
+    return {lang: str(file) for lang, file in files.items()}
