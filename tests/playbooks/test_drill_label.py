@@ -35,7 +35,10 @@ def test_only_alerts_that_begin_during_a_live_mark_are_labelled(tmp_path: Path) 
         "pending before the drill": ({HOST: "1x4 0x60", **mark(900)}, {"80s": [PLAIN], "400s": [PLAIN]}),
         "another host was down before": (
             {HOST: FAILS_AT_80_S, OTHER_HOST: "0x60", **mark(900)},
-            {at: ['{instance="db-2",drill="none"}', *more] for at, more in (("60s", []), ("90s", []), ("100s", [LABELLED]))},
+            {
+                at: ['{instance="db-2",drill="none"}', *more]
+                for at, more in (("60s", []), ("90s", []), ("100s", [LABELLED]))
+            },
         ),
         "mark from another host": ({HOST: FAILS_AT_80_S, **mark(900, "node")}, {"100s": [PLAIN]}),
         "label from the host itself": ({HOST.replace("}", ',drill="x"}'): FAILS_AT_80_S}, {"100s": [PLAIN]}),

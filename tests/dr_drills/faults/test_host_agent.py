@@ -98,7 +98,9 @@ def test_expiry_leaves_a_deliberately_stopped_database_down(
 
 
 @pytest.mark.parametrize(("fault", "is_checked"), [("power", True), ("stop-database", True), ("freeze", False)])
-def test_database_that_was_held_down_checks_for_a_takeover(host: SimulatedHost, fault: str, *, is_checked: bool) -> None:
+def test_database_that_was_held_down_checks_for_a_takeover(
+    host: SimulatedHost, fault: str, *, is_checked: bool
+) -> None:
     """Without its marker, Patroni starts as after a boot. The paths are those that the plans use."""
     marker = create(host.root / BOOT_CHECK_MARKER)
     set_fault(host, fault)
