@@ -84,8 +84,17 @@ def drill_test_failover(
     window: o.Window = "",
 ) -> int:
     from commands import isolated_failover as c
+    from commands.scheduled_runs import run_and_record
+    from dr_drills.drills.scheduled_runs import Invocation
+    from topology.language.drill_requirements import TEST_FAILOVER
 
-    return c.run_test_failover(console, path, tuple(application), source.value, deadline, window, keep=keep)
+    names = tuple(application)
+    return run_and_record(
+        console,
+        path,
+        Invocation(TEST_FAILOVER, window=window, applications=names, source=source.value),
+        lambda: c.run_test_failover(console, path, names, source.value, deadline, window, keep=keep),
+    )
 
 
 @command(

@@ -22,6 +22,7 @@ from topology.kinds.dns import list_proxied_databases
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 from topology.kinds.object_store import PORT as S3_PORT
 from topology.kinds.postgresql import POOLER_PORT
+from topology.language.time_zones import drill_calendars, has_time_zone
 from topology.model import SiteRole
 
 ROLES = ("monitoring",)
@@ -51,6 +52,15 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
             {"site": site, "to": other, "seconds": 2 * link.latency_ms / 1000}
             for link in registry.cloud.links
             for site, other in permutations(link.between)
+        ],
+        "monitoring_drills": [
+            {
+                "name": name,
+                "calendar": calendar,
+                "has_time_zone": has_time_zone(calendar),
+                "window": registry.cloud.drills[name].window,
+            }
+            for name, calendar in drill_calendars(registry.cloud).items()
         ],
     }
 

@@ -19,6 +19,7 @@ from tests.commands.drilltown import NAME, console
 
 WEEKLY = "site-network-loss --level functional --site donghai"
 FIRST_RELEASE = f"{WEEKLY} --window '7200/Sat 02:00'"
+TEST_FAILOVER = "  copy: {scenario: test-failover, applications: [petitions-hotline], schedule: daily}\n"
 STORED = """{"format": 1, "drill": "weekly", "calendar": "Sat 02:00 UTC", "controller": "ops-1",
 "began": "2027-01-02T02:00:00Z", "next_due": "2027-01-09T02:00:00Z", "ended": "2027-01-02T02:03:00Z",
 "outcome": "passed", "code": "", "message": {"en": "", "zh": ""}}"""
@@ -39,13 +40,16 @@ def end_drills_with(monkeypatch: pytest.MonkeyPatch, ending: int | BaseException
     monkeypatch.setattr(drills, "run_drill", end)
 
 
-def test_generated_command_records_a_failure_before_any_journal(topology: Path) -> None:
-    """The cloud was never deployed, so the real command stops before it has planned anything."""
+@pytest.mark.parametrize(("name", "code"), [("weekly", "cloud-not-configured"), ("copy", "path-unusable")])
+def test_generated_command_records_an_ending_before_any_journal(topology: Path, name: str, code: str) -> None:
+    """The cloud was never deployed and its image is missing, so the real command stops before it has planned anything."""
+    topology.write_text(topology.read_text(encoding="utf-8") + TEST_FAILOVER, encoding="utf-8")
     schedule_drills(console(), topology, topology.parent)
-    service = next(topology.parent.glob("*weekly.service")).read_text(encoding="utf-8")
-    arguments = service.partition(f"{topology} ")[2].partition("\n")[0]
+    service = next(topology.parent.glob(f"*{name}.service")).read_text(encoding="utf-8")
 
-    assert run_drill(topology, arguments) == (3, [("weekly", "failed", "cloud-not-configured")])
+    assert run_cli(cli.app, shlex.split(service.partition("ExecStart=")[2].partition("\n")[0])[1:]) == 3
+    (run,) = read_scheduled_runs(StateDirectory(topology.parent / "home", NAME))
+    assert (run.drill, run.outcome, run.code) == (name, "failed", code)
 
 
 @pytest.mark.parametrize(

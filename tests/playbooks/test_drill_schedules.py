@@ -13,6 +13,8 @@ import pytest
 
 from dr_drills.drills import publish
 from dr_drills.drills.scheduled_runs import ScheduledRun
+from inventories.derive import derive_inventory
+from tests.inventories import application_clouds, clouds
 from tests.playbooks.promtool import ROLE, build_case, expect_samples, needs_promtool, read_samples, run_promtool
 
 SCRIPT = runpy.run_path(str(ROLE / "files/drill_schedules.py"))
@@ -81,6 +83,22 @@ def test_alerts_follow_the_life_of_a_schedule(tmp_path: Path, monkeypatch: pytes
     expect("the drill was removed", DUE + 900 * DAY)
 
     run_promtool(tmp_path, ["drills"], cases)
+
+
+def test_monitoring_server_learns_the_schedules_from_the_topology(tmp_path: Path) -> None:
+    """The labels are those that a controller reports, with the cloud's time zone."""
+    drills = {
+        "night": {"scenario": "host-crash", "schedule": "02:00", "window": "1h"},
+        "manual": {"scenario": "host-crash"},
+    }
+    data = application_clouds.topology(watch=clouds.service("monitoring")) | {"time_zone": "UTC", "drills": drills}
+    deploy(tmp_path, DUE, *derive_inventory(clouds.hosts(data)).variables["watch-east-1"]["monitoring_drills"])
+
+    labels = '{schedule="night",calendar="02:00 UTC"}'
+    assert {series: float(value) for series, value in read_samples(tmp_path).items()} == {
+        f"govcloud_drill_schedule_first_timestamp_seconds{labels}": DUE + 2 * HOUR,
+        f"govcloud_drill_schedule_window_seconds{labels}": HOUR,
+    }
 
 
 @pytest.mark.parametrize(
