@@ -17,6 +17,8 @@ NOT_MEASURED = Text("not measured", "未测得")
 
 def format_event(event: Event) -> Text:
     """Return a drill's journal event as one line. Event kinds without a formatter use the HTML report's label."""
+    if event.kind == "gate" and event.row == "stop":
+        return Text(**event.data["reason"])
     formatter = _FORMATTERS.get(event.kind)
     return formatter(event.data) if formatter else _format_generic(event)
 

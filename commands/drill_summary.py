@@ -12,6 +12,8 @@ from govcloud.text import NOTHING, Text
 from topology.language.labels import VERDICTS
 
 _OUTAGE_KEYS = ("seconds", "low_s", "high_s", "resolution_s", "held", "attempts", "failed")
+_OPTIONAL_KEYS = ("objects", "applications", "environment", "not_tested")
+_ENVIRONMENTS = {"lab": Text("lab", "实验环境"), "production": Text("production", "生产环境")}
 _ROW_COUNT_KEYS = ("acknowledged", "lost", "recovered", "unexpected", "indeterminate_present", "indeterminate_absent")
 
 
@@ -19,7 +21,8 @@ def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[st
     """Return a drill's objectives and measured results, taken from its JSON report. Unmeasured values are None.
 
     The keys are {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report},
-    plus `objects` if the run wrote to object storage, and `applications` if the cloud has any.
+    plus `objects` if the run wrote to object storage, `applications` if the cloud has any, and `environment` and
+    `not_tested` if the run recorded them.
     """
     ledger = report.get("ledger")
     return {
@@ -29,7 +32,7 @@ def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[st
         "whole": _extract_outage(report.get("whole")),
         "clients": list(_group_outages_by_kind(report.get("outages") or ())),
         "rows": {name: ledger[name] for name in _ROW_COUNT_KEYS} if ledger else None,
-        **{name: report[name] for name in ("objects", "applications") if name in report},
+        **{name: report[name] for name in _OPTIONAL_KEYS if name in report},
         "rejoin_s": report.get("rejoin_s"),
         "report": page,
     }
@@ -52,6 +55,11 @@ def summary_table(summary: Mapping[str, Any]) -> Table:
         (Text("acknowledged rows lost", "丢失的已确认记录"), _describe_rpo(summary), format_rows_lost(summary["rows"])),
         *(row for store in summary.get("objects", ()) for row in _object_store_rows(store)),
         (Text("time to healthy after heal", "撤除故障后恢复健康用时"), "", rejoined),
+        *(
+            [(Text("environment", "环境"), "", _ENVIRONMENTS[summary["environment"]])]
+            if "environment" in summary
+            else []
+        ),
         (Text("verdict", "结论"), "", VERDICTS[summary["verdict"]]),
         (Text("report", "报告"), "", summary["report"]),
     ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -23,8 +24,8 @@ from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from dr_drills.drills.planning import DrillOptions
-    from dr_drills.drills.run import ActiveRun, DrillResult
+    from dr_drills.drills.active_run import ActiveRun, DrillResult
+    from dr_drills.drills.planning import DrillOptions, PlannedDrill
 
 VERDICT_ERRORS: dict[str, GovcloudError | None] = {
     "pass": None,
@@ -50,32 +51,69 @@ def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptio
     from dr_drills.drills.planning import plan_drill
 
     planned = plan_drill(path, name, options, find_lab, console.note)
-    refused = [one for one in planned.steps if one.refused]
-    steps = [one.document() for one in planned.steps]
+    obstacle, warnings = _check_production_plan(planned, options)
+    code = GateRefused.exit_code if obstacle or any(one.refused for one in planned.steps) else 0
+    environment = planned.describe_environment()
     console.print_document(
         {
-            "ok": not refused,
-            "exit_code": GateRefused.exit_code if refused else 0,
+            "ok": not code,
+            "exit_code": code,
             "plan_sha256": planned.digest,
             "approvers_sha256": planned.approvers_sha256 or None,
             "script": planned.resolved.document(),
-            "steps": steps,
+            "steps": [one.document() for one in planned.steps],
             "predicted_s": round(planned.predicted_s, 1),
+            **environment,
+            "refusals": [error.document(console.lang) for error in warnings],
+            **({"error": obstacle.document(console.lang)} if obstacle else {}),
         }
     )
     console.print_table(timeline_table(planned.steps, planned.resolved))
     console.print_table(planned_steps_table(planned.steps))
+    _note_untested(console, environment["not_tested"])
+    for error in warnings:
+        en, zh = error.say("en"), error.say("zh")
+        console.note(Text(f"`drill run` would be refused: {en}", f"`drill run` 将被拒绝：{zh}"))
     console.say(Text(f"plan {planned.digest}", f"计划 {planned.digest}"))
-    return GateRefused.exit_code if refused else 0
+    return code
+
+
+def _check_production_plan(
+    planned: PlannedDrill, options: DrillOptions
+) -> tuple[GateRefused | None, list[GateRefused]]:
+    """Return why production can never run a drill, and every reason why it would refuse the drill now.
+
+    Only the former fails the plan, because a plan is usually reviewed outside the window. A tabletop exercise injects
+    nothing, so any scenario will do.
+    """
+    from dr_drills.drills.fault_environment import FaultEnvironment, find_lab_only_refusal, find_production_refusal
+    from dr_drills.guards.policy import list_refusals
+
+    is_exempt = options.level == "tabletop" or planned.resolved.scenario.is_recovery
+    if is_exempt or planned.environment is FaultEnvironment.LAB:
+        return None, []
+    obstacle = find_lab_only_refusal(planned.connection.cloud, planned.resolved)
+    refusal = obstacle or find_production_refusal(planned.connection, planned.resolved)
+    return obstacle, [refusal] if refusal else list_refusals(planned)
+
+
+def _note_untested(console: Console, untested: Iterable[Mapping[str, str]]) -> None:
+    for row in untested:
+        console.note(Text(f"limit of this drill: {row['en']}", f"本次演练的局限：{row['zh']}"))
 
 
 def run_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
     """Run a drill and write its report. Return 0 only if the drill passed."""
     from dr_drills.drills.drill import start_run
     from dr_drills.drills.planning import plan_drill
+    from dr_drills.drills.scenarios.catalogue import load_named_scenario
+    from operations.isolated_failover.removal import remove_overdue_tests
+    from topology.load import load_cloud
 
     if options.level == "tabletop":
         return show_drill_plan(console, path, name, options)
+    if not load_named_scenario(name).is_recovery:
+        remove_overdue_tests(path, load_cloud(path), console.note)
     with start_run(plan_drill(path, name, options, find_lab, console.note), options, console.note) as open_run:
         return _execute_run(console, open_run)
 
@@ -166,8 +204,12 @@ def create_progress_printer(console: Console, run: ActiveRun) -> DrillProgressPr
 
 
 def _execute_run(console: Console, open_run: ActiveRun) -> int:
-    with create_progress_printer(console, open_run) as timeline:
-        ended = open_run.execute(timeline.print_event, console.note)
+    try:
+        with create_progress_printer(console, open_run) as timeline:
+            ended = open_run.execute(timeline.print_event, console.note)
+    except OutcomeUnknown:
+        open_run.publish_results(console.note)
+        raise
     open_run.publish_results(console.note)
     return _finish_run(console, ended)
 
@@ -187,6 +229,7 @@ def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
     summary = summarize_run(ended.report, ended.verdict, str(ended.page))
     for table in (*build_application_tables(summary.get("applications", ())), summary_table(summary)):
         console.print_table(table)
+    _note_untested(console, summary.get("not_tested", ()))
     for row in ended.reasons:
         console.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))
     return {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}

@@ -1,4 +1,4 @@
-"""Finds a cloud's lab (its sites simulated on this machine). Faults can be injected only into a lab."""
+"""Finds a cloud's lab (its sites simulated on this machine)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,15 @@ if TYPE_CHECKING:
 
 
 def find_lab(cloud: Cloud) -> LabAccess | None:
-    """Return the means to inject faults into the cloud's lab and to fence it; None if no lab runs on this machine."""
+    """Return the means to inject faults into the cloud's lab and to fence it; None if no lab runs on this machine.
+
+    With GOVCLOUD_FAULTS=production the lab's files are not even looked at.
+    """
+    from dr_drills.drills.fault_environment import FaultEnvironment, read_requested_environment
+
+    if read_requested_environment() is FaultEnvironment.PRODUCTION:
+        return None
+
     from dr_drills.drills.lab_access import LabAccess
     from lab.injector import LabInjector
     from lab.layout import resolve_layout

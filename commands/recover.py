@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands import recover_output as output
+from commands.drill_live import DrillProgressPrinter
 from commands.drill_tables import planned_steps_table
 from commands.drills import VERDICT_ERRORS, create_progress_printer, report_run
 from commands.injector import find_lab
@@ -22,9 +23,9 @@ from govcloud.text import Text
 from topology.planning.recovery import diagnose_service
 
 if TYPE_CHECKING:
+    from dr_drills.drills.active_run import ActiveRun
     from dr_drills.drills.planning import DrillOptions, PlannedDrill
     from dr_drills.drills.recovery import RecoveryAssessment
-    from dr_drills.drills.run import ActiveRun
     from dr_drills.repair.observe import CloudInspector
     from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
 
@@ -88,7 +89,7 @@ def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     if options.to:
         require_known_site(inspector.opened.cloud, options.to, f"--to {options.to}")
     command = RecoverCommand(console, path, options, inspector)
-    if not options.plan_only:
+    if command.stop_drills() and not options.plan_only:
         command.resume_interrupted()
     return command.result.emit(console, command.run())
 
@@ -110,18 +111,50 @@ class RecoverCommand:
         self._shown: CloudDiagnosis | None = None
         self.result = RecoverResult()
 
+    def stop_drills(self) -> bool:
+        """Stop the drills that are running on any machine, and return whether none is running now.
+
+        --plan-only changes nothing, and --watch would otherwise stop every drill, so both only say that one runs.
+        """
+        from dr_drills.drills.handover import list_running_drills, stop_running_drills
+
+        console, options = self._console, self._options
+        if not (names := ", ".join(list_running_drills(self._inspector.opened))):
+            return True
+        console.note(
+            Text(
+                f"drill {names} is running, so a failure may be one that it injected",
+                f"演练 {names} 正在进行，当前的故障可能是演练注入的",
+            )
+        )
+        if options.plan_only or options.watch:
+            return False
+        if not options.yes:
+            _require_confirmation(console, Text("Stop the drill? (yes/no)", "中止该演练？(yes/no)"))
+        stop_running_drills(self._inspector.opened, console.note)
+        return True
+
+    def _close_interrupted_drills(self) -> bool:
+        from dr_drills.drills.handover import close_interrupted_drills
+
+        print_event = DrillProgressPrinter(self._console, lambda: None).print_event
+        return close_interrupted_drills(self._inspector.opened, find_lab, print_event, self._console.note)
+
     def resume_interrupted(self) -> None:
-        """Resume a recovery plan whose govcloud process died, and close the journals of interrupted repairs."""
+        """Resume a recovery plan whose govcloud process died, and close interrupted drills and repairs."""
         from dr_drills.drills.drill import resume_run
         from dr_drills.drills.recovery import find_interrupted_recovery
         from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs
 
         console, connection = self._console, self._inspector.opened
+        self._close_interrupted_drills()
         if run_name := find_interrupted_recovery(connection):
             console.note(Text(f"resuming {run_name}, which was interrupted", f"继续执行尚未结束的 {run_name}"))
             _execute_run(
                 console,
-                resume_run(self._path, run_name, self._options.drill_options, find_lab, console.note),
+                resume_run(
+                    self._path, run_name, self._options.drill_options, find_lab, console.note, for_recovery=True
+                ),
                 self.result,
             )
         if list_interrupted_repairs(connection.state_directory):
@@ -244,11 +277,17 @@ class RecoverCommand:
 
     def _await_work(self) -> CloudDiagnosis:
         """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
+        from dr_drills.drills.handover import list_running_drills
+
         before: object = None
         while True:
             diagnosis = self._diagnose()
-            if diagnosis.assessment.planned or any(finding.repair for finding in diagnosis.findings):
-                return diagnosis
+            has_work = diagnosis.assessment.planned or any(finding.repair for finding in diagnosis.findings)
+            # A drill ends by itself when it notices a real failure.
+            if has_work and not list_running_drills(self._inspector.opened):
+                if self._options.plan_only or not self._close_interrupted_drills():
+                    return diagnosis
+                continue
             situations = [service.situation for service in diagnosis.assessment.diagnoses.values()]
             if (now := (situations, {(finding.id, finding.where) for finding in diagnosis.findings})) != before:
                 self._show(diagnosis)

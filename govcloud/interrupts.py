@@ -51,6 +51,13 @@ def allow_interrupts(limit: int) -> Iterator[None]:
             _HANDLER()
 
 
+def raise_unless_deferred(error: BaseException) -> None:
+    """Raise `error` from a signal handler like an interrupt, or do nothing while interrupts are being deferred."""
+    if _HANDLER.remaining:
+        _HANDLER.remaining -= 1
+        raise error
+
+
 def act_or_undo(act: Callable[[], object], undo: Callable[[BaseException], object]) -> None:
     """Call `act`. If it fails or is interrupted, call `undo` with signals deferred, then raise the error again."""
     with allow_interrupts(0):

@@ -12,6 +12,7 @@ from dr_drills.drills.lab_access import FindLab, LabAccess, LabPowerControl
 from dr_drills.failover.executor import DatabaseDriver
 from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
+from dr_drills.failover.hosts.interfaces import PowerControl
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.failover.hosts.ssh import SshCommandRunner
 from dr_drills.failover.observe.evidence import OffProof
@@ -58,6 +59,7 @@ class CloudConnection:
     credentials: ProbeCredentials
     observer: ClusterObserver
     lab: LabAccess | None
+    inventory: LoadedInventory
     workload_runner: WorkloadRunner | None = field(default=None)
     application_workload: ApplicationWorkload | None = None
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
@@ -114,18 +116,25 @@ def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]
         credentials=ProbeCredentials.from_operator_keys(keys),
         observer=ClusterObserver(fleet, ProbeCredentials.from_operator_keys(keys), fencer),
         lab=find_lab(cloud),
+        inventory=inventory,
     )
 
 
-def build_database_driver(connection: CloudConnection, note: Callable[[Text], None] = lambda _: None) -> DatabaseDriver:
-    """Return the driver for a cloud's databases. `note` receives the progress of long steps."""
+def build_database_driver(
+    connection: CloudConnection, note: Callable[[Text], None] = lambda _: None, power: PowerControl | None = None
+) -> DatabaseDriver:
+    """Return the driver for a cloud's databases. `note` receives the progress of long steps.
+
+    `power` replaces the connection's power control.
+    """
+    power = power or connection.power
     return PatroniDriver(
         connection.fleet,
         connection.credentials,
         connection.observer,
         fencer=connection.fencer,
         hosts=connection.hosts,
-        power=LabPowerControl(connection.lab.injector, connection.power) if connection.lab else connection.power,
+        power=LabPowerControl(connection.lab.injector, power) if connection.lab else power,
         attestations=connection.attestations,
         show_progress=note,
     )

@@ -3,26 +3,31 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from datetime import datetime
+from functools import cache
 from pathlib import Path
 from threading import Event as Flag
 
+from dr_drills.drills.active_run import ActiveRun
 from dr_drills.drills.attestation import verify_attestations
-from dr_drills.drills.cloud import build_fleet, build_ssh_hosts, connect_to_cloud
+from dr_drills.drills.cloud import CloudConnection, build_fleet, build_ssh_hosts, connect_to_cloud
 from dr_drills.drills.environment import EventCallback, NoteCallback
-from dr_drills.drills.gates import require_executable_plan, require_lab_for_faults
+from dr_drills.drills.fault_environment import FaultEnvironment
+from dr_drills.drills.gates import require_executable_plan, require_injectable_faults
 from dr_drills.drills.healing import heal_run
+from dr_drills.drills.history import has_made_changes, has_run_ended, is_production_run
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabCommandRunner, LabFaultInjector, OutOfBandAccess
-from dr_drills.drills.planning import DrillOptions, PlannedDrill, describe_operator
+from dr_drills.drills.planning import DrillOptions, PlannedDrill, describe_operator, plan_resolved_scenario
 from dr_drills.drills.remote_journals import (
     EtcdUnavailable,
     fetch_open_runs,
     get_journal_replicas,
     load_journal_replicas,
 )
-from dr_drills.drills.run import ActiveRun
+from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import authorize_break_glass, check_resume_approvals, check_start_approvals
 from dr_drills.drills.runs import (
     RecordedRun,
@@ -35,24 +40,26 @@ from dr_drills.drills.runs import (
     require_current_plan,
     require_no_open_run,
 )
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.drills.scenarios.faults import ActiveFault, FaultInjector
 from dr_drills.drills.window import require_open_window
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.failover.next_steps import STATUS_HINT, suggest_next_step
+from dr_drills.faults.injector import build_host_fault_injector
+from dr_drills.guards.policy import require_permitted
 from govcloud.errors import WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.interrupts import allow_interrupts
 from inventories.fences import site_networks
-from inventories.hosts import build_host_registry
-from inventories.loading import open_inventory_for_hosts
+from inventories.hosts import HostRegistry, build_host_registry
+from inventories.loading import LoadedInventory, open_inventory_for_hosts
 from stacks.store.sharing import hold_shared_state_for_recovery
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 
 
 @contextmanager
-def _hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
+def hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
     """Hold the lock that allows one drill per cloud at a time, and yield the directory of the cloud's drill runs.
 
     The lock is taken locally and in the state backend. An unreachable state backend does not block the drill, because
@@ -72,33 +79,40 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
 
     Raises GateRefused if a precondition fails, for example a stale plan, a missing approval or a closed time window.
     """
-    require_lab_for_faults(planned)
+    require_injectable_faults(planned)
     require_executable_plan(planned, options.plan)
     approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
     require_open_window(options.window)
     connection, name = planned.connection, planned.resolved.scenario.scenario
+    is_recovery, is_production = (
+        planned.resolved.scenario.is_recovery,
+        planned.environment is FaultEnvironment.PRODUCTION,
+    )
+    if is_production:  # A lab of the same name says nothing about the power state of this cloud's servers.
+        connection.lab = None
     connection.attestations = verify_attestations(connection, options.attestation_files)
-    with _hold_drill_lock(connection.state_directory, f"govcloud drill run {name}", note) as folder:
-        require_no_open_run(folder)
+    with hold_drill_lock(connection.state_directory, f"govcloud drill run {name}", note) as folder:
+        require_no_open_run(folder, for_recovery=is_recovery)
+        ends_at = None if is_recovery else require_permitted(planned, production=is_production).ends_at
         # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
         run, facts = generate_run_name(name), planned.build_facts()
         with (
             allow_interrupts(0),
             Journal.begin(folder / run, run, facts, targets=get_journal_replicas(connection)) as journal,
         ):
-            yield ActiveRun(connection, planned.resolved, journal, approvals)
+            yield ActiveRun(connection, planned.resolved, journal, approvals, ends_at)
 
 
 @contextmanager
 def resume_run(
-    path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: NoteCallback
+    path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: NoteCallback, *, for_recovery: bool = False
 ) -> Iterator[ActiveRun]:
     """Reopen a drill or recovery whose govcloud process died, and yield it so that it can continue.
 
-    Actions with an unknown outcome are not blindly repeated.
+    Actions with an unknown outcome are not blindly repeated. No guard rail holds up `recover` (`for_recovery`).
     """
     connection = connect_to_cloud(path, find_lab, note)
-    with _hold_drill_lock(connection.state_directory, "govcloud drill resume", note) as folder:
+    with hold_drill_lock(connection.state_directory, "govcloud drill resume", note) as folder:
         replicas, etcd_unavailable = get_journal_replicas(connection), None
         if options.break_glass:
             authorize_break_glass(connection, folder, name, options.signature_files)
@@ -109,8 +123,24 @@ def resume_run(
         require_current_plan(recorded, connection.digest, options.plan)
         approvals = check_resume_approvals(connection, recorded, options.approval)
         connection.attestations = verify_attestations(connection, options.attestation_files)
+        if is_production_run(recorded.events):
+            connection.lab = None
+        ends_at = None if for_recovery else _require_permitted_to_resume(connection, recorded, resolved)
         with allow_interrupts(0), Journal.resume(recorded.folder, describe_operator(), targets=replicas) as journal:
-            yield ActiveRun(connection, resolved, journal, approvals)
+            yield ActiveRun(connection, resolved, journal, approvals, ends_at, is_stoppable=not for_recovery)
+
+
+def _require_permitted_to_resume(
+    connection: CloudConnection, recorded: RecordedRun, resolved: ResolvedScenario
+) -> datetime | None:
+    """Apply the guard rails again to a drill that has yet to change anything; return when its faults must be gone."""
+    if resolved.scenario.is_recovery or has_made_changes(recorded.events) or has_run_ended(recorded.events):
+        return None
+    planned = plan_resolved_scenario(connection, connection.observer.observe_all(), resolved)
+    is_production = is_production_run(recorded.events)
+    if is_production:
+        require_injectable_faults(planned)
+    return require_permitted(planned, production=is_production).ends_at
 
 
 @dataclass(frozen=True)
@@ -128,47 +158,59 @@ class HealResult:
 def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback, note: NoteCallback) -> HealResult:
     """Undo the injected faults of the named drill run, or of all unfinished runs, and mark those runs as ended.
 
-    Works even if the cloud's hosts are unreachable over the network and only the local lab can be controlled.
+    Each run is healed through the injector that it used. A lab's runs need neither its network nor credentials.
     """
     cloud = load_cloud(path)
     hosts = build_host_registry(cloud, load_address_plan(cloud, path))
     replicas, lab = load_journal_replicas(path, hosts, note), find_lab(cloud)
-    with _hold_drill_lock(get_state_directory(cloud.name, os.environ), "govcloud drill heal", note) as folder:
+    inventory = cache(lambda: open_inventory_for_hosts(hosts, path, os.environ, note))
+    with (
+        hold_drill_lock(get_state_directory(cloud.name, os.environ), "govcloud drill heal", note) as folder,
+        ExitStack() as sessions,
+    ):
+        host_injector = cache(lambda: sessions.enter_context(build_host_fault_injector(inventory())))
         etcd_unavailable = fetch_open_runs(replicas, folder, name, note)
         chosen = (
             [_require_run(folder, name, etcd_unavailable)]
             if name
             else [run for run in list_runs(folder) if run.is_open]
         )
-        out_of_band = OutOfBandAccess(
-            build_fleet(hosts),
-            site_networks(hosts),
-            lab,
-            lambda: (
-                LabCommandRunner(lab.injector)
-                if lab
-                else build_ssh_hosts(open_inventory_for_hosts(hosts, path, os.environ, note))
-            ),
-            note,
-        )
-        remaining = {
-            fault for run in chosen for fault in _heal_one_run(run, out_of_band, lab, replicas, on_event, note)
-        }
+        remaining: set[ActiveFault] = set()
+        for run in chosen:
+            run_lab = None if is_production_run(run.events) else lab
+            has_host_faults = is_production_run(run.events) and read_run_scenario(run).faults
+            injector = host_injector() if has_host_faults else LabFaultInjector(run_lab)
+            out_of_band = _build_out_of_band(hosts, run_lab, inventory, note)
+            remaining.update(_heal_one_run(run, out_of_band, injector, replicas, on_event, note))
         remaining |= LabFaultInjector(lab).in_force()
+        if lab is None and cloud.rehearsals is not None and not chosen:
+            remaining |= host_injector().in_force()
     return HealResult(tuple(run.name for run in chosen), tuple(sorted(remaining)), None if chosen else etcd_unavailable)
+
+
+def _build_out_of_band(
+    hosts: HostRegistry, lab: LabAccess | None, inventory: Callable[[], LoadedInventory], note: NoteCallback
+) -> OutOfBandAccess:
+    return OutOfBandAccess(
+        build_fleet(hosts),
+        site_networks(hosts),
+        lab,
+        lambda: LabCommandRunner(lab.injector) if lab else build_ssh_hosts(inventory()),
+        note,
+    )
 
 
 def _heal_one_run(
     run: RecordedRun,
     out_of_band: OutOfBandAccess,
-    lab: LabAccess | None,
+    injector: FaultInjector,
     replicas: ReplicationTargets,
     on_event: EventCallback,
     note: NoteCallback,
 ) -> tuple[ActiveFault, ...]:
     with allow_interrupts(0), Journal.resume(run.folder, describe_operator(), targets=replicas) as journal:
         resolved = read_run_scenario(run)
-        remaining = heal_run(journal, LabFaultInjector(lab), out_of_band, resolved, on_event)
+        remaining = heal_run(journal, injector, out_of_band, resolved, on_event)
         if (advice := suggest_next_step(journal.events)) != STATUS_HINT:
             note(advice)
     return remaining

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 
 from dr_drills.drills.application_selection import ApplicationSelection, select_applications
@@ -14,6 +14,7 @@ from dr_drills.drills.lab_access import LabFaultInjector, OutOfBandAccess
 from dr_drills.drills.monitor import CloudMonitor, ProbingMonitor
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.drills.scenarios.faults import FaultInjector
+from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.drills.workload import CloudWorkload, Workload
 from dr_drills.evidence.journal.event import Event
 from dr_drills.failover.executor import DatabaseDriver
@@ -47,6 +48,7 @@ class RunEnvironment:
     listener: RunListener
     clock: TimeSource
     applications: ApplicationSelection | None = None
+    supervisor: DrillSupervisor = field(default_factory=DrillSupervisor)
 
 
 def build_run_environment(

@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dr_drills.drills.cloud import build_database_driver
-from dr_drills.drills.lab_access import build_no_lab_error
+from dr_drills.drills.fault_environment import FaultEnvironment, find_production_refusal, read_auth_url
 from dr_drills.drills.planning import PlannedDrill
 from dr_drills.drills.scenarios.faults import FaultInjector
-from govcloud.errors import GateRefused, InputInvalid
+from govcloud.errors import GateRefused
 from govcloud.text import Text
-from stacks.access import read_site_access
-from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.clouds_yaml.regions import load_region
 from topology.derived.timings import has_fast_failover
 
@@ -74,39 +72,17 @@ def _require_failover_agents(planned: PlannedDrill) -> None:
         )
 
 
-def require_lab_for_faults(planned: PlannedDrill) -> None:
-    """Raise GateRefused if the drill injects faults and clouds.yaml does not point to the lab on this machine."""
+def require_injectable_faults(planned: PlannedDrill) -> None:
+    """Raise GateRefused if the drill's faults need a lab and the cloud is not one."""
     if not planned.resolved.faults:
         return
-    if planned.connection.lab is None:
-        raise build_no_lab_error(planned.resolved.faults[0].id)
-    for site in planned.connection.lab.sites():
-        auth_url = _read_auth_url(site.entry)
-        if auth_url and auth_url.rstrip("/") != site.auth_url.rstrip("/"):
-            raise GateRefused(
-                Text(
-                    f"clouds.yaml points to {auth_url}, which is not the lab; faults can only be injected into a lab",
-                    f"clouds.yaml 指向 {auth_url}，并非实验环境：只能对实验环境注入故障",
-                ),
-                code="cloud-not-lab",
-                where=f"{site.name}: {site.entry}",
-                fix=Text(
-                    "set OS_CLIENT_CONFIG_FILE to the lab's clouds.yaml",
-                    "请将 OS_CLIENT_CONFIG_FILE 设为实验环境的 clouds.yaml",
-                ),
-            )
-        if auth_url:
-            load_region(site.entry)  # report incomplete credentials now, not when a fence needs Nova during the fault
-
-
-def _read_auth_url(entry: str) -> str:
-    """Return the Keystone URL of a clouds.yaml entry, or "" if there is none. Raises InputInvalid if it is unknown."""
-    try:
-        return read_site_access(entry).auth_url
-    except InputInvalid as error:
-        if error.code != MISSING_ENTRY_CODE:
-            raise
-        return ""
+    if planned.environment is FaultEnvironment.PRODUCTION:
+        if refusal := find_production_refusal(planned.connection, planned.resolved):
+            raise refusal
+        return
+    for site in planned.connection.cloud.sites.values():
+        if read_auth_url(site.openstack):
+            load_region(site.openstack)  # report incomplete credentials now, not when a fence needs Nova
 
 
 def describe_active_faults(injector: FaultInjector) -> tuple[str, ...]:

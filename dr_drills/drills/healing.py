@@ -9,6 +9,7 @@ from typing import Protocol
 from dr_drills.drills.history import (
     FENCE_RULE,
     has_run_ended,
+    is_production_run,
     list_open_fences,
     list_unhealed_faults,
     may_have_promoted,
@@ -74,6 +75,8 @@ def heal_all_faults(
     out_of_band: OutOfBand,
     stopped: Sequence[str],
     sleep: Callable[[float], None],
+    *,
+    attempts: int = HEAL_ATTEMPTS,
 ) -> tuple[ActiveFault, ...]:
     """Undo every injected fault that the journal shows may be active, and return the faults that could not be undone.
 
@@ -90,7 +93,7 @@ def heal_all_faults(
                 _record_heal_failure(log, fault, f"healing would risk split-brain: {error.say('en')}")
             return unhealed
     for fault in unhealed:
-        _heal_fault(log, injector, fault, sleep)
+        _heal_fault(log, injector, fault, sleep, attempts)
     return list_unhealed_faults(log.events)
 
 
@@ -118,7 +121,9 @@ def _lift_fence(log: RunLog, out_of_band: OutOfBand, fence: ActiveFault) -> None
         log.write(EventKind.HEALED, FENCE_RULE, **serialize_fault(fence), ok=True)
 
 
-def _heal_fault(log: RunLog, injector: FaultInjector, fault: ActiveFault, sleep: Callable[[float], None]) -> None:
+def _heal_fault(
+    log: RunLog, injector: FaultInjector, fault: ActiveFault, sleep: Callable[[float], None], attempts: int
+) -> None:
     log.write(
         EventKind.HEAL_INTENT,
         fault.fault,
@@ -126,7 +131,7 @@ def _heal_fault(log: RunLog, injector: FaultInjector, fault: ActiveFault, sleep:
         meaning=FAULTS_BY_ID[fault.fault].healing._asdict(),
     )
     reason = ""
-    for attempt in range(HEAL_ATTEMPTS):
+    for attempt in range(attempts):
         sleep(RETRY_DELAY_S if attempt else 0.0)
         try:
             injector.heal(*fault)
@@ -162,7 +167,9 @@ def heal_run(
     with allow_interrupts(0), log.phase("heal"):
         adopt_unrecorded_faults(log, injector, resolved.faults)
         stopped = resolved.lost_sites if may_have_taken_over(log.events) else ()
-        remaining = heal_all_faults(log, injector, out_of_band, stopped, sleep) + lift_fences(log, out_of_band)
+        remaining = heal_all_faults(log, injector, out_of_band, stopped, sleep)
+        if not (is_production_run(log.events) and may_have_promoted(log.events)):  # Otherwise `recover` lifts them.
+            remaining += lift_fences(log, out_of_band)
     if not has_run_ended(log.events):
         log.write(EventKind.RUN_ENDED, "", verdict="unknown", reasons=[ABANDONED_REASON])
     return remaining

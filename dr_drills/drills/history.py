@@ -15,6 +15,8 @@ TAKEOVER_RULES = frozenset({"promote-dr", "force-store", "take-lease"})
 """IDs of the plan steps that hand the primary role to another site. After one, a lost site must not accept writes."""
 FENCE_RULE, UNFENCE_RULE_PREFIX = "fence", "unfence"
 """The ID of the planning rule that fences a site, and the ID prefix of the planning rules that unfence a site."""
+STOP_GATE = "stop"
+"""The ID of the `gate` event that records why a stop condition ended a drill early."""
 
 
 def serialize_fault(fault: ActiveFault) -> dict[str, Any]:
@@ -67,6 +69,16 @@ def should_skip_recovery(events: Sequence[Event], *, all_faults_active: bool) ->
     return must_not or any(
         names.index(name) >= names.index("heal") for name in {died_in, *list_finished_phases(events)} - {""}
     )
+
+
+def is_production_run(events: Sequence[Event]) -> bool:
+    """Return whether a run took place on production. Versions that did not record it injected faults only into labs."""
+    return bool(events) and events[0].data.get("environment") == "production"
+
+
+def has_held_faults(events: Sequence[Event]) -> bool:
+    """Return whether the drill completed its hold phase, so that its recovery plans were not interrupted."""
+    return any(e.kind == EventKind.PHASE_ENDED and e.row == "hold" and e.data.get("verdict") == "pass" for e in events)
 
 
 def has_run_ended(events: Sequence[Event]) -> bool:

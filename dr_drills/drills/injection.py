@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
+from typing import Any
+
 from dr_drills.drills.history import serialize_fault
 from dr_drills.drills.resolution import PlannedFault
-from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, ActiveFault, FaultInjector
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.time_source import TimeSource
 
+GetEvidence = Callable[[ActiveFault], Mapping[str, Any]]
 
-def inject_faults(log: RunLog, injector: FaultInjector, faults: tuple[PlannedFault, ...], clock: TimeSource) -> None:
+
+def inject_faults(
+    log: RunLog, injector: FaultInjector, faults: tuple[PlannedFault, ...], clock: TimeSource, get_evidence: GetEvidence
+) -> None:
     """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken."""
     if not faults:
         return
@@ -19,7 +26,7 @@ def inject_faults(log: RunLog, injector: FaultInjector, faults: tuple[PlannedFau
         for offset_s, fault, is_injection in sorted(_build_fault_schedule(faults), key=lambda entry: entry[0]):
             clock.sleep(max(0.0, began + offset_s - clock.monotonic()))
             if is_injection:
-                _inject_fault(log, injector, fault, clock)
+                _inject_fault(log, injector, fault, clock, get_evidence)
             else:
                 _heal_timed_fault(log, injector, fault)
 
@@ -30,11 +37,14 @@ def _build_fault_schedule(faults: tuple[PlannedFault, ...]) -> list[tuple[float,
     return injections + [(f.after_s + f.lasts_s, f, False) for f in faults if f.lasts_s is not None]
 
 
-def _inject_fault(log: RunLog, injector: FaultInjector, fault: PlannedFault, clock: TimeSource) -> None:
+def _inject_fault(
+    log: RunLog, injector: FaultInjector, fault: PlannedFault, clock: TimeSource, get_evidence: GetEvidence
+) -> None:
     facts = {**serialize_fault(fault.key), "meaning": FAULTS_BY_ID[fault.fault].meaning._asdict()}
     event = log.write(EventKind.FAULT_INTENT, fault.fault, **facts)
     injector.inject(*fault.key)
-    log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=round(clock.monotonic() - event.clock_s, 3))
+    seconds = round(clock.monotonic() - event.clock_s, 3)
+    log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=seconds, **get_evidence(fault.key))
 
 
 def _heal_timed_fault(log: RunLog, injector: FaultInjector, fault: PlannedFault) -> None:

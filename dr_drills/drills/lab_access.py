@@ -56,12 +56,15 @@ FindLab = Callable[[Cloud], LabAccess | None]
 def build_no_lab_error(what: str) -> GateRefused:
     """Return the error for an attempt to inject a fault without a lab."""
     return GateRefused(
-        Text("faults can only be injected into a lab on this machine", "只能对本机的实验环境注入故障"),
+        Text(
+            "this machine runs no lab of this cloud, and faults on production are not enabled",
+            "本机没有运行该云的实验环境，且未启用生产环境故障注入",
+        ),
         code="lab-required",
         where=what,
         fix=Text(
-            "start a lab with `govcloud lab up TOPOLOGY`, or run a switchover drill",
-            "请用 `govcloud lab up 拓扑文件` 启动实验环境，或改为演练计划内切换",
+            "start a lab with `govcloud lab up TOPOLOGY`, add `rehearsals` to the topology, or run a switchover drill",
+            "请用 `govcloud lab up 拓扑文件` 启动实验环境，或在拓扑中添加 `rehearsals`，或改为演练计划内切换",
         ),
     )
 

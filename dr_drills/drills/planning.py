@@ -5,11 +5,13 @@ from __future__ import annotations
 import socket
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
+from dr_drills.drills.fault_environment import FaultEnvironment, choose_environment, list_untested
 from dr_drills.drills.forecast import PredictedStep, predict_steps
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
@@ -62,6 +64,15 @@ class PlannedDrill:
     def predicted_s(self) -> float:
         return sum(predicted.predicted_s for predicted in self.steps)
 
+    @cached_property
+    def environment(self) -> FaultEnvironment:
+        return choose_environment(self.connection)
+
+    def describe_environment(self) -> dict[str, Any]:
+        """Return where the drill runs and what it does not test, as JSON values."""
+        untested = list_untested(self.connection.cloud, self.resolved, self.environment)
+        return {"environment": str(self.environment), "not_tested": [text._asdict() for text in untested]}
+
     @property
     def needs_second_person(self) -> bool:
         return any(predicted.needs_second_person for predicted in self.steps)
@@ -73,6 +84,7 @@ class PlannedDrill:
             "topology_sha256": self.connection.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
+            **self.describe_environment(),
             **describe_operator(),
         }
 

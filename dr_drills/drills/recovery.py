@@ -52,9 +52,9 @@ def find_interrupted_recovery(connection: CloudConnection) -> str:
     Raises GateRefused if the newest unfinished run is a drill that injects faults, or if its journal is unreadable.
     """
     folder = get_drills_directory(connection.state_directory)
-    open_runs = [run for run in list_runs(folder) if run.is_open]
+    open_runs = [run for run in list_runs(folder) if run.blocks_recovery]
     if open_runs and (open_runs[-1].read_error or read_run_scenario(open_runs[-1]).faults):
-        require_no_open_run(folder)
+        require_no_open_run(folder, for_recovery=True)
     return open_runs[-1].name if open_runs else ""
 
 

@@ -8,53 +8,50 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from contextlib import nullcontext, suppress
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
+from contextlib import nullcontext
 
 from dr_drills.drills.application_selection import select_no_applications
 from dr_drills.drills.application_watch import ApplicationWatch
-from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.decisions import FailoverDecider
-from dr_drills.drills.environment import EventCallback, NoteCallback, RunEnvironment, RunListener, build_run_environment
+from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.gates import describe_active_faults, require_no_findings
-from dr_drills.drills.healing import adopt_unrecorded_faults, heal_all_faults, lift_fences
+from dr_drills.drills.healing import HEAL_ATTEMPTS, adopt_unrecorded_faults, heal_all_faults, lift_fences
 from dr_drills.drills.history import (
-    find_first_action_s,
-    find_outage_start_s,
+    STOP_GATE,
+    has_held_faults,
     has_made_changes,
     has_run_ended,
+    list_open_fences,
     list_unhealed_faults,
+    may_have_promoted,
     may_have_taken_over,
     may_survivor_be_primary,
     should_skip_recovery,
 )
 from dr_drills.drills.injection import inject_faults
+from dr_drills.drills.loss_count import LossCounter
 from dr_drills.drills.monitor import SiteObservers, list_platform_findings
-from dr_drills.drills.publish import publish_metrics
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.run_errors import (
     build_baseline_error,
+    build_lapse_error,
     build_rejoin_error,
     build_unhealed_error,
     build_verdict_reason,
 )
 from dr_drills.drills.scenarios.faults import ActiveFault
-from dr_drills.evidence.journal.etcd_client import build_etcd_clients
+from dr_drills.drills.watchdog import DrillStopped, enforce_stop_conditions
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.journal.failover_agents import permit_agents
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.evidence.report.files import REPORT_HTML, write_report
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
-from dr_drills.workloads.measure import MeasurementInput
 from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
 from govcloud.errors import GovcloudError
 from govcloud.interrupts import act_or_undo, allow_interrupts
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 
 BASELINE_S = 5.0
@@ -62,56 +59,9 @@ BASELINE_LIMIT_S = 30.0
 HOLD_LIMIT_S = 180.0
 REJOIN_LIMIT_S = 300.0
 POLL_INTERVAL_S = 1.0
+HANDOVER_CLEANUP_S = 5.0
 NON_DATABASE_FINDING = re.compile(r"S(?!0[1-5] )\d+ ")
 """Matches the findings of all status rules except those on the roles and replication of database servers."""
-
-
-@dataclass(frozen=True)
-class DrillResult:
-    """The result of a finished drill: its verdict and reasons, its directory, and its report as JSON and HTML."""
-
-    verdict: str
-    reasons: Sequence[Mapping[str, str]]
-    folder: Path
-    report: Mapping[str, Any]
-    page: Path
-
-
-@dataclass(frozen=True)
-class ActiveRun:
-    """A drill or recovery that is ready to execute. It holds the cloud's drill lock and defers signals to its end."""
-
-    connection: CloudConnection
-    resolved: ResolvedScenario
-    journal: Journal
-    approvals: RunApprovals
-
-    def execute(self, on_event: EventCallback, note: NoteCallback) -> DrillResult:
-        """Execute the rest of the drill. The report is written even if the run fails or is interrupted."""
-        journal, page = self.journal, self.journal.folder / REPORT_HTML
-        try:
-            if self.resolved.scenario.recovery.by == "agent":
-                permit_agents(build_etcd_clients(self.connection.fleet, self.connection.credentials)[0])
-            listener = RunListener(on_event, note)
-            environment = build_run_environment(self.connection, journal.folder.name, self.resolved.services, listener)
-            verdict = RunController(self.resolved, environment, journal, self.approvals).run()
-        except BaseException:
-            with suppress(GovcloudError, OSError):  # If the disk is full, `report show` can regenerate the report.
-                write_report(journal.folder, journal.flush())
-                note(Text(f"report: {page}", f"报告：{page}"))
-            raise
-        reasons = tuple(journal.events[-1].data.get("reasons", ()))
-        return DrillResult(verdict, reasons, journal.folder, write_report(journal.folder, journal.flush()), page)
-
-    def publish_results(self, note: NoteCallback) -> None:
-        """Publish the results of the cloud's drills to its monitoring hosts."""
-        if hosts := self.connection.hosts:
-            publish_metrics(
-                self.connection.state_directory,
-                hosts,
-                (host.name for host in self.connection.fleet.of_kind("monitoring")),
-                note,
-            )
 
 
 class RunController:
@@ -132,14 +82,12 @@ class RunController:
             self._log, environment.driver, self._clock, approved=approvals.allows_data_loss_steps
         )
         self._decider = FailoverDecider(resolved, self._log, self._clock, approvals.operator)
-        self._markers_before: frozenset[str] | None = None
-        self._markers_read_s = 0.0
         self._errors: list[Mapping[str, str]] = []
         self._rejoin_s: float | None = None
-        # A real recovery skips the test uploads.
-        self._objects = None if resolved.scenario.is_recovery else self._workload.objects
+        self._supervisor, self._is_cut_short, self._is_rolling_back = environment.supervisor, False, False
         applications = environment.applications or select_no_applications(journal.folder)
         self._applications = ApplicationWatch(applications, resolved, self._log, self._clock, self._note)
+        self._counter = LossCounter(resolved, environment, self._log, self._applications, journal.folder)
 
     def run(self) -> str:
         """Execute the remaining phases and return the verdict. Heals the faults and ends the run even on failure.
@@ -150,7 +98,10 @@ class RunController:
         if has_run_ended(self._log.events):
             return str(self._log.events[-1].data.get("verdict", "unknown"))
         with allow_interrupts(0):
-            act_or_undo(self._run_phases, self._abort)
+            try:
+                act_or_undo(self._run_phases, self._abort)
+            except DrillStopped as stop:
+                raise stop.reason from None
             return self._end_run()
 
     def _run_phases(self) -> None:
@@ -159,13 +110,13 @@ class RunController:
             self._check_health_gate()
         self._record_approval()
         self._prepare_markers()
-        uploads = self._objects.run_uploads() if self._objects else nullcontext()
+        uploads = self._counter.objects.run_uploads() if self._counter.objects else nullcontext()
         attempt_log = self._folder / ATTEMPTS_FILE
         with uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
             self._run_observed_phases(
                 ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.is_recovery)
             )
-        self._count_losses()
+        self._counter.count_losses(self._rejoin_s)
 
     def _prepare_markers(self) -> None:
         """Create the tables for the marker rows that test clients write.
@@ -180,20 +131,63 @@ class RunController:
             self._note(Text(error.say("en"), error.say("zh")))
 
     def _run_observed_phases(self, waiter: ClientWaiter) -> None:
-        events = self._log.events
-        active = self._environment.injector.in_force()
-        all_faults_active = all(fault.key in active for fault in self._resolved.faults)
-        heals_next = should_skip_recovery(events, all_faults_active=all_faults_active)
-        if not has_made_changes(events):
+        try:
+            self._run_until_healing(waiter)
+            self._heal()
+            with enforce_stop_conditions(self._supervisor.list_emergencies(waiter.clients)):
+                self._rejoin(waiter)
+        except BaseException as error:
+            with allow_interrupts(0):  # Stopping the clients can take seconds, and healing must not wait for that.
+                self._roll_back(error)
+            raise
+
+    def _run_until_healing(self, waiter: ClientWaiter) -> None:
+        """Run the phases up to `hold`, unless a stop condition ends them early."""
+        if self._supervisor.faults_expire and has_made_changes(self._log.events):
+            if list_unhealed_faults(self._log.events):
+                self._cut_short(build_lapse_error(_CONTROLLER_DIED_TEXT))
+            self._is_cut_short = self._is_cut_short or not has_held_faults(self._log.events)
+            return
+        early_ends = self._supervisor.list_early_ends()
+        try:
+            # The inner limit gives the run back its one interrupt after an early end.
+            with (
+                allow_interrupts(1),
+                enforce_stop_conditions(self._supervisor.list_emergencies(waiter.clients), early_ends),
+            ):
+                self._run_fault_phases(waiter)
+        except DrillStopped as stop:
+            if stop.is_emergency or not has_made_changes(self._log.events):
+                raise
+            self._cut_short(stop.reason)
+            return
+        if reason := next(filter(None, (condition() for condition in early_ends)), None):
+            self._cut_short(reason)
+
+    def _cut_short(self, reason: GovcloudError) -> None:
+        self._is_cut_short = True
+        self._log.end_phase("unknown")
+        self._record_stop(reason)
+        self._errors.append(build_verdict_reason(reason))
+
+    def _record_stop(self, reason: GovcloudError) -> None:
+        self._log.write(EventKind.GATE, STOP_GATE, passed=False, code=reason.code, reason=reason.what._asdict())
+
+    def _run_fault_phases(self, waiter: ClientWaiter) -> None:
+        events, injector, faults = self._log.events, self._environment.injector, self._resolved.faults
+        is_new = not has_made_changes(events)
+        active = set() if is_new else injector.in_force()
+        heals_next = should_skip_recovery(events, all_faults_active=all(fault.key in active for fault in faults))
+        if is_new:
             self._measure_baseline(waiter)
+        if is_new and self._supervisor.faults_expire:  # The baseline can take a minute, so the gate's result is old.
+            require_no_findings(list_platform_findings(self._environment.monitor.list_findings()))
         with self._environment.monitor.observe_sites(self._decider.sites_to_confirm) as observers:
-            if not has_made_changes(events):
-                inject_faults(self._log, self._environment.injector, self._resolved.faults, self._clock)
+            if is_new:
+                inject_faults(self._log, injector, faults, self._clock, self._supervisor.get_fault_evidence)
             decided = not heals_next and self._decide(waiter, observers)
         if not heals_next:
             self._recover(waiter, decided=decided)
-        self._heal()
-        self._rejoin(waiter)
 
     def _check_health_gate(self) -> None:
         with self._log.phase("gate"):
@@ -204,6 +198,7 @@ class RunController:
             blockers = () if self._resolved.scenario.is_recovery else (*faults, *list_platform_findings(findings))
             self._log.write(EventKind.GATE, "gate", passed=not blockers, remarks=[*faults, *findings])
             require_no_findings(blockers)
+            self._supervisor.prepare_faults()
 
     def _record_approval(self) -> None:
         """Record the second person's approval in the journal, once."""
@@ -248,10 +243,10 @@ class RunController:
                 self._note(Text("the service did not recover; undoing any faults", "服务没有恢复；正在撤除故障"))
             else:
                 is_served = True
-            self._markers_read_s, self._markers_before = self._clock.monotonic(), self._read_markers()
+            read_s = self._counter.read_before_rejoin()
             if is_served:
                 self._applications.wait_for_recovery(began_s)
-            self._applications.count_before_rejoin(self._markers_read_s)
+            self._applications.count_before_rejoin(read_s)
 
     def _try_plans(self, requests: Sequence[PlanRequest], only_phase: str = "") -> bool:
         """Execute plans and return whether they completed. After a failure the drill continues but cannot pass."""
@@ -268,17 +263,19 @@ class RunController:
 
     def _heal(self) -> None:
         with self._log.phase("heal"):
+            self._supervisor.end_faults()
             remaining = self._heal_all()
             if remaining:
                 raise build_unhealed_error(remaining)
 
-    def _heal_all(self) -> tuple[ActiveFault, ...]:
+    def _heal_all(self, attempts: int = HEAL_ATTEMPTS) -> tuple[ActiveFault, ...]:
         environment, lost = self._environment, self._resolved.lost_sites
         taken_over = may_have_taken_over(
             self._log.events, lambda: may_survivor_be_primary(environment.driver.observe_services().values(), lost)
         )
+        stopped = lost if taken_over else ()
         return heal_all_faults(
-            self._log, environment.injector, environment.out_of_band, lost if taken_over else (), self._clock.sleep
+            self._log, environment.injector, environment.out_of_band, stopped, self._clock.sleep, attempts=attempts
         )
 
     def _rejoin(self, waiter: ClientWaiter) -> None:
@@ -287,9 +284,9 @@ class RunController:
             return
         if self._errors and self._resolved.scenario.is_recovery:  # The plan failed, so waiting would change nothing.
             return
-        began = self._clock.monotonic()
+        began, plans = self._clock.monotonic(), self._choose_rejoin_plans()
         with self._log.phase("rejoin"):
-            self._try_plans(self._resolved.afterwards, only_phase="rejoin")
+            self._try_plans(plans, only_phase="rejoin")
             watches, advanced_s = self._environment.driver.watch_services(), self._clock.monotonic()
             while findings := self._list_awaited_findings():
                 if [watch for watch in watches if watch.has_advanced()]:
@@ -301,6 +298,14 @@ class RunController:
             if waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S):
                 self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
 
+    def _choose_rejoin_plans(self) -> Sequence[PlanRequest]:
+        """Return the plans to run after healing. They wait for a failover, which a run cut short may never have had."""
+        if not self._is_cut_short:
+            return self._resolved.afterwards
+        if not may_have_promoted(self._log.events):
+            lift_fences(self._log, self._environment.out_of_band)
+        return self._resolved.afterwards if list_open_fences(self._log.events) else ()
+
     def _list_awaited_findings(self) -> list[str]:
         """Return the `govcloud status` findings that must clear. A real recovery waits only for those it can fix."""
         findings = list_platform_findings(self._environment.monitor.list_findings())
@@ -308,73 +313,48 @@ class RunController:
             line for line in findings if not (self._resolved.scenario.is_recovery and NON_DATABASE_FINDING.match(line))
         ]
 
-    def _count_losses(self) -> None:
-        with self._log.phase("count"):
-            measurements = self._measure_outcome(self._read_markers())
-            objects = self._objects.measure() if self._objects else {}
-            applications = self._applications.measure(measurements["outages"])
-            self._log.write(EventKind.MEASURED, "count", **measurements, **objects, **applications)
-            # This can take minutes. A run that resumes meanwhile counts the rows again, so they are deleted last.
-            self._applications.delete_test_records(is_abort=False)
-            self._delete_test_data()
-
-    def _delete_test_data(self) -> None:
-        try:
-            self._workload.delete_markers()
-        except GovcloudError as error:
-            self._note(
-                Text(
-                    f"the drill's test rows could not be deleted: {error.say('en')}",
-                    f"测试标记未能清除：{error.say('zh')}",
-                )
-            )
-        if self._objects and (remaining := self._objects.delete_objects()):
-            self._note(Text(f"{remaining} test objects could not be deleted", f"{remaining} 个测试对象未能删除"))
-
-    def _measure_outcome(self, after: frozenset[str] | None) -> Mapping[str, Any]:
-        events = self._log.events
-        inputs = MeasurementInput(
-            attempt_log=self._folder / ATTEMPTS_FILE,
-            begun_s=find_first_action_s(events),
-            fault_s=find_outage_start_s(events),
-            hold_s=self._resolved.hold_s,
-            markers_before=self._markers_before,
-            before_s=self._markers_read_s,
-            markers_after=after,
-            rejoin_s=self._rejoin_s,
-        )
-        return self._workload.measure(inputs)
-
-    def _read_markers(self) -> frozenset[str] | None:
-        try:
-            return self._workload.read_markers()
-        except GovcloudError as error:
-            self._note(
-                Text(
-                    f"cannot read the test rows to count lost writes: {error.say('en')}",
-                    f"无法读取测试标记：{error.say('zh')}",
-                )
-            )
-            return None
-
-    def _abort(self, error: BaseException) -> None:
-        """Undo the injected faults after an error or interrupt, then record the error and end the drill."""
+    def _roll_back(self, error: BaseException) -> None:
+        """Undo the injected faults after an error, an interrupt or a stop condition, once."""
+        if self._is_rolling_back:
+            return
+        self._is_rolling_back = True
+        self._supervisor.end_faults()
         self._log.start_rollback()
         self._log.end_phase("unknown")
-        try:
-            if list_unhealed_faults(self._log.events):
-                self._note(_STOPPING_TEXT)
-                with self._log.phase("heal"):
-                    self._heal_all()
-            if has_made_changes(self._log.events):
-                self._delete_test_data()
-            self._applications.delete_test_records(is_abort=True)
-        finally:
-            self._errors.append(build_verdict_reason(error))
-            self._end_run()
+        if isinstance(error, DrillStopped):
+            self._record_stop(error.reason)
+        if list_unhealed_faults(self._log.events):
+            self._note(_STOPPING_TEXT)
+            with self._log.phase("heal"):  # Faults that expire need no retries, for which `recover` would wait.
+                self._heal_all(1 if self._supervisor.faults_expire else HEAL_ATTEMPTS)
 
-    def _end_run(self) -> str:
-        if self._errors or not self._resolved.ends_degraded:  # Otherwise the lost sites must stay fenced.
+    def _abort(self, error: BaseException) -> None:
+        """Undo the injected faults and delete the test data, then record the error and end the drill."""
+        stop = error if isinstance(error, DrillStopped) else None
+        try:
+            self._roll_back(error)
+            if stop:
+                self._delete_test_data_briefly()
+            else:
+                self._delete_test_data()
+        finally:
+            self._errors.append(build_verdict_reason(stop.reason if stop else error))
+            self._end_run(is_stopped=stop is not None)
+
+    def _delete_test_data(self) -> None:
+        if has_made_changes(self._log.events):
+            self._counter.delete_test_data()
+        self._applications.delete_test_records(is_abort=True)
+
+    def _delete_test_data_briefly(self) -> None:
+        """Give up on the test data after a few seconds, because `recover` may be waiting for the drill lock."""
+        if isinstance(call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)["delete"], Unknown):
+            self._note(_TEST_DATA_LEFT_TEXT)
+
+    def _end_run(self, *, is_stopped: bool = False) -> str:
+        is_left_to_recover = is_stopped and may_have_promoted(self._log.events)
+        # A plan that ends degraded needs the lost sites to stay fenced.
+        if (self._errors or not self._resolved.ends_degraded) and not is_left_to_recover:
             lift_fences(self._log, self._environment.out_of_band)
         verdict, reasons = self._workload.compute_verdict(self._log.events)
         if self._errors and verdict == "pass":
@@ -383,7 +363,9 @@ class RunController:
         return verdict
 
 
-_STOPPING_TEXT = Text(
-    "stopping: healing the faults first; only kill -9 would leave them active",
-    "正在停止：先撤除故障；只有 kill -9 才会留下故障",
+_STOPPING_TEXT = Text("stopping: healing the faults first", "正在停止：先撤除故障")
+_CONTROLLER_DIED_TEXT = Text("nothing renewed it while the run was interrupted", "演练中断期间故障未被续期")
+_TEST_DATA_LEFT_TEXT = Text(
+    "test data may remain: the table drill_* in each database, and records and objects marked drill-",
+    "可能留有测试数据：各数据库中的 drill_* 表，以及带 drill- 标记的记录和对象",
 )

@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from dr_drills.drills.scenarios.faults import ActiveFault
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
+from dr_drills.failover.next_steps import RECOVER_HINT
+from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
 
 
@@ -49,4 +50,68 @@ def build_rejoin_error(findings: Sequence[str], waited_s: float, next_step: Text
         code="rejoin-stalled",
         where="; ".join(findings)[:300],
         fix=next_step,
+    )
+
+
+def build_real_failure_error(down: Mapping[str, Text]) -> OutcomeUnknown:
+    """Return the reason for stopping a drill because the things in `down` failed, each with its probe's error."""
+    names, first = ", ".join(down), next(iter(down.values()))
+    return OutcomeUnknown(
+        Text(
+            f"the drill was stopped because of a failure that it did not inject: {names} ({first.en})",
+            f"出现了并非由演练注入的故障，演练已中止：{names}（{first.zh}）",
+        ),
+        code="drill-real-failure",
+        fix=RECOVER_HINT,
+    )
+
+
+def build_stop_limit_error(limits_s: Mapping[str, float]) -> OutcomeUnknown:
+    names = ", ".join(f"{client} ({limit_s:g} s)" for client, limit_s in limits_s.items())
+    return OutcomeUnknown(
+        Text(
+            f"the drill was stopped because clients were down for longer than stop_if_down allows: {names}",
+            f"客户端中断时间超过 stop_if_down，演练已中止：{names}",
+        ),
+        code="drill-stop-limit-reached",
+        fix=RECOVER_HINT,
+    )
+
+
+def build_blind_error(why: Text) -> OutcomeUnknown:
+    return OutcomeUnknown(
+        Text(
+            f"the drill was stopped because it can no longer observe the cloud: {why.en}",
+            f"演练已无法观测云的状态，因此中止：{why.zh}",
+        ),
+        code="drill-probes-blind",
+        fix=RECOVER_HINT,
+    )
+
+
+def build_lapse_error(why: Text) -> OutcomeUnknown:
+    return OutcomeUnknown(
+        Text(
+            f"the drill proves nothing, because a fault ended before it was healed: {why.en}",
+            f"故障在撤除之前已自行结束，演练无法得出结论：{why.zh}",
+        ),
+        code="drill-fault-lapsed",
+    )
+
+
+def build_stopped_error(request: Text) -> OutcomeUnknown:
+    return OutcomeUnknown(
+        Text(f"the drill was stopped: {request.en}", f"演练已中止：{request.zh}"),
+        code="drill-stopped",
+        fix=RECOVER_HINT,
+    )
+
+
+def build_window_error() -> OutcomeUnknown:
+    return OutcomeUnknown(
+        Text(
+            "the drill ended early because its window closed or a blackout began",
+            "时间窗口已关闭或已进入禁演期，演练提前结束",
+        ),
+        code="drill-window-ended",
     )

@@ -10,7 +10,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.history import has_run_ended, list_unhealed_faults
+from dr_drills.drills.history import has_run_ended, is_production_run, list_unhealed_faults
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import Event, encode_canonical_json
 from dr_drills.evidence.journal.file import read_events
@@ -20,6 +20,7 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid, WrongUsage
 from govcloud.home import StateDirectory
 from govcloud.locks import hold_cloud_lock, try_lock
 from govcloud.text import Text
+from topology.derived.production_faults import find_fault_support
 from topology.planning.plan import RULES_BY_PLAN_KIND
 
 LOCK_FILE = "lock"
@@ -38,6 +39,20 @@ class RecordedRun:
     def is_open(self) -> bool:
         """Whether the run is unfinished, unreadable, or may have left a fault active."""
         return self.read_error is not None or not has_run_ended(self.events) or bool(list_unhealed_faults(self.events))
+
+    @property
+    def blocks_recovery(self) -> bool:
+        """Whether `recover` must wait for the run to be resumed or healed.
+
+        An ended drill on production never blocks it: a real failure may be the reason why a fault is not confirmed as
+        healed, and the fault has either expired or is a stopped server, which `recover` starts.
+        """
+        return self.is_open and not (is_production_run(self.events) and has_run_ended(self.events))
+
+    @property
+    def is_running(self) -> bool:
+        """Whether a process on this machine is executing the run."""
+        return _is_lock_held(self.folder / LOCK_FILE)
 
 
 def get_drills_directory(state_directory: StateDirectory) -> Path:
@@ -93,17 +108,35 @@ def describe_runs_with_faults(folder: Path, topology: Path) -> Iterator[Text]:
         faults = ", ".join(f"{fault.fault} {fault.kind} {fault.name}" for fault in list_unhealed_faults(run.events))
         if not faults and not run.read_error:
             continue
-        if _is_lock_held(run.folder / LOCK_FILE):
+        if run.is_running:
             yield Text(
                 f"drill {run.name} is running; active faults: {faults}",
                 f"演练 {run.name} 正在进行；生效中的故障：{faults}",
             )
+        elif is_production_run(run.events):
+            yield _describe_interrupted_production_drill(run, faults, topology)
         else:
             heal = f"govcloud drill heal {topology} {run.name}"
             yield Text(
                 f"drill {run.name} was interrupted and left faults active: {faults or '?'}; undo them with: {heal}",
                 f"演练 {run.name} 已中断，故障仍在生效：{faults or '?'}；撤除：{heal}",
             )
+
+
+def _describe_interrupted_production_drill(run: RecordedRun, faults: str, topology: Path) -> Text:
+    recover = f"govcloud recover {topology}"
+    if all(find_fault_support(fault.fault, fault.kind).expires for fault in list_unhealed_faults(run.events)):
+        return Text(
+            f"drill {run.name} was interrupted or runs on another machine. Without its controller these faults expire "
+            f"by themselves, but fences stay: {faults}; restore redundancy with: {recover}",
+            f"演练 {run.name} 已中断，或正在另一台机器上运行。失去控制端后以下故障会自行失效，"
+            f"但隔离保持不变：{faults}；恢复冗余：{recover}",
+        )
+    return Text(
+        f"drill {run.name} was interrupted or runs on another machine, and not all of its faults expire by "
+        f"themselves: {faults}; undo them with: {recover}",
+        f"演练 {run.name} 已中断，或正在另一台机器上运行，且其故障并非都会自行失效：{faults}；撤除：{recover}",
+    )
 
 
 def _is_lock_held(lock: Path) -> bool:
@@ -115,9 +148,9 @@ def _is_lock_held(lock: Path) -> bool:
         return False
 
 
-def require_no_open_run(folder: Path) -> None:
+def require_no_open_run(folder: Path, *, for_recovery: bool = False) -> None:
     """Raise GateRefused if an interrupted drill has been neither resumed nor cleaned up with `drill heal`."""
-    left = [run.name for run in list_runs(folder) if run.is_open]
+    left = [run.name for run in list_runs(folder) if (run.blocks_recovery if for_recovery else run.is_open)]
     if left:
         raise GateRefused(
             Text(f"an earlier drill or recovery run is unfinished: {left[-1]}", f"有演练尚未结束：{left[-1]}"),

@@ -65,7 +65,7 @@ def lock_for_repairs(home: StateDirectory, note: Callable[[Text], None]) -> Iter
     Raises GateRefused if a deployment or drill is already running.
     """
     with lock_cloud_for_recovery(home, COMMAND, note), hold_local_drill_lock(get_drills_directory(home), COMMAND):
-        require_no_open_run(get_drills_directory(home))
+        require_no_open_run(get_drills_directory(home), for_recovery=True)
         yield
 
 

@@ -16,7 +16,7 @@ import pytest
 
 from commands import recover
 from commands.recover import RecoverOptions
-from dr_drills.drills import recovery
+from dr_drills.drills import handover, recovery
 from dr_drills.drills.forecast import predict_steps
 from dr_drills.drills.planning import DrillOptions, PlannedDrill
 from dr_drills.failover.executor import PlanRequest
@@ -48,6 +48,9 @@ class FakeInspector:
         self.served: Tristate | None = None
         self.opened = SimpleNamespace(state_directory=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
         self.hosts = self.nova = self
+        self.drills: list[str] = []
+        monkeypatch.setattr(handover, "list_running_drills", lambda _: self.drills)
+        monkeypatch.setattr(handover, "stop_running_drills", lambda *_: self.drills.clear())
         monkeypatch.setattr(observe, "CloudInspector", lambda *_: self)
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
         monkeypatch.setattr(recovery, "_plan_request", build_plan)
@@ -252,3 +255,26 @@ def test_exit_code_depends_on_the_remaining_work(
 
     assert city.recover(yes=True)[0] == code
     assert (len(ran), city.now) == (1, 0)
+
+
+@pytest.mark.parametrize(
+    ("options", "is_stopped"), [({"yes": True}, True), ({"plan_only": True}, False), ({"watch": True}, False)]
+)
+def test_recover_stops_a_running_drill_only_when_it_acts(
+    cloud: Cloud, options: dict[str, bool], *, is_stopped: bool
+) -> None:
+    """`--watch` leaves the drill's failure alone, and repairs what remains once the drill has ended."""
+    inspector = cloud("well", Failure(get_host("dns", "b"), "pdns.service"))
+    inspector.drills.append("site-loss")
+    sleep, was_left_alone = inspector.sleep, []
+
+    def end_drill(seconds: float) -> None:
+        was_left_alone.append(bool(inspector.drills) and not inspector.orders)
+        inspector.drills.clear()
+        sleep(seconds)
+
+    recover.time.sleep = end_drill
+    inspector.recover(**{"yes": True, **options})
+
+    assert bool(inspector.drills or any(was_left_alone)) is not is_stopped
+    assert bool(inspector.orders) is not ("plan_only" in options)

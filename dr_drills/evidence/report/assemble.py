@@ -32,6 +32,8 @@ RUN_METADATA_KEYS = (
     "sites",
     "links",
 )
+OPTIONAL_METADATA_KEYS = ("environment", "not_tested")
+"""Runs of older versions lack these. Their reports must lack them too, or they would no longer verify."""
 
 
 def build_drill_report(
@@ -53,6 +55,7 @@ def build_drill_report(
     return {
         "format": REPORT_FORMAT,
         **{name: record.facts.get(name) for name in RUN_METADATA_KEYS},
+        **{name: record.facts[name] for name in OPTIONAL_METADATA_KEYS if name in record.facts},
         "verdict": str(verdict),
         "reasons": reasons,
         **_get_run_times(record),

@@ -13,7 +13,7 @@ import pytest
 
 from dr_drills.drills import run_approvals as consents
 from dr_drills.drills.forecast import predict_steps
-from dr_drills.drills.gates import require_executable_plan, require_lab_for_faults
+from dr_drills.drills.gates import require_executable_plan, require_injectable_faults
 from dr_drills.drills.lab_access import LabAccess
 from dr_drills.drills.planning import PlannedDrill
 from dr_drills.drills.resolution import ResolvedScenario
@@ -278,11 +278,11 @@ def test_recovery_without_steps_is_refused(connection: FakeConnection) -> None:
 def test_faults_without_local_lab_are_refused(connection: FakeConnection) -> None:
     """A drill without faults does not need a lab."""
     with raises_code(GateRefused, "lab-required"):
-        require_lab_for_faults(plan_drill(connection))
+        require_injectable_faults(plan_drill(connection))
     calm = replace(
         FAST, faults=(), courses=(replace(FAST.courses[0], kind=PlanKind.SWITCHOVER, case=PlanContext((), "b")),)
     )
-    require_lab_for_faults(plan_drill(connection, calm))
+    require_injectable_faults(plan_drill(connection, calm))
 
 
 @pytest.mark.parametrize(("url", "refused"), [("https://keystone.example:5000/v3", True), ("", False)])
@@ -299,14 +299,14 @@ def test_faults_are_refused_when_credentials_point_elsewhere(
     )
     here = plan_drill(replace(connection, lab=LabAccess(cast("Any", None), lambda: sites)))
     if not refused:
-        require_lab_for_faults(here)
+        require_injectable_faults(here)
         return
     with raises_code(GateRefused, "cloud-not-lab", "keystone.example"):
-        require_lab_for_faults(here)
+        require_injectable_faults(replace(here))
     clouds.write_text(json.dumps({"clouds": entries})[:-1], encoding="utf-8")
     with raises_code(InputInvalid, "clouds-yaml-invalid"):
-        require_lab_for_faults(here)
+        require_injectable_faults(replace(here))
     no_password = {site.entry: {"auth": {"auth_url": site.auth_url, "username": "admin"}} for site in sites}
     clouds.write_text(json.dumps({"clouds": no_password}), encoding="utf-8")
     with raises_code(InputInvalid, "clouds-entry-invalid"):
-        require_lab_for_faults(here)
+        require_injectable_faults(replace(here))

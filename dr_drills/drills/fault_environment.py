@@ -1,0 +1,147 @@
+"""Decides whether a run acts on a lab or on production, and says what a drill there leaves untested."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from enum import StrEnum
+
+from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.lab_access import LabSiteInfo, build_no_lab_error
+from dr_drills.drills.resolution import ResolvedScenario
+from govcloud.errors import GateRefused, InputInvalid, WrongUsage
+from govcloud.text import Text
+from stacks.access import read_site_access
+from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
+from topology.derived.production_faults import find_fault_support, find_production_obstacle, list_uncut_applications
+from topology.derived.rehearsals import list_target_services
+from topology.model import Cloud
+
+ENVIRONMENT_VARIABLE = "GOVCLOUD_FAULTS"
+LAB_NOT_TESTED = Text(
+    "The sites are simulated on one machine. The production servers, routers, links and power were not tested.",
+    "各中心由一台机器模拟，未检验生产环境的服务器、路由器、线路和供电。",
+)
+NO_FAULT_NOT_TESTED = Text(
+    "No fault was injected, so the detection of a real failure was not tested.",
+    "未注入故障，因此未检验对真实故障的发现。",
+)
+
+
+class FaultEnvironment(StrEnum):
+    """Where a run takes place. Any cloud that is not a lab on this machine counts as production."""
+
+    LAB = "lab"
+    PRODUCTION = "production"
+
+
+def read_requested_environment() -> FaultEnvironment | None:
+    """Return the environment that GOVCLOUD_FAULTS insists on, or None. Raises WrongUsage for an unknown value."""
+    value = os.environ.get(ENVIRONMENT_VARIABLE, "").strip()
+    if value and value not in tuple(FaultEnvironment):
+        raise WrongUsage(
+            Text(f"unknown environment: {value}", f"未知的环境：{value}"),
+            code="fault-environment-unknown",
+            where=ENVIRONMENT_VARIABLE,
+            fix=Text("use lab or production, or unset the variable", "请使用 lab 或 production，或取消该变量"),
+        )
+    return FaultEnvironment(value) if value else None
+
+
+def choose_environment(connection: CloudConnection) -> FaultEnvironment:
+    """Return LAB if this machine runs the cloud's lab and clouds.yaml points to no other cloud."""
+    if connection.lab is None:
+        return FaultEnvironment.PRODUCTION
+    try:
+        is_foreign = any(find_foreign_url(site) for site in connection.lab.sites())
+    except InputInvalid:  # A recovery needs no clouds.yaml, and a drill with faults reports the mistake later.
+        is_foreign = False
+    return FaultEnvironment.PRODUCTION if is_foreign else FaultEnvironment.LAB
+
+
+def read_auth_url(entry: str) -> str:
+    """Return the Keystone URL of a clouds.yaml entry, or "" if there is none. Raises InputInvalid if it is unknown."""
+    try:
+        return read_site_access(entry).auth_url
+    except InputInvalid as error:
+        if error.code != MISSING_ENTRY_CODE:
+            raise
+        return ""
+
+
+def find_foreign_url(site: LabSiteInfo) -> str:
+    """Return the Keystone URL that clouds.yaml has for a lab's site if it is not the lab's, else ""."""
+    url = read_auth_url(site.entry)
+    return "" if url.rstrip("/") == site.auth_url.rstrip("/") else url
+
+
+def find_lab_only_refusal(cloud: Cloud, resolved: ResolvedScenario) -> GateRefused | None:
+    """Return why only a lab can run a scenario, with the nearest alternative; None if production can run it too."""
+    faults = [fault.key for fault in resolved.faults]
+    plans = [str(request.kind) for request in resolved.courses]
+    if not faults or (obstacle := find_production_obstacle(cloud, faults, plans=plans)) is None:
+        return None
+    return GateRefused(obstacle.reason, code="lab-required", where=resolved.scenario.scenario, fix=obstacle.fix)
+
+
+def find_production_refusal(connection: CloudConnection, resolved: ResolvedScenario) -> GateRefused | None:
+    """Return why a scenario's faults can only go to a lab, for a cloud that is not one; None if nothing forbids it."""
+    if not resolved.faults:
+        return None
+    if connection.cloud.rehearsals is not None and read_requested_environment() is not FaultEnvironment.LAB:
+        return find_lab_only_refusal(connection.cloud, resolved) or _find_unwatched_databases(
+            connection.cloud, resolved
+        )
+    for site in connection.lab.sites() if connection.lab else ():
+        if url := find_foreign_url(site):
+            return GateRefused(
+                Text(
+                    f"clouds.yaml points to {url}, which is not the lab, and faults on production are not enabled",
+                    f"clouds.yaml 指向 {url}，并非实验环境，且未启用生产环境故障注入",
+                ),
+                code="cloud-not-lab",
+                where=f"{site.name}: {site.entry}",
+                fix=Text(
+                    "set OS_CLIENT_CONFIG_FILE to the lab's clouds.yaml",
+                    "请将 OS_CLIENT_CONFIG_FILE 设为实验环境的 clouds.yaml",
+                ),
+            )
+    return find_lab_only_refusal(connection.cloud, resolved) or build_no_lab_error(resolved.faults[0].id)
+
+
+def _find_unwatched_databases(cloud: Cloud, resolved: ResolvedScenario) -> GateRefused | None:
+    """Refuse faults that hit a database without test clients, because no stop condition would protect its users."""
+    hit = {name for fault in resolved.faults for name in list_target_services(cloud, fault.kind, fault.name)}
+    names = ", ".join(name for name in cloud.of_kind("postgresql") if name in hit and name not in resolved.services)
+    if not names:
+        return None
+    return GateRefused(
+        Text(
+            f"the faults would hit databases that this drill neither watches nor fails over: {names}",
+            f"故障会波及本次演练既不监测也不切换的数据库：{names}",
+        ),
+        code="drill-databases-unwatched",
+        where=resolved.scenario.scenario,
+        fix=Text("use --level full and omit --service", "请使用 --level full，且不要指定 --service"),
+    )
+
+
+def list_untested(cloud: Cloud, resolved: ResolvedScenario, environment: FaultEnvironment) -> list[Text]:
+    """Return what a drill does not test, for its report. A real operation is not a test, so it has no such list."""
+    if resolved.scenario.is_recovery:
+        return []
+    texts = [] if resolved.faults else [NO_FAULT_NOT_TESTED]
+    if environment is FaultEnvironment.LAB:
+        return [LAB_NOT_TESTED, *texts]
+    return list(dict.fromkeys((*texts, *_describe_fault_limits(cloud, resolved))))
+
+
+def _describe_fault_limits(cloud: Cloud, resolved: ResolvedScenario) -> Iterator[Text]:
+    for fault in resolved.faults:
+        if (support := find_fault_support(fault.fault, fault.kind)).is_possible and support.note.en:
+            yield support.note
+        if fault.kind == "site" and (names := ", ".join(list_uncut_applications(cloud, fault.name))):
+            yield Text(
+                f"The servers of these self-managed applications at {fault.name} were not cut off: {names}.",
+                f"以下自管应用位于 {fault.name} 的服务器未被切断：{names}。",
+            )

@@ -1,0 +1,99 @@
+"""Takes a cloud over from a drill for `govcloud recover`: a real failure always wins against a drill."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.drill import heal_runs, hold_drill_lock
+from dr_drills.drills.environment import EventCallback, NoteCallback
+from dr_drills.drills.history import is_production_run
+from dr_drills.drills.lab_access import FindLab
+from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario
+from dr_drills.evidence.journal.etcd_client import EtcdClient
+from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
+from dr_drills.guards.running import observe_drills
+from dr_drills.guards.stop import stop_drills
+from dr_drills.guards.stop_switch import open_stop_switch
+from govcloud.errors import GateRefused
+from govcloud.parallel import BackgroundCalls
+from govcloud.polling import poll
+from govcloud.text import Text
+from stacks.store.lease import LEASE_TTL_S
+
+STOP_REASON = "govcloud recover"
+STOP_PATIENCE_S = 30.0
+LOCK_PATIENCE_S = LEASE_TTL_S + 5
+"""Long enough for every lock of a controller that died on another machine to expire."""
+LOOKUP_TIMEOUT_S, POLL_INTERVAL_S = 2.0, 1.0
+LOCK_ERROR_CODES = frozenset({"cloud-locked", "backend-lease-held", "drill-lock-held"})
+
+
+def list_running_drills(connection: CloudConnection) -> list[str]:
+    """Return the drills that a live controller is executing on any machine. Recoveries are not drills."""
+    switch = open_stop_switch(connection)
+    etcd = find_member_with_drill_lock(switch.shared) if switch.shared else None
+    return sorted(observe_drills(switch.folder, get_drills_directory(connection.state_directory), etcd).running)
+
+
+def find_member_with_drill_lock(etcd: EtcdClient) -> EtcdClient | None:
+    """Return a client of the first member that answers, if the drill lock is taken.
+
+    All members are asked at once, because a recovery must not wait for the one at a lost site.
+    """
+    members = {address: EtcdClient(etcd.name, (address,), etcd.keys) for address in etcd.addresses}
+    calls = BackgroundCalls({address: partial(one.get_key, DRILL_LOCK_KEY) for address, one in members.items()})
+    while finished := calls.take_next(LOOKUP_TIMEOUT_S):
+        if not isinstance(finished[1], Exception):
+            return members[finished[0]] if finished[1] else None
+    return None
+
+
+def stop_running_drills(connection: CloudConnection, note: NoteCallback) -> None:
+    """Set the stop switch and wait until the drill lock is free. Raises GateRefused if a drill keeps it.
+
+    The switch stays set, so that no scheduled drill starts during the incident.
+    """
+
+    def take_lock() -> None:
+        with hold_drill_lock(connection.state_directory, STOP_REASON, note):
+            pass
+
+    stop_drills(connection.path, STOP_REASON, STOP_PATIENCE_S, note)
+    allow = f"govcloud drill allow {connection.path}"
+    note(Text(f"no drill starts until you run: {allow}", f"在执行以下命令之前不会开始新的演练：{allow}"))
+    _retry_while_locked(take_lock)
+
+
+def close_interrupted_drills(
+    connection: CloudConnection, find_lab: FindLab, on_event: EventCallback, note: NoteCallback
+) -> bool:
+    """End the drills on production whose controller died, and return whether there were any.
+
+    Their faults have expired or soon will, and a diagnosis must not take them for real failures.
+    """
+    runs = [run for run in list_runs(get_drills_directory(connection.state_directory)) if run.blocks_recovery]
+    names = [run.name for run in runs if is_production_run(run.events) and read_run_scenario(run).faults]
+    for name in names:
+        note(
+            Text(
+                f"drill {name} was interrupted; confirming that its faults are gone",
+                f"演练 {name} 已中断；正在确认其故障已撤除",
+            )
+        )
+        _retry_while_locked(partial(heal_runs, connection.path, name, find_lab, on_event, note))
+    return bool(names)
+
+
+def _retry_while_locked(act: Callable[[], object]) -> None:
+    for _ in poll(LOCK_PATIENCE_S, POLL_INTERVAL_S):
+        try:
+            act()
+        except GateRefused as error:
+            if error.code not in LOCK_ERROR_CODES:
+                raise
+            refusal = error
+        else:
+            return
+    raise refusal

@@ -1,0 +1,38 @@
+"""Hides from the planner what a real failure would take away, but a fault injected at the hosts leaves working."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dr_drills.failover.hosts.interfaces import PowerControl
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from inventories.fleet import Fleet
+
+
+class MaskedPowerControl:
+    """Power control that fails for a site whose OpenStack API would be unreachable if the drill's fault were real."""
+
+    def __init__(self, power: PowerControl, fleet: Fleet, is_api_unreachable: Callable[[str], bool]) -> None:
+        self._power, self._is_api_unreachable = power, is_api_unreachable
+        self._sites = {host.name: host.site for host in fleet.hosts}
+
+    def off(self, host: str) -> bool:
+        return self._require_api(host).off(host)
+
+    def shut_off(self, host: str) -> bool:
+        return self._require_api(host).shut_off(host)
+
+    def start(self, host: str) -> None:
+        self._require_api(host).start(host)
+
+    def _require_api(self, host: str) -> PowerControl:
+        if self._is_api_unreachable(site := self._sites[host]):
+            raise NoAnswer(
+                Text(
+                    f"the OpenStack API of {site} counts as unreachable during this drill",
+                    f"演练期间 {site} 的 OpenStack API 视为不可达",
+                ),
+                code="site-api-masked",
+            )
+        return self._power

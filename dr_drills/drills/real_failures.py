@@ -1,0 +1,87 @@
+"""Notices a real failure during a drill: a server or service that stops although no injected fault explains it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.drills.run_errors import build_blind_error, build_real_failure_error
+from govcloud.errors import GovcloudError
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
+from govcloud.text import Text
+from health.probes import exporter
+from health.probes.credentials import ProbeCredentials
+from health.probes.etcd import read_etcd
+from health.probes.http_client import ProbeClient
+from health.probes.patroni import read_patroni
+from health.probes.proxy import read_proxy
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
+from topology.planning.steps import PlanKind
+
+PROBE_TIMEOUT_S = 3.0
+MIN_FAILED_PROBES, MIN_FAILED_S = 3, 6.0
+"""A probe must fail this often and this long, because the surviving hosts are busy during a failover."""
+STOPPED_STATES = frozenset({"stopped", "crashed", "start failed", "restart failed"})
+"""The states in which Patroni answers but its PostgreSQL is down."""
+PLANS_WITHOUT_RESTARTS = frozenset(
+    {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE, PlanKind.REPROTECT, PlanKind.SWITCHOVER}
+)
+"""Every other plan stops databases or etcd members on purpose."""
+
+LivenessProbes = Mapping[str, Callable[[], object]]
+"""Calls that raise if something is down, by the name of what they probe."""
+
+
+class RealFailureDetector:
+    """A stop condition that is met when something that should be unaffected by the drill stays down."""
+
+    def __init__(self, probes: LivenessProbes, seconds: Callable[[], float]) -> None:
+        self._probes, self._seconds = probes, seconds
+        self._failures: dict[str, list[float]] = {}
+        """The start times of each probe's consecutive failures."""
+
+    def __call__(self) -> GovcloudError | None:
+        began_s = self._seconds()
+        results = call_parallel(self._probes, PROBE_TIMEOUT_S + 1)
+        failed = {name: result.reason for name, result in results.items() if isinstance(result, Unknown)}
+        self._failures = {name: [*self._failures.get(name, ()), began_s] for name in failed}
+        down = {
+            name: failed[name]
+            for name, times in self._failures.items()
+            if len(times) >= MIN_FAILED_PROBES and self._seconds() - times[0] >= MIN_FAILED_S
+        }
+        if not down:
+            return None
+        if len(failed) == len(self._probes):
+            return build_blind_error(Text("no server answers this machine", "没有任何服务器应答本机"))
+        return build_real_failure_error(down)
+
+
+def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved: ResolvedScenario) -> LivenessProbes:
+    """Return probes for the platform's hosts that the drill's faults leave alone.
+
+    The hosts of applications are left out: their departments may restart them at any time, and clients watch them.
+    """
+    client = ProbeClient(credentials, PROBE_TIMEOUT_S)
+    restarts = any(plan.kind not in PLANS_WITHOUT_RESTARTS for plan in (*resolved.courses, *resolved.afterwards))
+    targets = {(fault.kind, fault.name) for fault in resolved.faults}
+    probes: dict[str, Callable[[], object]] = {}
+    for host in fleet.hosts:
+        if {("host", host.name), ("site", host.site)} & targets or host.runs(Component.APPLICATION):
+            continue
+        # The exporter's start page is cheap, unlike its metrics.
+        probes[host.name] = partial(client.get, f"http://{host.address}:{exporter.PORT}/")
+        if host.runs(Component.PROXY):
+            probes[f"{host.name} (HAProxy)"] = partial(read_proxy, client, host.address)
+        if host.runs(Component.PATRONI) and not restarts:
+            probes[f"{host.name} (PostgreSQL)"] = partial(_require_running_database, client, host)
+        if host.runs(Component.ETCD) and not restarts:
+            probes[f"{host.name} (etcd)"] = partial(read_etcd, client, host.etcd.address)
+    return probes
+
+
+def _require_running_database(client: ProbeClient, host: Host) -> None:
+    if (state := read_patroni(client, host.address).state) in STOPPED_STATES:
+        raise NoAnswer(Text(f"Patroni reports: {state}", f"Patroni 报告：{state}"), code="database-stopped")

@@ -1,0 +1,109 @@
+"""The conditions that stop a drill: the stop switch everywhere, and the guard rails of faults on production."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from functools import cached_property
+from typing import Any
+
+from dr_drills.drills.client_limits import BLIND_AFTER_S, ClientOutageLimit
+from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.real_failures import RealFailureDetector, build_liveness_probes
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.drills.run_errors import build_blind_error, build_lapse_error, build_stopped_error, build_window_error
+from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.drills.supervision import DrillSupervisor
+from dr_drills.drills.watchdog import StopCondition
+from dr_drills.faults.injector import HostFaultInjector
+from dr_drills.guards.stop_switch import open_stop_switch, watch_stop_switch
+from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
+from dr_drills.workloads.waiting import RunningClients
+from govcloud.errors import GovcloudError
+from topology.derived.applications import list_applications
+from topology.derived.rehearsals import find_stop_limit_s
+
+
+@contextmanager
+def watch_for_stop_request(connection: CloudConnection, run: str, *, must_be_readable: bool) -> Iterator[StopCondition]:
+    """Poll the stop switch during the block, and yield the condition that is met once it is set."""
+    with watch_stop_switch(open_stop_switch(connection), run, production=must_be_readable) as watch:
+
+        def find_request() -> GovcloudError | None:
+            if watch.request is None:
+                return None
+            return (build_stopped_error if watch.request.id else build_blind_error)(watch.request.describe())
+
+        yield find_request
+
+
+class ProductionSupervisor(DrillSupervisor):
+    """Supervises a drill with faults on production. `ends_at` is when its window closes, if it ever does."""
+
+    faults_expire = True
+
+    def __init__(
+        self,
+        stop_requests: Sequence[StopCondition],
+        connection: CloudConnection,
+        resolved: ResolvedScenario,
+        injector: HostFaultInjector,
+        ends_at: datetime | None,
+    ) -> None:
+        super().__init__(stop_requests)
+        self._connection, self._resolved, self._injector, self._ends_at = connection, resolved, injector, ends_at
+
+    def prepare_faults(self) -> None:
+        self._injector.prepare(fault.key for fault in self._resolved.faults)
+
+    def get_fault_evidence(self, fault: ActiveFault, /) -> Mapping[str, Any]:
+        return {"evidence": self._injector.get_evidence(fault)}
+
+    def end_faults(self) -> None:
+        self._injector.end_faults()
+
+    def list_emergencies(self, clients: RunningClients, /) -> Sequence[StopCondition]:
+        probes = build_liveness_probes(self._connection.fleet, self._connection.credentials, self._resolved)
+        return (
+            *super().list_emergencies(clients),
+            RealFailureDetector(probes, time.monotonic),
+            ClientOutageLimit(clients, self._map_service_limits, time.monotonic),
+            *self._limit_application_outages(),
+        )
+
+    def list_early_ends(self) -> Sequence[StopCondition]:
+        return self._find_lapse, self._check_window
+
+    def _map_service_limits(self) -> dict[str, float]:
+        """Return each client's limit. A client of an application's database also has the limit of that database."""
+        connection, runner = self._connection, self._connection.workload_runner
+        limits = {}
+        for client in runner.clients if runner else ():
+            names = {client.service, *(one.cluster for one in self._targets if one.service == client.service)}
+            limits[client.name] = min(find_stop_limit_s(connection.cloud, name) for name in names)
+        return limits
+
+    @cached_property
+    def _targets(self) -> Sequence[DatabaseTarget]:
+        return list_database_targets(self._connection.fleet, self._connection.credentials, self._resolved.services)
+
+    def _limit_application_outages(self) -> Iterator[StopCondition]:
+        """Yield the condition for the applications that opted in. The drill does not affect the others."""
+        cloud, workload = self._connection.cloud, self._connection.application_workload
+        if workload is None or (runner := workload.runner) is None:
+            return
+        limits = {one.name: find_stop_limit_s(cloud, one.name) for one in list_applications(cloud) if one.spec.drills}
+        yield ClientOutageLimit(
+            runner,
+            lambda: {client.name: limits[client.name] for client in runner.clients if client.name in limits},
+            time.monotonic,
+            BLIND_AFTER_S + max(map(workload.compute_max_pause_s, workload.clients)),
+        )
+
+    def _find_lapse(self) -> GovcloudError | None:
+        return next((build_lapse_error(lapse.reason) for lapse in self._injector.list_lapses()), None)
+
+    def _check_window(self) -> GovcloudError | None:
+        return build_window_error() if self._ends_at and datetime.now(UTC) >= self._ends_at else None
