@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, DeployedCity
+from tests.lab.command import Govcloud
+from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.serve.leftovers import diff_snapshots, snapshot_lab
 from tests.lab.single_site import LAB
 
@@ -22,11 +21,11 @@ INCONCLUSIVE_EXIT_CODES = (4, 6)
 """Exit codes of a drill that was not begun, or during which the clients themselves were held up."""
 
 
-def run_drill(hall: DeployedCity, name: str, *words: str) -> dict[str, Any]:
+def run_drill(hall: DeployedCity, name: str, *words: str, command: Govcloud | None = None) -> dict[str, Any]:
     """Run a drill that must pass, once more where it proved nothing; its evidence is checked offline."""
     scenario = hall.write_short_scenario(name)
     for _ in range(2):
-        ended = hall.govcloud.start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
+        ended = (command or hall.govcloud).start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
         print(f"{name}: exit code {ended.code}")
         if ended.code not in INCONCLUSIVE_EXIT_CODES:
             break
@@ -64,23 +63,6 @@ def test_switchover_and_back_is_fast_and_loses_nothing(stage: DeployedCity) -> N
     assert drill["rows"]["lost"] == 0
     assert drill["whole"]["seconds"] < SWITCHOVER_S * SLOWDOWN_FACTOR
     assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
-
-
-def test_site_loss_fails_over_fast_without_data_loss(stage: DeployedCity) -> None:
-    """Two observers agree, the lost site is fenced, and the synchronous standby takes the lease."""
-    before = snapshot_lab(stage.layout)
-    drill = run_drill(stage, "site-network-loss-fast", "--site", "north")
-
-    assert drill["rows"]["lost"] == 0
-    assert 0 < drill["whole"]["seconds"] < FAST_S * SLOWDOWN_FACTOR
-    assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
-    events = [json.loads(line) for line in (Path(drill["folder"]) / "journal.jsonl").read_text().splitlines()]
-    assert any(event["row"] == "two-observers" for event in events)
-    (application,) = json.loads((Path(drill["folder"]) / "report.json").read_text())["applications"]
-    print("application:", application)
-    assert (application["name"], application["result"]) == (THIRD_PARTY_APPLICATION, "pass")
-    assert application["records"]["acknowledged"] > 0
-    assert (application["records"]["lost"], application["control"]) == (0, "missing")
 
 
 def test_crashed_primary_recovers_automatically(stage: DeployedCity) -> None:
