@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Protocol
@@ -11,6 +10,7 @@ from typing import Protocol
 from dr_drills.evidence.journal.event import JSON, Event
 from dr_drills.evidence.journal.verify import JournalHead
 from govcloud.errors import InputInvalid
+from govcloud.files import write_atomically
 from govcloud.text import Text
 
 
@@ -69,10 +69,5 @@ def _build_malformed_error(where: str) -> InputInvalid:
 
 
 def write_text_atomically(path: Path, text: str) -> None:
-    """Write a file atomically: readers see either the old or the new content, even after a crash."""
-    temporary = path.with_name(f".{path.name}.{os.getpid()}")
-    with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
-        file.write(text)
-        file.flush()
-        os.fsync(file.fileno())
-    temporary.replace(path)
+    """Write a private file atomically. A missing directory is an error, because it may be an unmounted share."""
+    write_atomically(path, text, create_parents=False)
