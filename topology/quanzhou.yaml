@@ -124,6 +124,7 @@ services:
     volume_gb: 500
     # The departments' applications have their databases here too. Their own limits must fit within this one.
     connections: 300
+    drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 2m}
   # etcd elects the primary by majority (多数派). The third member is in another city, so no site has quorum alone.
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
@@ -162,6 +163,7 @@ services:
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
     volume_gb: 1000
+    drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 5m}
   # Certificate application service (电子证照申办). Stateless: records are in `citizen-db` and scans are in `files`.
   certificates:
     title: {zh: 电子证照申办服务, en: Certificate application service}
@@ -173,6 +175,7 @@ services:
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
     openings: [{port: 443, source: any}, {port: 8080, source: extranet}]
     uses: [citizen-db, files]
+    drills: {allow: [service, host, partition, site], stop_if_down: 2m}
 
 # Departments (委办局) are tenants. Each has a project with the same name, roles and quota at all three sites, so its
 # workloads can run at any site. Quotas are per site; `disk_gb` is block storage. A department deleted from this file
@@ -182,6 +185,9 @@ services:
 # services under `needs`, `none` if it keeps no records, or `own-replication` if the department claims to replicate them
 # itself. An application without a `probe` is unverified. The applications on private networks keep their records out
 # of the extranet's database, so most of them are still unprotected. `govcloud assess` reports all of these by title.
+#
+# `drills` is a department's consent (演练许可) to the kinds of drill that may affect its application on production. Every
+# application that uses `citizen-db` notices a site loss or a partition; those that need no shared service do not.
 departments:
   # Runs the city's shared infrastructure. It owns the replicated services above, so it has a larger quota.
   data-bureau:
@@ -189,7 +195,8 @@ departments:
     quota: {vcpus: 96, ram_gb: 256, disk_gb: 8192}
     applications:
       catalogue: {template: small-app, tier: important, title: {zh: 政务数据目录, en: Data catalogue},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
       exchange: {template: batch, tier: important, count: 2, title: {zh: 数据共享交换, en: Data exchange},
         data: none}
   government-services:
@@ -205,39 +212,46 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       documents: {template: app-db, tier: important, title: {zh: 公文流转, en: Document flow},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   development-reform:
     title: {zh: 泉州市发展和改革委员会, en: Development and Reform Commission}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       projects: {template: app-db, tier: important, title: {zh: 投资项目在线审批, en: Investment project approval},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   education:
     title: {zh: 泉州市教育局, en: Education Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       pupils: {template: app-db, tier: important, title: {zh: 学籍管理, en: Pupil register},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
       enrolment: {template: web-public, tier: standard, title: {zh: 招生报名, en: School enrolment},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   science-technology:
     title: {zh: 泉州市科学技术局, en: Science and Technology Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       grants: {template: small-app, tier: standard, title: {zh: 科技计划申报, en: Research grants},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   industry:
     title: {zh: 泉州市工业和信息化局, en: Industry and Information Technology Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       enterprises: {template: small-app, tier: standard, title: {zh: 惠企政策, en: Support for enterprises},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   ethnic-religious:
     title: {zh: 泉州市民族与宗教事务局, en: Ethnic and Religious Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       venues: {template: small-app, tier: standard, title: {zh: 宗教场所管理, en: Register of venues},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   # Uses its own sector network (公安专网, part of the `private` zone); only the appointment service is public.
   public-security:
     title: {zh: 泉州市公安局, en: Public Security Bureau}
@@ -247,19 +261,22 @@ departments:
         data: own-replication}
       alarms: {template: private-app, tier: important, count: 2, title: {zh: 接处警, en: Alarm handling}}
       appointments: {template: web-public, tier: standard, title: {zh: 办证预约, en: Appointments},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   civil-affairs:
     title: {zh: 泉州市民政局, en: Civil Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 1024}
     applications:
       marriage: {template: app-db, tier: important, title: {zh: 婚姻登记, en: Marriage registration},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   justice:
     title: {zh: 泉州市司法局, en: Justice Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       legal-aid: {template: small-app, tier: standard, title: {zh: 法律援助, en: Legal aid},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   finance:
     title: {zh: 泉州市财政局, en: Finance Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
@@ -271,15 +288,18 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 2048}
     applications:
       social-insurance: {template: app-db, tier: critical, dr_count: 1, title: {zh: 社会保险, en: Social insurance},
-        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}},
+        drills: {allow: [partition, site]}}
       jobs: {template: web-public, tier: standard, title: {zh: 就业服务, en: Job service},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   natural-resources:
     title: {zh: 泉州市自然资源和规划局, en: Natural Resources and Planning Bureau}
     quota: {vcpus: 48, ram_gb: 96, disk_gb: 2048}
     applications:
       real-estate: {template: app-db, tier: critical, dr_count: 1, title: {zh: 不动产登记, en: Real estate registration},
-        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}},
+        drills: {allow: [partition, site]}}
       maps: {template: batch, tier: standard, title: {zh: 地理信息处理, en: Map processing},
         data: none}
   ecology:
@@ -287,37 +307,43 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       monitoring: {template: app-db, tier: important, title: {zh: 污染源在线监测, en: Online pollution monitoring},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   housing:
     title: {zh: 泉州市住房和城乡建设局, en: Housing and Construction Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       contracts: {template: app-db, tier: important, title: {zh: 商品房网签, en: Housing contracts},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   transport:
     title: {zh: 泉州市交通运输局, en: Transport Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       fleet: {template: small-app, tier: standard, title: {zh: 营运车辆管理, en: Commercial fleet},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   water:
     title: {zh: 泉州市水利局, en: Water Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       floods: {template: app-db, tier: important, title: {zh: 水情防汛, en: Water levels and floods},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   agriculture:
     title: {zh: 泉州市农业农村局, en: Agriculture and Rural Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       subsidies: {template: small-app, tier: standard, title: {zh: 惠农补贴, en: Farm subsidies},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   commerce:
     title: {zh: 泉州市商务局, en: Commerce Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       trade: {template: small-app, tier: standard, title: {zh: 外贸服务, en: Foreign trade service},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   culture-tourism:
     title: {zh: 泉州市文化广电和旅游局, en: "Culture, Broadcasting and Tourism Bureau"}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -329,15 +355,18 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 2048}
     applications:
       records: {template: app-db, tier: important, title: {zh: 居民健康档案, en: Health records},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
       registration: {template: web-public, tier: important, title: {zh: 预约挂号, en: Hospital appointments},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   veterans:
     title: {zh: 泉州市退役军人事务局, en: Veterans Affairs Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       benefits: {template: small-app, tier: standard, title: {zh: 优抚待遇, en: Benefits},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   emergency:
     title: {zh: 泉州市应急管理局, en: Emergency Management Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
@@ -354,21 +383,25 @@ departments:
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       supervision: {template: small-app, tier: standard, title: {zh: 国资监管, en: Asset supervision},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   market-regulation:
     title: {zh: 泉州市市场监督管理局, en: Market Regulation Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       licences: {template: app-db, tier: important, title: {zh: 企业登记, en: Business licences},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
       complaints: {template: web-public, tier: standard, title: {zh: 消费投诉, en: Consumer complaints},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   sports:
     title: {zh: 泉州市体育局, en: Sports Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       halls: {template: small-app, tier: standard, title: {zh: 场馆管理, en: Sports halls},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   statistics:
     title: {zh: 泉州市统计局, en: Statistics Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
@@ -380,25 +413,29 @@ departments:
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       settlement: {template: app-db, tier: critical, dr_count: 1, title: {zh: 医保结算, en: Insurance settlement},
-        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}},
+        drills: {allow: [partition, site]}}
   city-management:
     title: {zh: 泉州市城市管理局, en: City Management Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       inspections: {template: small-app, tier: standard, title: {zh: 数字城管, en: City inspections},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   ocean-fisheries:
     title: {zh: 泉州市海洋与渔业局, en: Ocean and Fisheries Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       vessels: {template: small-app, tier: important, title: {zh: 渔船动态, en: Fishing vessels},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   forestry:
     title: {zh: 泉州市林业局, en: Forestry Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       fires: {template: small-app, tier: important, title: {zh: 森林防火, en: Forest fire watch},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   petitions:
     title: {zh: 泉州市信访局, en: Petitions Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -412,6 +449,7 @@ departments:
         title: {zh: 12345 热线工单, en: 12345 hotline}
         run: everywhere
         port: 3000
+        drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 5m}
         needs:
           db: {database: citizen-db}
           attachments: {folder: /var/lib/redmine/default/files, store: files}
@@ -452,13 +490,15 @@ departments:
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       stocks: {template: small-app, tier: standard, title: {zh: 储备粮监管, en: Grain stocks},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   foreign-affairs:
     title: {zh: 泉州市人民政府外事办公室, en: Foreign Affairs Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       visits: {template: small-app, tier: standard, title: {zh: 因公出访审批, en: Official visits},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   civil-defence:
     title: {zh: 泉州市国防动员办公室, en: National Defence Mobilisation Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -469,20 +509,23 @@ departments:
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
       assets: {template: small-app, tier: standard, title: {zh: 公物仓, en: Shared assets},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
+        drills: {allow: [partition, site]}}
   housing-fund:
     title: {zh: 泉州市住房公积金中心, en: Housing Provident Fund Centre}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       accounts: {template: app-db, tier: important, title: {zh: 公积金账户, en: Fund accounts},
-        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 10}},
+        drills: {allow: [partition, site]}}
   # Agencies under national or provincial management (垂直管理单位) that run their local systems on the city's cloud.
   tax:
     title: {zh: 国家税务总局泉州市税务局, en: Tax Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       filing: {template: app-db, tier: critical, dr_count: 1, title: {zh: 电子申报, en: Electronic filing},
-        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}}}
+        data: needs, needs: {db: {database: citizen-db, connections: 10, size_gb: 20}},
+        drills: {allow: [partition, site]}}
   customs-liaison:
     title: {zh: 泉州海关联络室, en: Customs Liaison Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -532,8 +575,27 @@ drills:
   weekly-site-loss-anxi: {scenario: site-network-loss, site: anxi, schedule: "Sun 02:00", window: 2h}
   monthly-switchover: {scenario: switchover-and-back, service: citizen-db, schedule: "Wed *-*-1..7 01:00", window: 1h}
   monthly-city-cut: {scenario: city-partition, schedule: "Thu *-*-8..14 01:00", window: 1h}
-  quarterly-city-loss: {scenario: both-active-lost, schedule: "Fri *-03,06,09,12-15..21 21:00", window: 4h, level: full}
+  monthly-test-failover: {scenario: test-failover, applications: [petitions-hotline], schedule: "Wed *-*-8..14 20:00"}
+  quarterly-dr-switchover: {scenario: full-failback, schedule: "Fri *-03,06,09,12-15..21 21:00", window: 4h, level: full}
   yearly-table-top: {scenario: both-active-lost, schedule: "*-05-12 09:00", window: 8h, level: tabletop}
+  # Losing both active sites can lose writes, so this drill has no schedule and runs only in the lab (仅限实验环境).
+  lab-city-loss: {scenario: both-active-lost, level: full}
+
+# Guard rails for drills on production (生产演练约束); see docs/drill-guard-rails.md. Faults are injected only inside a
+# window, and no drill runs during a blackout (禁演期). These are the festivals of 2027 with the usual days around them.
+# Replace them each year with the days off that the State Council announces.
+rehearsals:
+  windows:
+    - {schedule: "Sat,Sun 01:00", window: 4h}
+    - {schedule: "Thu 01:00", window: 2h}
+  blackouts:
+    - {start: "2027-01-01", until: "2027-01-03", reason: {zh: 元旦, en: New Year}}
+    - {start: "2027-02-05", until: "2027-02-14", reason: {zh: 春节, en: Spring Festival}}
+    - {start: "2027-04-03", until: "2027-04-05", reason: {zh: 清明节, en: Qingming Festival}}
+    - {start: "2027-05-01", until: "2027-05-05", reason: {zh: 劳动节, en: Labour Day}}
+    - {start: "2027-06-09", until: "2027-06-09", reason: {zh: 端午节, en: Dragon Boat Festival}}
+    - {start: "2027-09-15", until: "2027-09-15", reason: {zh: 中秋节, en: Mid-Autumn Festival}}
+    - {start: "2027-10-01", until: "2027-10-07", reason: {zh: 国庆节, en: National Day}}
 
 # Accepted findings (已接受的检查结果): `govcloud validate` warnings that someone has accepted until a given date.
 # After that date the warning is reported again. An entry that no longer matches any finding is also reported.

@@ -239,7 +239,7 @@ def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path
 
     listed = {one["name"]: (one["managed"], one["protection"]) for one in run("list", path)["applications"]}
     assert (listed["health-tickets"], listed["health-booking"]) == ((True, "protected"), (False, "unprotected"))
-    assert validate([path]).findings == []
+    assert [one.id for one in validate([path]).findings] == ["T647"]  # only its owner can opt it in to drills
 
 
 def test_entries_in_the_manual_are_valid(run: Run, tmp_path: Path) -> None:
@@ -251,7 +251,7 @@ def test_entries_in_the_manual_are_valid(run: Run, tmp_path: Path) -> None:
         path.parent, {path.name: path.read_text().replace("      booking:", "".join(entries) + "      booking:")}
     )
 
-    assert validate([path]).findings == []
+    assert {one.id for one in validate([path]).findings} <= {"T647"}  # the entries need not opt in to drills
     protected = [one["name"] for one in run("list", path)["applications"] if one["protection"] == "protected"]
     assert protected == ["health-notes", "health-registry"]
 

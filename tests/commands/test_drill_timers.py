@@ -106,11 +106,12 @@ def test_drill_schedule_prints_a_valid_systemctl_command(topology: Path) -> None
 
 
 def test_drill_schedule_of_the_example_writes_a_timer_per_drill(topology: Path) -> None:
-    """Every entry under `drills` can be run unchanged."""
+    """Every scheduled entry under `drills` can be run unchanged."""
     folder, quanzhou = topology.parent / "timers", load_cloud(city.QUANZHOU)
 
     assert drill_timers.schedule_drills(console(), city.QUANZHOU, folder) == 0
-    assert len(list(folder.glob("*.timer"))) == len(quanzhou.drills) == 6
+    scheduled = [name for name, drill in quanzhou.drills.items() if drill.schedule]
+    assert len(list(folder.glob("govcloud-drill-*.timer"))) == len(scheduled) == 7
 
 
 @pytest.mark.slow

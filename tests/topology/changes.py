@@ -13,6 +13,8 @@ import yaml
 from tests.topology.town import BAD, ROOT
 
 QUANZHOU_DATA: dict[str, Any] = yaml.safe_load((ROOT / "topology" / "quanzhou.yaml").read_text(encoding="utf-8"))
+# With this section, most changes to a schedule or an application would also trigger the rules that rehearsals.yaml tests.
+del QUANZHOU_DATA["rehearsals"]
 
 
 def load_cases(name: str) -> list[dict[str, Any]]:

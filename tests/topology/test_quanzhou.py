@@ -174,6 +174,7 @@ def test_quanzhou_hotline_is_the_redmine_example(cloud: Cloud) -> None:
     local: dict[str, Any] = {
         "title": True,
         "dr_count": True,
+        "drills": True,
         "program": {"files"},
         "needs": {"__all__": {"database", "store"}},
     }

@@ -9,7 +9,9 @@ from typing import Any
 
 import pytest
 
+from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
+from dr_drills.guards.capacity import list_shortages
 from inventories.derive import derive_inventory
 from inventories.hosts import build_host_registry
 from stacks.shards import plan_shards
@@ -142,4 +144,6 @@ def test_shipped_schedules_can_run_on_a_real_cloud(name: str, tmp_path: Path) ->
     scheduled = [drill for drill in cloud.drills.values() if drill.schedule]
 
     assert "site-network-loss" in {drill.scenario for drill in scheduled}
+    for site in {drill.site for drill in scheduled if drill.site}:
+        assert list(list_shortages(cloud, [PlannedFault("cut", "site", site, 0.0, None)])) == []
     assert [reason for drill in scheduled for reason in list_production_refusals(cloud, drill)] == []

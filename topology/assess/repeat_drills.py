@@ -9,7 +9,7 @@ from topology.derived.service_kind import get_kind_spec
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Cloud
 
-_HOST = "primary-host"
+_HOST_TARGETS = {"primary-host", "host"}
 _IRRELEVANT_KEYS = {"title", "renamed_from", "openings", "image", "volume_gb", "drills", "rehearse_every"}
 
 
@@ -25,7 +25,7 @@ def list_drills_to_repeat(before: Cloud, after: Cloud, scenarios: Iterable[str])
     )
     for scenario in dict.fromkeys(scenarios):
         gone = SCENARIO_REQUIREMENTS[scenario].gone if scenario in SCENARIO_REQUIREMENTS else ()
-        if services or (lines and set(gone) - {_HOST}):
+        if services or (lines and set(gone) - _HOST_TARGETS):
             yield scenario
 
 

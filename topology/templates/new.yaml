@@ -109,6 +109,7 @@ services:
     sync: city
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 40}
     openings: [{port: 5432, source: extranet}]
+    drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 2m}
   quorum:
     kind: etcd
     department: data-bureau
@@ -139,6 +140,7 @@ services:
     placement: {east: 1, west: 1, remote: 1}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
     volume_gb: 100
+    drills: {allow: [test-failover, service, host, partition, site]}
   # An optional demo application. `uses` lists its dependencies; default: the only service of each kind it needs.
   # uses 写明依赖哪些服务；省略时取所需类型中唯一的服务。
   certificates:
@@ -150,6 +152,7 @@ services:
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
     openings: [{port: 443, source: any}, {port: 8080, source: extranet}]
     uses: [records, files]
+    drills: {allow: [service, host, partition, site], stop_if_down: 2m}
 
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.
 # With many departments, turn this file into a folder and put each department in its own file under departments/.
@@ -180,3 +183,22 @@ duties:
 # 演练：可用场景见 `govcloud drill list`；schedule 为 systemd 日历表达式。
 drills:
   weekly-site-loss: {scenario: site-network-loss, site: east, schedule: "Sat 02:00", window: 2h}
+  # Once a managed application allows it, also test the DR site without touching production:
+  # 有托管应用给出许可后，还可在不影响生产的前提下检验灾备中心：
+  # monthly-test-failover: {scenario: test-failover, schedule: "Wed *-*-8..14 20:00"}
+
+# Drills inject faults outside a lab only with this section, inside a window, outside the blackouts, and if each service
+# and application that they affect lists the kind of drill under `drills.allow`. See docs/drill-guard-rails.md.
+# Replace the blackouts each year with the days off that the State Council announces.
+# 仅当有本节、处于时间窗口内且不在禁演期，并且受影响的服务与应用均在 drills.allow 中许可时，才会向生产环境注入故障。
+# 请每年按国务院公布的放假安排更新禁演期。
+rehearsals:
+  windows: [{schedule: "Sat 01:00", window: 4h}]
+  blackouts:
+    - {start: "2027-01-01", until: "2027-01-03", reason: {zh: 元旦, en: New Year}}
+    - {start: "2027-02-05", until: "2027-02-14", reason: {zh: 春节, en: Spring Festival}}
+    - {start: "2027-04-03", until: "2027-04-05", reason: {zh: 清明节, en: Qingming Festival}}
+    - {start: "2027-05-01", until: "2027-05-05", reason: {zh: 劳动节, en: Labour Day}}
+    - {start: "2027-06-09", until: "2027-06-09", reason: {zh: 端午节, en: Dragon Boat Festival}}
+    - {start: "2027-09-15", until: "2027-09-15", reason: {zh: 中秋节, en: Mid-Autumn Festival}}
+    - {start: "2027-10-01", until: "2027-10-07", reason: {zh: 国庆节, en: National Day}}

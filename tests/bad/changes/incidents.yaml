@@ -17,7 +17,7 @@
 - {what: memory in MB, rule: T541, set: {services.entrance.flavor.ram_gb: 2048}}
 - {what: one time server for all sites, rule: T574, set: {sites.donghai.time_servers: [ntp.donghai.gov.cn], sites.anxi.time_servers: [ntp.donghai.gov.cn], sites.changle.time_servers: [ntp.donghai.gov.cn]}}
 - {what: 172.32 taken for private addresses, rule: T549, set: {zones.private.cidr: "172.32.0.0/12"}}
-- {what: a full drill in office hours, rule: T609, set: {drills.quarterly-city-loss.schedule: "Mon *-03,06,09,12-15..21 10:00"}}
+- {what: a full drill in office hours, rule: T609, set: {drills.lab-city-loss.schedule: "Mon *-03,06,09,12-15..21 10:00"}}
 - {what: "a drill at two at night, in UTC", rule: T609, set: {drills.weekly-site-loss.schedule: "Fri 02:00 UTC"}}
 - {what: the title of another site, rule: T566, set: {sites.anxi.title: {zh: 东海政务中心, en: "Donghai government centre"}}}
 - {what: an application on another plane than its database, rule: T556, set: {services.certificates.zone: private}}

@@ -18,7 +18,8 @@ LOSING = {"both-active-lost", "city-failover", "failback", "full-failback", "sur
 
 def test_units_escape_special_characters_in_paths() -> None:
     """Specifiers are doubled and spaces are quoted."""
-    cloud = load_cloud(city.QUANZHOU)
+    lossy = Drill(scenario="both-active-lost", level="full", schedule="Fri 21:00")
+    cloud = load_cloud(city.QUANZHOU).model_copy(update={"drills": {"quarterly-city-loss": lossy}})
     text = render_drill_units(
         cloud, Path("/srv/a b/100%/$HOME.yaml"), ODD, {"quarterly-city-loss": Path("/var/100%/approvals")}
     )["govcloud-drill-quanzhou-quarterly-city-loss.service"]
