@@ -96,11 +96,11 @@ def _validate_one(path: Path, today: date) -> tuple[ReviewResult, tuple[Acceptan
     if reading.cloud is None:
         return ReviewResult(reading.findings, (_REVIEW_SKIPPED,)), ()
     try:
-        load_address_plan(reading.cloud, path)
+        addresses = load_address_plan(reading.cloud, path)
     except TopologyInvalid as invalid:
         return ReviewResult(invalid.findings, (_REVIEW_SKIPPED,)), ()
     folder = path if path.is_dir() else path.parent
-    reviewed = review_topology(reading.cloud, folder, reading.places)
+    reviewed = review_topology(reading.cloud, folder, reading.places, addresses=addresses)
     # The rules about a change need a base revision, so their acknowledgements are never unused here.
     unseen = CHANGE_RULE_IDS.union(*(one.rules for one in reviewed.unseen))
     findings, accepted = apply_acceptances(

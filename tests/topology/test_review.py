@@ -15,7 +15,7 @@ from topology.review import calendars
 from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 
-FILE_RULES = {"T612", "T613", "T822", "T823"}
+FILE_RULES = {"T612", "T613", "T822", "T823", "T875", "T878", "T879"}
 
 
 def review_ids(folder: Path, changes: dict[str, Any]) -> set[str]:

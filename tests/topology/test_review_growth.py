@@ -16,7 +16,7 @@ from topology.validate import validate
 def count_lines_run(folder: Path, departments: int) -> Counter[str]:
     """Return how many lines each function of the package runs. Unlike a time, that does not depend on the machine."""
     application = {"template": "small", "tier": "low", "port": 8000, "program": {"units": ["a.service"]}}
-    changes: dict[str, Any] = {"services.records.connections": 1500}
+    changes: dict[str, Any] = {"services.records.connections": 1000}
     for index in range(departments):
         needs = {
             "db": {"database": "records", "connections": 1},

@@ -7,7 +7,9 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 HIDDEN = "***"
-_PASSWORD = r"(?:(?<!no)pass(?:word|wd|phrase)|(?<![a-z])(?:pass|pw)|pwd|requirepass|masterauth|密码|口令)"  # noqa: S105 - a regex
+_NOT_NGINX = r"(?<!proxy_)(?<!cgi_)(?<!wsgi_)(?<!grpc_)"
+"""nginx's proxy_pass and its relatives name a server."""
+_PASSWORD = rf"(?:(?<!no)pass(?:word|wd|phrase)|(?<![a-z]){_NOT_NGINX}(?:pass|pw)|pwd|requirepass|masterauth|密码|口令)"
 _TOKEN = (
     r"(?:secret|token|credentials?|authorization|cookie|(?<![a-z])(?:auth|sk)|密钥|秘钥|令牌"  # noqa: S105 - a regex
     r"|(?:api|access|app|secret|private|session|license|encryption|signing)[_ -]?key(?:[_-]?base)?)"

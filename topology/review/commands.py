@@ -10,7 +10,8 @@ from topology.derived.applications import list_applications
 from topology.diagnostics.rules import Problem
 from topology.language.model_applications import ProbeStep
 from topology.review.command_lines import Command, list_host_commands, list_power_commands, list_probe_steps
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.review.program_scripts import list_unattended_lines
 
 _TEMPORARY_PROGRAM = re.compile(r"/(?:tmp|var/tmp|dev/shm)/")
 _CONSTANT_SELECT = re.compile(r"\s*(?:select|values)\b(?![\s\S]*(?:\bfrom\b|\w\())", re.IGNORECASE)
@@ -121,13 +122,18 @@ def _find_destructive_probes(context: ReviewContext) -> Iterator[Problem]:
             yield Problem((*path, "sql"), message, fix)
 
 
-def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem]:
+def find_danger(command: str) -> Text | None:
+    """Return why a command line must not run unattended, or None if nothing is known against it."""
+    return next((text for pattern, text in _DANGERS if re.search(pattern, command)), None)
+
+
+def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem | FileProblem]:
     fix = Text(
         "remove that part; if it is really needed, list this warning under `accepted` with the reason",
         "请删除该部分；确有必要时，请在 `accepted` 中注明理由",
     )
     for command in (*list_power_commands(context.cloud), *list_host_commands(context.cloud)):
-        if danger := next((text for pattern, text in _DANGERS if re.search(pattern, command.text)), None):
+        if danger := find_danger(command.text):
             yield Problem(command.path, danger, fix)
         elif _TEMPORARY_PROGRAM.match(command.argv[0]):
             message = Text(
@@ -135,6 +141,9 @@ def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem]:
                 "该程序位于临时目录：任何用户都可替换，重启后还会消失",
             )
             yield Problem(command.path, message, Text("install it below /opt", "请将其安装到 /opt 之下"))
+    for application, _, line in list_unattended_lines(context):
+        if danger := find_danger(line.text):
+            yield FileProblem((*application.path, "program", "files"), danger, fix, line.place)
 
 
 COMMAND_REVIEWS = (
@@ -164,8 +173,8 @@ COMMAND_REVIEWS = (
     ),
     warning_rule(
         "T838",
-        "A command does not destroy data, weaken a host or run unverified code, because it runs unattended.",
-        "命令在无人值守时执行，因此不得销毁数据、削弱主机防护或运行未经验证的代码。",
+        "A command or its script does not destroy data, weaken a host or run unverified code: it runs unattended.",
+        "命令及其脚本在无人值守时执行，因此不得销毁数据、削弱主机防护或运行未经验证的代码。",
         _find_dangerous_commands,
     ),
 )

@@ -18,10 +18,11 @@ from topology.language.positions import Places
 from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
 
 if TYPE_CHECKING:
+    from topology.addressing.addresses import AddressPlan
     from topology.derived.service_kind import ServiceDependency
     from topology.review.calendars import CalendarSchedule
     from topology.review.image_files import ImageFile
-    from topology.review.program_lines import ProgramLine
+    from topology.review.program_lines import ProgramText
 
 
 class FileProblem(NamedTuple):
@@ -70,14 +71,17 @@ class ReviewContext:
     """A validated cloud with the derived data that review rules share.
 
     `schedules` is keyed by calendar expression, and is None if systemd is unavailable. `images` is keyed by image name.
+    `program_texts` and `artifact_checksums` are keyed by their path relative to the topology.
     """
 
     cloud: Cloud
     schedules: Mapping[str, CalendarSchedule] | None = None
     images: Mapping[str, ImageFile] = field(default_factory=dict)
     places: Places = field(default_factory=lambda: Places(""))
-    program_lines: tuple[ProgramLine, ...] = ()
+    program_texts: Mapping[str, ProgramText] = field(default_factory=dict)
     now: datetime = field(default_factory=lambda: datetime.now(UTC))
+    artifact_checksums: Mapping[str, str] = field(default_factory=dict)
+    addresses: AddressPlan | None = None
 
     @cached_property
     def active_sites(self) -> tuple[str, ...]:

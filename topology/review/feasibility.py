@@ -31,6 +31,8 @@ LONGEST_BY_LEVEL = {
 USUAL_START_S = Program.model_fields["start_timeout"].default
 """The default is only an upper bound. A program that needs a longer one is known to start slowly."""
 CONNECTION_MB = 5
+CONNECTIONS_PER_VCPU, CONNECTIONS_OF_ANY_SERVER = 200, 1000
+"""Each connection is a process. These lenient limits are govcloud's own, and assume that most connections are idle."""
 WORK_MEM_OVERCOMMIT = 4
 """Few connections sort at the same time, so work_mem times their number may exceed the memory by this factor."""
 _UNIT_MB = {"B": 2**-20, "kB": 2**-10, "MB": 1, "GB": 2**10, "TB": 2**20}
@@ -222,6 +224,22 @@ def _find_oversized_settings(context: ReviewContext) -> Iterator[Problem]:
                 yield Problem(("services", name, "parameters", key), message, fix)
 
 
+def _find_connections_beyond_cpus(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.of_kind("postgresql").items():
+        count, vcpus = service.connections, service.flavor.vcpus
+        limit = max(CONNECTIONS_OF_ANY_SERVER, CONNECTIONS_PER_VCPU * vcpus)
+        if limit < count <= service.flavor.ram_gb * 1024 / CONNECTION_MB:  # rule T868 reports more
+            message = Text(
+                f"{count:,} connections are {count:,} processes, but each server has only {vcpus} vCPU(s)",
+                f"{count:,} 个连接即 {count:,} 个进程，而每台服务器只有 {vcpus} 个 vCPU",
+            )
+            fix = Text(
+                f"write at most {limit} and set `pooler: transaction`, or raise flavor.vcpus",
+                f"请填写不超过 {limit} 的值并设置 `pooler: transaction`，或增大 flavor.vcpus",
+            )
+            yield Problem(("services", name, "connections"), message, fix)
+
+
 FEASIBILITY_REVIEWS = (
     warning_rule(
         "T861",
@@ -270,5 +288,13 @@ FEASIBILITY_REVIEWS = (
         "A database's connections and memory settings fit its servers; every replica has the same settings.",
         "数据库的连接数与内存参数须与服务器规格相符；所有副本的参数都相同。",
         _find_oversized_settings,
+    ),
+    warning_rule(
+        "T884",
+        f"A database with over {CONNECTIONS_OF_ANY_SERVER:,} connections has a vCPU for every {CONNECTIONS_PER_VCPU}; "
+        "an overloaded primary can miss its lease.",
+        f"连接数超过 {CONNECTIONS_OF_ANY_SERVER:,} 的数据库，每 {CONNECTIONS_PER_VCPU} 个连接须有一个 vCPU；"
+        "过载的主库可能无法续约。",
+        _find_connections_beyond_cpus,
     ),
 )

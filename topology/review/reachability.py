@@ -75,7 +75,7 @@ def _find_downloads(context: ReviewContext) -> Iterator[Problem | FileProblem]:
             )
             yield Problem(command.path, message, _BUNDLE_FIX)
     # Files also hold URLs that are never fetched, such as XML namespaces and links for browsers.
-    for line in context.program_lines:
+    for line in (line for text in context.program_texts.values() for line in text.lines):
         is_download = not line.is_comment and _DOWNLOADER.search(line.text)
         if is_download and (host := _find_internet_url(context.cloud, line.text)):
             yield FileProblem(line.path, _describe_internet_host(host), _BUNDLE_FIX, line.place)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from govcloud.text import Text
+from topology.addressing.addresses import AddressPlan
 from topology.derived.protection import Protection
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
@@ -19,10 +20,13 @@ from topology.language.positions import Places
 from topology.model import Cloud
 from topology.review.access import ACCESS_REVIEWS
 from topology.review.applications import APPLICATION_REVIEWS
+from topology.review.artifacts import ARTIFACT_REVIEWS, read_artifact_checksums
 from topology.review.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.review.capacity import CAPACITY_REVIEWS
 from topology.review.commands import COMMAND_REVIEWS
 from topology.review.context import FileProblem, ReviewContext, ReviewRule
+from topology.review.data_deletion import DATA_DELETION_REVIEWS
+from topology.review.dr_dependencies import DR_DEPENDENCY_REVIEWS
 from topology.review.drill_coverage import DRILL_COVERAGE_REVIEWS
 from topology.review.drills import DRILL_REVIEWS, format_local_time
 from topology.review.exposure import EXPOSURE_REVIEWS
@@ -36,7 +40,9 @@ from topology.review.links import LINK_REVIEWS
 from topology.review.objectives import OBJECTIVE_REVIEWS
 from topology.review.parties import PARTY_REVIEWS
 from topology.review.power_off import POWER_OFF_REVIEWS
-from topology.review.program_lines import read_program_lines
+from topology.review.program_lines import read_program_texts
+from topology.review.program_settings import PROGRAM_SETTING_REVIEWS
+from topology.review.program_units import PROGRAM_UNIT_REVIEWS
 from topology.review.reachability import REACHABILITY_REVIEWS
 from topology.review.redundancy import REDUNDANCY_REVIEWS
 from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_windows
@@ -58,6 +64,11 @@ REVIEW_RULES = (
     *SECRET_REVIEWS,
     *POWER_OFF_REVIEWS,
     *COMMAND_REVIEWS,
+    *PROGRAM_UNIT_REVIEWS,
+    *PROGRAM_SETTING_REVIEWS,
+    *DATA_DELETION_REVIEWS,
+    *ARTIFACT_REVIEWS,
+    *DR_DEPENDENCY_REVIEWS,
     *INDEPENDENCE_REVIEWS,
     *REACHABILITY_REVIEWS,
     *FEASIBILITY_REVIEWS,
@@ -87,14 +98,16 @@ class ReviewResult:
     protection: tuple[Protection, ...] = ()
 
 
-def review_topology(cloud: Cloud, folder: Path, places: Places, now: datetime | None = None) -> ReviewResult:
+def review_topology(
+    cloud: Cloud, folder: Path, places: Places, now: datetime | None = None, addresses: AddressPlan | None = None
+) -> ReviewResult:
     """Run all review rules on a validated cloud. Image and program paths are relative to `folder`."""
     expressions = [drill.schedule for drill in cloud.drills.values() if drill.schedule]
     expressions += (window.schedule for window in list_windows(cloud))
     now = now or datetime.now(UTC)
     times = evaluate_schedules(expressions, now, cloud.time_zone)
-    lines = tuple(read_program_lines(cloud, folder))
-    context = ReviewContext(cloud, times, inspect_image_files(cloud, folder), places, lines, now)
+    texts, checksums = read_program_texts(cloud, folder), read_artifact_checksums(cloud, folder)
+    context = ReviewContext(cloud, times, inspect_image_files(cloud, folder), places, texts, now, checksums, addresses)
     problems = [(review.rule, one) for review in REVIEW_RULES for one in islice(review.run(context), MAX_FINDINGS)]
     findings = places.make_findings((rule, one) for rule, one in problems if isinstance(one, Problem))
     findings += (

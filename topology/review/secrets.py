@@ -13,6 +13,7 @@ from topology.diagnostics.rules import Path, Problem
 from topology.diagnostics.secrets import has_secret, is_secret_name
 from topology.language.text_places import TextPlaces
 from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.review.program_secrets import list_lines_with_secrets
 
 _ACCEPTABLE_KEY = re.compile(r"[a-z0-9_.-]+")
 """The keys that `accepted.*.at` can name. A finding below any other key is reported at the key's parent."""
@@ -75,13 +76,12 @@ def _find_secrets_in_comments(context: ReviewContext) -> Iterator[FileProblem]:
 
 
 def _find_secrets_in_files(context: ReviewContext) -> Iterator[FileProblem]:
-    for line in context.program_lines:
-        if has_secret(line.text, is_prose=line.is_comment):
-            message = Text(
-                f"{line.installed_as} appears to contain a password, token or key",
-                f"{line.installed_as} 疑似含有密码、令牌或密钥",
-            )
-            yield FileProblem(line.path, message, _APPLICATION_FIX, line.place)
+    for line in (line for text in context.program_texts.values() for line in list_lines_with_secrets(text)):
+        message = Text(
+            f"{line.installed_as} appears to contain a password, token or key",
+            f"{line.installed_as} 疑似含有密码、令牌或密钥",
+        )
+        yield FileProblem(line.path, message, _APPLICATION_FIX, line.place)
 
 
 SECRET_REVIEWS = (

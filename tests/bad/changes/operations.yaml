@@ -140,3 +140,28 @@
 - rule: T874
   fails: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~}
   passes: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~, drills.loss.level: tabletop}
+- {rule: T876, fails: {app.program.hooks.migrate: {command: [env, PGSSLMODE=disable, /opt/migrate]}}, passes: {app.program.hooks.migrate: {command: [env, PGSSLMODE=verify-full, /opt/migrate]}}}
+- {rule: T877, fails: {app.program.hooks.migrate: {command: [java, -Xmx922m, Migrate]}}, passes: {app.program.hooks.migrate: {command: [java, -Xmx921m, Migrate]}}}
+- {rule: T880, fails: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM notes]}}, passes: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM sessions]}}}
+- rule: T880
+  fails: {app.needs.scans: &scans {folder: /srv/scans, store: files}, app.program.hooks.install: {command: [sh, -c, "cd /srv/scans && rm -rf ./*"]}}
+  passes: {app.needs.scans: *scans, app.program.hooks.install: {command: [sh, -c, "cd /srv/scans-cache && rm -rf ./*"]}}
+- rule: T881
+  fails: {app.program.artifacts: [{<<: &jar {sha256: 77657f30b7e90d70f727712ce1c967f430fd6a5e9f458d32d8c6df0635345f47, to: /opt/notes, url: "https://example.org/a-1.0.jar"}, url: "http://localhost:8000/a.jar"}]}
+  passes: {app.program.artifacts: [*jar]}
+- {rule: T882, fails: {sites.far.time_servers: [ntp.east.internal]}, passes: {sites.far.time_servers: [ntp.east.internal, ntp.far.internal]}}
+- {rule: T882, fails: {sites.far.time_servers: [ntp1.linjiang.gov.cn, ntp-west]}, passes: {sites.far.time_servers: [ntp-dr.linjiang.gov.cn]}}
+- {rule: T882, fails: {sites.far.time_servers: [10.66.0.5]}, passes: {sites.far.time_servers: [10.64.0.5]}}
+- rule: T882
+  fails: {sites.east.time_servers: [10.250.0.5, 10.250.0.6], sites.far.time_servers: [10.250.0.5]}
+  passes: {sites.east.time_servers: [ntp1.linjiang.gov.cn], sites.far.time_servers: [ntp3.linjiang.gov.cn]}
+- {rule: T882, fails: {sites.far.access.jump: [ops@gate-west]}, passes: {sites.far.access.jump: [ops@gate-northwest]}}
+- rule: T882
+  fails: {sites.east.access.management: 10.251.0.0/24, sites.far.power_off: {command: [/usr/bin/ssh, ops@10.251.0.9, "off"], query: [/opt/is-off]}}
+  passes: {sites.far.access.management: 10.251.0.0/24, sites.far.power_off: {command: [/usr/bin/ssh, ops@10.251.0.9, "off"], query: [/opt/is-off]}}
+- {rule: T883, fails: {services.packages.placement: {east: 1, west: 1}}, passes: {services.packages.placement: {east: 1, far: 1}}}
+- rule: T883
+  fails: {services.records.placement: {east: 1, west: 1}, tiers.low.gbt20988: 4}
+  passes: {services.records.placement: {east: 1, west: 1}, tiers.low.gbt20988: 3}
+- {rule: T884, fails: {services.records.connections: 1001}, passes: {services.records.connections: 1000}}
+- {rule: T884, fails: {services.records.connections: 1601, services.records.flavor.vcpus: 8}, passes: {services.records.connections: 1600, services.records.flavor.vcpus: 8}}
