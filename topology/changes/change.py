@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from datetime import date
 from functools import cached_property
 from pathlib import Path as FilePath
 from typing import NamedTuple, TypeVar
@@ -16,6 +17,7 @@ from topology.diagnostics.rules import Path, ValidationRule
 from topology.kinds import MANAGED_APPLICATION
 from topology.model import Cloud, Service, Site, Template
 from topology.review.context import ReviewContext
+from topology.review.program_lines import ProgramText, read_program_texts
 
 _Entry = TypeVar("_Entry")
 SHARP_CUT_FACTOR = 2
@@ -78,7 +80,7 @@ class WorkloadChange(NamedTuple):
 
 @dataclass(frozen=True)
 class CloudRevision:
-    """One revision of a cloud. `recorded` is the content of its ledger file, and `folder` holds its image files."""
+    """One revision of a cloud. `recorded` is the content of its ledger file, and `folder` holds its other files."""
 
     cloud: Cloud
     addresses: AddressPlan
@@ -90,13 +92,18 @@ class CloudRevision:
         """The services and applications by their path, which a declared rename does not change."""
         return {one.path: one for one in _list_workloads(self.cloud)}
 
+    @cached_property
+    def program_texts(self) -> Mapping[str, ProgramText]:
+        return read_program_texts(self.cloud, self.folder)
+
 
 @dataclass(frozen=True)
 class TopologyChange:
-    """A change from the `base` revision of a cloud to its `head` revision."""
+    """A change from the `base` revision of a cloud to its `head` revision, as judged on the day `today`."""
 
     base: CloudRevision
     head: CloudRevision
+    today: date
 
     @property
     def before(self) -> Cloud:

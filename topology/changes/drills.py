@@ -52,6 +52,12 @@ def _compare_drills(name: str, old: Drill, new: Drill) -> Iterator[Harm]:
             f"演练 {name} 由 {old.level} 降为 {new.level}",
         )
         yield Harm(FEWER_DRILLS, ("drills", name, "level"), message)
+    if (old.source, new.source) == ("backup", "replica"):
+        message = Text(f"the drill {name} no longer tests the backups", f"演练 {name} 不再检验备份")
+        yield Harm(FEWER_DRILLS, ("drills", name, "source"), message)
+    if new.applications and (not old.applications or len(new.applications) < len(old.applications)):
+        message = Text(f"the drill {name} tests fewer applications", f"演练 {name} 检验的应用减少")
+        yield Harm(FEWER_DRILLS, ("drills", name, "applications"), message)
     path, was, now = ("drills", name, "schedule"), old.schedule, new.schedule
     if was is None:
         return

@@ -8,16 +8,19 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan
 from topology.changes.addresses import find_moved_addresses
+from topology.changes.artifacts import find_mismatched_artifacts
 from topology.changes.change import CloudRevision, Harm, TopologyChange
 from topology.changes.deletions import find_deletions
 from topology.changes.drills import find_fewer_drills
 from topology.changes.exposure import find_changed_exposure
+from topology.changes.guard_rails import find_weaker_guard_rails
 from topology.changes.infrastructure import find_weaker_infrastructure
 from topology.changes.objectives import find_weaker_objectives
 from topology.changes.oversight import find_weaker_oversight
+from topology.changes.programs import find_disconnected_needs
 from topology.changes.replacements import find_replacements
 from topology.changes.rules import REFUSED_CHANGE
-from topology.changes.sizes import find_sharp_cuts
+from topology.changes.sizes import find_sharp_cuts, find_unlimited_storage
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import Path, format_path
 from topology.language.positions import Places
@@ -36,6 +39,10 @@ _FINDERS = (
     find_weaker_oversight,
     find_fewer_drills,
     find_sharp_cuts,
+    find_mismatched_artifacts,
+    find_disconnected_needs,
+    find_unlimited_storage,
+    find_weaker_guard_rails,
 )
 
 

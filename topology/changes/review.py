@@ -67,7 +67,7 @@ def review_change(path: Path, baseline: Path, settings: ReviewSettings) -> Chang
         base = _load_revision(baseline, earlier)
     except InputInvalid:
         return _review_without_base(head.cloud, reading.places, earlier, baseline, settings)
-    change = TopologyChange(base, head)
+    change = TopologyChange(base, head, settings.today)
     before, after = (TopologyRevision(settings.assess(one.cloud), one.addresses) for one in (base, head))
     comparison = TopologyComparison(settings.revision, before, after)
     harms = (

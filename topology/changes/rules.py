@@ -82,14 +82,34 @@ UNKNOWN_OUTCOME = _define_rule(
     "what was known to meet its objective does not become unknown or unverified.",
     "已知能达到目标的对象不得变为未知或未验证。",
 )
+MISMATCHED_ARTIFACT = _define_rule(
+    "T732",
+    "an artifact's URL and checksum change together, and a new artifact's file exists.",
+    "制品的 URL 与校验和须同时修改，新制品的文件须存在。",
+)
+DISCONNECTED_NEED = _define_rule(
+    "T733",
+    "a program keeps using the addresses, secrets, folders and port that the cloud supplies.",
+    "程序须继续使用云提供的地址、密钥、文件夹与端口。",
+)
+UNLIMITED_STORAGE = _define_rule(
+    "T734",
+    "no new database on a shared cluster lacks a size limit, and no size limit is removed.",
+    "共用集群上的新数据库须有容量上限，且不得取消已有的容量上限。",
+)
+WEAKER_GUARD_RAILS = _define_rule(
+    "T735",
+    "drills on production get no more time, no more kinds of fault and no longer outages.",
+    "不得放宽生产环境演练的时间、故障类型与中断时长。",
+)
 
 CHANGE_RULES = (
     OTHER_CLOUD, ORPHANED_STACKS, DELETED_DATA, REPLACED_DATA, REFUSED_CHANGE, MOVED_ADDRESSES, LOST_ACCESS,
     NO_COMPARISON, INVALID_BASE, WEAKER_OBJECTIVE, WEAKER_REPLICATION, WEAKER_BACKUPS, WORSE_FAILURE,
     WEAKER_INFRASTRUCTURE, WIDER_EXPOSURE, WEAKER_OVERSIGHT, WEAKER_MONITORING, FEWER_DRILLS, SHARP_CUT,
-    UNKNOWN_OUTCOME,
+    UNKNOWN_OUTCOME, MISMATCHED_ARTIFACT, DISCONNECTED_NEED, UNLIMITED_STORAGE, WEAKER_GUARD_RAILS,
 )  # fmt: skip
-"""All rules, numbered from the worst consequence to the mildest."""
+"""All rules. Of several findings, the one with the lowest number counts as the worst."""
 CHANGE_RULE_IDS = frozenset(rule.id for rule in CHANGE_RULES)
 NOT_COMPARED_IDS = frozenset({NO_COMPARISON.id, INVALID_BASE.id})
 """The rules whose findings mean that the change could not be judged."""

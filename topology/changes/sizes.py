@@ -1,4 +1,4 @@
-"""Finds sharp cuts in the size of servers, connection limits, storage limits, quotas and capacity."""
+"""Finds sharp cuts in servers, connection limits, storage limits, quotas and capacity, and storage without a limit."""
 
 from __future__ import annotations
 
@@ -6,7 +6,9 @@ from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, is_sharp_cut, pair_entries
-from topology.changes.rules import SHARP_CUT
+from topology.changes.rules import SHARP_CUT, UNLIMITED_STORAGE
+from topology.derived.applications import list_applications
+from topology.derived.protection import list_data_needs
 from topology.diagnostics.rules import Path
 from topology.model import Capacity, Quota, Strict
 
@@ -42,3 +44,30 @@ def _compare_keys(owner: str, path: Path, old: Strict, new: Strict, keys: Iterab
 def _describe_cut(owner: str, path: Path, key: str, was: int, now: int) -> Harm:
     message = Text(f"the {key} of {owner} is cut from {was} to {now}", f"{owner} 的 {key} 由 {was} 削减为 {now}")
     return Harm(SHARP_CUT, path, message)
+
+
+def find_unlimited_storage(change: TopologyChange) -> Iterator[Harm]:
+    """Yield the harm of each need that can newly fill the volume of a service that other applications use.
+
+    A new bucket or folder needs a limit only in a store whose other accounts have one.
+    """
+    had_limit = {
+        (need.service, need.storage_name): need.spec.size_gb is not None
+        for application in list_applications(change.before)
+        for need in list_data_needs(application)
+    }
+    needs = [(one, need) for one in list_applications(change.after) for need in list_data_needs(one)]
+    users: dict[str | None, set[str]] = {}
+    for application, need in needs:
+        if need.spec.database or need.spec.size_gb:
+            users.setdefault(need.service, set()).add(application.name)
+    advice = Text("set `size_gb` in the need", "请在该需求中设置 `size_gb`")
+    for application, need in needs:
+        key, name, service = (need.service, need.storage_name), application.current_name, need.service
+        is_shared = any(other != application.name for other in users.get(service, ()))
+        if need.spec.size_gb is None and had_limit.get(key, is_shared):
+            message = Text(
+                f"{name} ({need.key}) has no size limit, so it can fill {service} and stop the writes of all its users",
+                f"{name}（{need.key}）没有容量上限，可能占满 {service}，使其所有使用者都无法写入",
+            )
+            yield Harm(UNLIMITED_STORAGE, (*application.path, "needs", need.key), message, advice)

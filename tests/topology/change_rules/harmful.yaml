@@ -150,3 +150,18 @@
 - {finding: T731 departments.land.applications.permits.probe, edit: {departments.land.applications.permits.probe.ready: null}}
 - {finding: T731 departments.land.applications.permits, edit: {departments.land.applications.permits.probe.write: null, departments.land.applications.permits.probe.read: null}}
 - {finding: T731 departments.land.applications.permits.probe, edit: {departments.land.applications.permits.probe.read.0.counts: record}}
+- {finding: T729 tiers.standard.rehearse_every, edit: {tiers.standard.rehearse_every: 365d}}
+- finding: T729 departments.land.applications.maps.tier
+  edit: {departments.land.applications.maps.tier: rare}
+  also: {tiers.rare: {rto: 4h, rpo: 15m, gbt20988: 4, rehearse_every: 365d}}
+- finding: T732 departments.land.applications.permits.program.artifacts.0
+  edit: {departments.land.applications.permits.program.artifacts: [{file: a.jar, to: /opt/a.jar, sha256: 77657f30b7e90d70f727712ce1c967f430fd6a5e9f458d32d8c6df0635345f47}]}
+- {finding: T733 departments.land.applications.permits.needs.uploads, edit: {departments.land.applications.permits.needs.uploads.folder: /srv/permits}}
+- {finding: T734 departments.land.applications.maps.needs.more, edit: {departments.land.applications.maps.needs.more: {database: db}}}
+- {finding: T734 departments.land.applications.permits.needs.db, edit: {departments.land.applications.permits.needs.db.size_gb: null}}
+- finding: T734 departments.land.applications.maps.needs.more
+  edit: {departments.land.applications.maps.needs.more: {bucket: files}}
+  also: {departments.land.applications.permits.needs.uploads.size_gb: 10}
+- {finding: T735 rehearsals, edit: {rehearsals: {}}}
+- {finding: T735 services.db.drills.allow, edit: {services.db.drills.allow: [host]}}
+- {finding: T735 departments.land.applications.maps.drills.allow, edit: {departments.land.applications.maps.drills.allow: [site]}}

@@ -45,3 +45,8 @@ site-role-names: {sites.a.roles: {manager: member, reader: auditor}}
 drill-moved: {drills.weekly.schedule: "Sun 03:00", drills.weekly.site: b, drills.weekly.window: 3h}
 drill-renamed: {drills.weekly: null, drills.site-loss: {scenario: site-power-loss, site: a, schedule: "Sat 02:00", level: full}}
 tuning: {services.db.parameters.work_mem: 64MB, services.names.ttl: 10s, services.alerts.webhook: "https://other.example/a"}
+new-database-with-a-limit: {departments.land.applications.maps.needs.more: {database: db, size_gb: 5}}
+new-bucket-like-the-others: {departments.land.applications.maps.needs.more: {bucket: files}}
+new-database-on-its-own-cluster:
+  services.db2: {kind: postgresql, tier: standard, department: tax, placement: {a: 1, b: 1}, uses: [files]}
+  departments.land.applications.maps.needs.more: {database: db2}

@@ -33,14 +33,16 @@ AFFECTING_FAILURES = {
 KEYS_WITHOUT_CASE = {
     # Display text, and the entries that explain something to reviewers.
     "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone",
-    # A new version of a program is the department's routine work, and rolls out one host at a time.
+    # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
     "ProbeStep": "get post put patch delete sql command headers body json_body form keep contains",
     "Probe": "headers login cleanup timeout",
     # These affect only future resources, or the review of the result judges every value.
     "Site": "volume_zone limits", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
-    "Service": "ttl", "Drill": "site carrier service window", "Rules": "max_primaries", "Duties": "use",
-    "Opening": "protocol", "Need": "folder secret application",
+    "Service": "ttl", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
+    "Opening": "protocol", "Need": "secret application",
+    # These need another base revision, and have their cases in test_guard_rails.py.
+    "Rehearsals": "*", "RehearsalWindow": "*", "Blackout": "*", "DrillConsent": "stop_if_down",
     # These are compared together with another key of the same object, which has a case.
     "Quota": "*", "Capacity": "*", "Location": "longitude",
 }  # fmt: skip
@@ -82,6 +84,24 @@ def test_cases_cover_every_rule_and_key() -> None:
 
     assert missing == set()
     assert {case["finding"][:4] for case in HARMFUL} == CHANGE_RULE_IDS - NOT_COMPARED_IDS
+
+
+@pytest.mark.parametrize(
+    ("edit", "keys"),
+    [
+        ({"source": "replica"}, ["source"]),
+        ({"applications": ["land-maps"]}, ["applications"]),
+        ({"applications": []}, []),
+    ],
+)
+def test_narrower_test_failover_is_reported(edit: dict[str, Any], keys: list[str], tmp_path: Path) -> None:
+    """Without `applications` it tests all that allow it."""
+    drill = {"scenario": "test-failover", "source": "backup", "applications": ["land-maps", "land-permits"]}
+    base = {f"departments.land.applications.{name}.drills.allow": ["test-failover"] for name in ("maps", "permits")}
+
+    review = review_edits(tmp_path, base | {"drills.copy": drill | edit}, base | {"drills.copy": drill})
+
+    assert name_findings(review) == [f"T729 drills.copy.{key}" for key in keys]
 
 
 def reverse_keys(section: dict[str, Any]) -> dict[str, Any]:
