@@ -103,18 +103,21 @@ def _list_supplied_values(need: Need) -> tuple[SuppliedValue, ...]:
 
 
 def _is_value_lost(key: str, value: SuppliedValue, was: _ProgramUse, now: _ProgramUse) -> bool:
+    def has_right_value(text: str) -> bool:
+        return bool(value.literal and re.search(value.literal, text))
+
     earlier = was.list_uses(key, value.fields)
-    if not earlier or (value.literal and re.search(value.literal, now.whole)):
-        return False
-    return not now.list_uses(key, value.fields) or any(_is_written_out(line, now) for line in earlier)
+    if constants := [text for line in earlier for text in _list_constant_versions(line, now)]:
+        return not all(map(has_right_value, constants))
+    return bool(earlier) and not now.list_uses(key, value.fields) and not has_right_value(now.whole)
 
 
-def _is_written_out(old: ProgramLine, now: _ProgramUse) -> bool:
-    """Return whether a setting that came from a template value is still in its file, but with a constant."""
+def _list_constant_versions(old: ProgramLine, now: _ProgramUse) -> list[str]:
+    """Return the lines that now give a constant to a setting that came from a template value."""
     start = old.text.partition("{{")[0].rstrip("\"' ")
-    lines = (one for one in now.text.files.get(old.installed_as, ()) if one.section == old.section)
-    rests = [one.text.removeprefix(start) for one in lines if start.endswith(("=", ":")) and one.text.startswith(start)]
-    return bool(rests) and not any(re.search(r"[{$%(\[]", rest) for rest in rests)
+    lines = (one.text for one in now.text.files.get(old.installed_as, ()) if one.section == old.section)
+    versions = [text for text in lines if start.endswith(("=", ":")) and text.startswith(start)]
+    return [] if any(re.search(r"[{$%(\[]", text.removeprefix(start)) for text in versions) else versions
 
 
 def _describe_lost_value(application: DeclaredApplication, key: str, value: SuppliedValue) -> Harm:

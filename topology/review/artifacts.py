@@ -55,7 +55,7 @@ def read_artifact_checksums(cloud: Cloud, folder: Path) -> dict[str, str]:
 def _read_checksum(folder: Path, name: str) -> str | None:
     path = folder / name
     try:
-        if any((folder / part).is_symlink() for part in (name, *Path(name).parents[:-1])):
+        if any((folder / part).is_symlink() for part in (Path(name), *Path(name).parents[:-1])):
             return NOT_A_FILE
         if not path.is_file():
             return NOT_A_FILE if path.exists() else None

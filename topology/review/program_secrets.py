@@ -45,14 +45,13 @@ def _is_secret_setting(text: ProgramText, setting: ProgramSetting) -> bool:
     if not (setting.is_assignment and _SECRET_KEY.search(setting.name)) or _NOT_A_SECRET.search(setting.value):
         return False
     line, value = setting.line, setting.value
+    if len(value) < MIN_SECRET_LENGTH:
+        return False
     if text.is_source_code(line):
-        is_literal = (
-            setting.key.isupper() and not value.isupper() and re.search(rf"""["']{re.escape(value)}""", line.text)
-        )
-    else:
-        # More words after the value make it a sentence, as in a translation.
-        is_literal = not re.search(rf"{re.escape(value)} [A-Za-z]+(?![\w=])", line.text)
-    return bool(is_literal) and len(value) >= MIN_SECRET_LENGTH
+        is_quoted = any(f"{quote}{value}" in line.text for quote in "\"'")
+        return is_quoted and setting.key.isupper() and not value.isupper()
+    # More words after the value make it a sentence, as in a translation.
+    return not re.search(rf"{re.escape(value)} [A-Za-z]+(?![\w=])", line.text)
 
 
 def _list_secret_files(text: ProgramText) -> Iterator[ProgramLine]:

@@ -18,7 +18,7 @@ password = "{{ db.password }}"
 sslmode = {{ db.sslmode }}
 uploads = {{ uploads.path }}
 signing = {{ key }}
-listen = {{ app.port }}
+listen = tcp://127.0.0.1:{{ app.port }}
 """
 FILES = {"etc/permits.conf.j2": CONFIG, "etc/worker.conf.j2": "signing = {{ key }}\n"}
 URL = "https://example.org/v1.2/permits-1.2.0.tar.gz"
