@@ -13,7 +13,6 @@ from dr_drills.papers.verification import Verification
 from dr_drills.papers.wording import (
     RESULT,
     capitalize,
-    format_limit,
     format_measured_seconds,
     format_time,
     join_names,
@@ -22,6 +21,7 @@ from dr_drills.papers.wording import (
     name_site,
 )
 from govcloud.text import Text
+from health.verdicts import Verdict, combine_verdicts
 from topology.derived.applications import find_application
 from topology.model import Cloud
 
@@ -41,12 +41,17 @@ PHASES = {
     "remove": (RecordStage.RESTORE, Text("Remove the test resources", "清除测试资源")),
 }
 _COLUMNS = [
-    (Text("Application", "应用"), 32),
-    (Text("RTO / RPO of its tier", "所属等级的 RTO/RPO"), 20),
-    (Text("Time to service", "恢复服务用时"), 16),
-    (Text("Age of the data", "数据滞后时间"), 16),
+    (Text("Application", "应用"), 40),
+    (Text("Time to service", "恢复服务用时"), 22),
+    (Text("Age of the data", "数据滞后时间"), 22),
     (RESULT, 16),
 ]
+_MEASUREMENT_NOTE = Text(
+    "Note: an application passes if its probe does. The time to service includes creating the servers and copying the "
+    "data, so it is not the RTO of a takeover. The age is how far the copied databases were behind production at most.",
+    "注：应用通过探测即为通过。恢复服务用时包含创建云服务器和复制数据的时间，不等同于实际接管的 RTO；"
+    "数据滞后时间是所复制的数据库落后于生产库的最长时间。",
+)
 _NO_LIMITS_RECORDED = Text(
     "No failure was injected, and no production traffic was moved to the DR site.",
     "未注入故障，也未将生产流量切换至灾备中心。",
@@ -56,7 +61,7 @@ _NO_LIMITS_RECORDED = Text(
 def build_isolated_account(cloud: Cloud, result: IsolatedFailoverResult, verification: Verification) -> RunAccount:
     """Build the account of a test failover. A test that has not ended has no verdict."""
     titles = {one.name: _name_application(cloud, one.name) for one in result.applications}
-    removal = _describe_removal(cloud, result)
+    removal, verdicts = _describe_removal(cloud, result), [one.verdict for one in result.applications]
     problems = [
         *(make_sentence(_read_message(error)) for error in result.errors),
         *(label_value(titles[one.name], _read_message(one.reason)) for one in result.applications if one.reason),
@@ -79,8 +84,16 @@ def build_isolated_account(cloud: Cloud, result: IsolatedFailoverResult, verific
         operator=result.operator,
         verdict=result.verdict if result.ended else "unknown",
         log=sorted(_list_log_entries(result), key=lambda entry: entry.at),
-        results=[_build_application_table(cloud, result, verification)],
+        results=[_build_application_table(cloud, result, verification), StyledText(_MEASUREMENT_NOTE, "note")],
         criteria=[
+            (
+                Text("Every application passes its probe.", "各应用均通过探测。"),
+                Text(
+                    f"{verdicts.count('pass')} of {len(verdicts)}",
+                    f"共 {len(verdicts)} 个，探测成功 {verdicts.count('pass')} 个",
+                ),
+                str(combine_verdicts(map(Verdict, verdicts or ["unknown"]))),
+            ),
             (
                 Text("The test network is isolated.", "测试网络与外界隔离。"),
                 _ISOLATION[result.isolation],
@@ -144,19 +157,10 @@ def _build_application_table(cloud: Cloud, result: IsolatedFailoverResult, verif
     rows: list[list[PaperCell]] = [
         [
             _name_application(cloud, one.name),
-            _describe_objectives(cloud, one.name),
             format_measured_seconds(one.time_to_service_s),
             format_measured_seconds(one.data_age_s),
             verification.label(one.verdict),
         ]
         for one in result.applications
     ]
-    return GridTable(_COLUMNS, rows, frozenset(range(1, 5)))
-
-
-def _describe_objectives(cloud: Cloud, name: str) -> Text | str:
-    if (application := find_application(cloud, name)) is None:
-        return "–"
-    tier = cloud.tiers[application.spec.tier]
-    rto, rpo = format_limit(tier.rto), format_limit(tier.rpo)
-    return Text(f"{rto.en} / {rpo.en}", f"{rto.zh} / {rpo.zh}")
+    return GridTable(_COLUMNS, rows, frozenset(range(1, 4)))

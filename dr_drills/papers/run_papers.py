@@ -140,7 +140,7 @@ def _list_notices(run: StoredRun, account: RunAccount) -> Iterator[StyledText]:
 
 
 def _list_record_sections(run: StoredRun, account: RunAccount, terms: _Terms) -> list[PaperSection]:
-    before = [
+    before: list[list[tuple[Text, PaperCell]]] = [
         [(Text("Backups checked", "已确认备份可用"), _YES_NO), (_BY, BlankSpace())],
         [(Text("Go-ahead given", "已批准开始"), _YES_NO), (_BY, BlankSpace())],
         [(Text("State report on the next day", "次日已书面报告系统状态"), _YES_NO), (_BY, BlankSpace())],
@@ -194,7 +194,7 @@ def _build_basics_table(run: StoredRun, account: RunAccount, terms: _Terms) -> F
     if account.kind is RunKind.TEST_FAILOVER:
         environment = Text(f"{environment.en} (isolated test network)", f"{environment.zh}（隔离的测试网络）")
     period, zone = format_period(cloud, account.began, account.ended), describe_time_zone(cloud, account.began)
-    form = [] if account.kind is RunKind.RECOVERY else [[(Text("Form", "演练形式"), describe_drill_form(HANDS_ON))]]
+    form: list[tuple[Text, PaperCell]] = [(Text("Form", "演练形式"), describe_drill_form(HANDS_ON))]
     rows: list[list[tuple[Text, PaperCell]]] = [
         [(terms.item, account.title), (Text("Run", "记录编号"), StyledText(run.name, "code"))],
         [(terms.environment, environment), (terms.result, RESULT_LABELS[run.result])],
@@ -202,7 +202,7 @@ def _build_basics_table(run: StoredRun, account: RunAccount, terms: _Terms) -> F
         [(Text("Sites", "涉及中心"), join_names(account.sites))],
         [(terms.purpose, account.purpose)],
         [(terms.scenario, account.scenario)],
-        *([*row] for row in form),
+        *([] if account.kind is RunKind.RECOVERY else [form]),
         *list_duty_rows(cloud),
         [(Text("Departments", "涉及部门"), join_names(account.departments))],
         [(Text("Commander", "总指挥"), BlankSpace()), (Text("Operator's account", "操作账号"), account.operator)],
