@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from dr_drills.drills.history import STOP_GATE
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.report import words
 from dr_drills.papers.account import LogEntry, RecordStage
@@ -148,6 +149,10 @@ def _describe_phase(_cloud: Cloud, event: Event, later: Sequence[Event]) -> _Lin
 
 
 def _describe_gate(_cloud: Cloud, event: Event, _later: Sequence[Event]) -> _Line:
+    if event.row == STOP_GATE:
+        reason = _list_details(event.data, "reason")
+        stopped = StyledText(Text("Stopped", "已中止"), "fail")
+        return _Line([Text("A stop condition is met", "触发中止条件"), *reason], stopped, is_unexpected=True)
     what: list[CellPart] = [GATE_DESCRIPTIONS.get(event.row, Text(f"Check {event.row}", f"检查项 {event.row}"))]
     if event.row not in GATE_DESCRIPTIONS:
         what += _list_details(event.data, "reason")

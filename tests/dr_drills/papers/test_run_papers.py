@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from dr_drills.drills.history import STOP_GATE
 from dr_drills.evidence.journal.event import EventKind, encode_events
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.papers.drill_log import ACTION_LABELS
@@ -160,6 +161,18 @@ def test_killed_drill_shows_the_open_step_as_unexpected(town: Town) -> None:
 
     assert (run.result, run.account.ended) == ("unknown", None)
     assert sum(entry.is_unexpected for entry in run.account.log) == 2
+
+
+def test_stopped_drill_records_why_it_was_stopped(town: Town) -> None:
+    """The stop condition is an unexpected event, with its reason."""
+    stopped = Builder(list(build_drill()[:9]))
+    stopped.at(20, EventKind.GATE, STOP_GATE, passed=False, reason={"en": "typhoon", "zh": "台风预警"})
+    town.add_drill(stopped.events)
+
+    (run,) = town.write(RUN).runs
+
+    assert (run.result != "pass", run.account.log[-1].is_unexpected) == (True, True)
+    assert "台风预警" in town.read(f"{RUN}/record", "zh")
 
 
 def test_lab_run_and_real_recovery_are_marked_as_such(town: Town) -> None:
