@@ -15,7 +15,7 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from pathlib import Path
 from threading import Event, Thread
-from typing import Protocol
+from typing import Any, Protocol
 from uuid import uuid4
 
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
@@ -185,7 +185,7 @@ class StopSwitch:
             tuple(sorted(requests, key=lambda one: one.at)), shared.reason if isinstance(shared, Unknown) else None
         )
 
-    def _write(self, operations: list[dict[str, object]]) -> Text | None:
+    def _write(self, operations: list[dict[str, Any]]) -> Text | None:
         calls = {index: partial(one.transact, [], operations) for index, one in enumerate(self.clusters)}
         for _ in poll(ETCD_PATIENCE_S if calls else 0.0, POLL_INTERVAL_S):
             shared = call_parallel(calls, ETCD_CALL_TIMEOUT_S).get(0, Unknown(NO_ETCD))

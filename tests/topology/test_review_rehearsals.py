@@ -40,7 +40,8 @@ def evaluate(*expressions: str) -> Any:
 
 def review(changes: dict[str, Any]) -> list[tuple[str, Any]]:
     cloud = build_rehearsal_town(changes)
-    expressions = (one.schedule for one in (*cloud.drills.values(), *list_windows(cloud)) if one.schedule)
+    expressions = [drill.schedule for drill in cloud.drills.values() if drill.schedule]
+    expressions += (window.schedule for window in list_windows(cloud))
     context = ReviewContext(cloud, evaluate(*expressions), now=NOW)
     return [(one.rule.id, problem) for one in REHEARSAL_REVIEWS for problem in one.run(context)]
 

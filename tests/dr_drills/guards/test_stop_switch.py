@@ -223,4 +223,6 @@ def test_wait_continues_while_etcd_is_briefly_unreachable() -> None:
     blind = DrillActivity(frozenset(), frozenset(), frozenset(), (), is_complete=False)
     ended = DrillActivity(frozenset(), frozenset(), frozenset(), (), is_complete=True)
 
-    assert stop.wait_for_drills(iter([running, blind, running, ended]).__next__, 60, print) == ({"run-1"}, ended)
+    seen, last = stop.wait_for_drills(iter([running, blind, running, ended]).__next__, 60, print)
+
+    assert (sorted(seen), last) == (["run-1"], ended)
