@@ -11,12 +11,9 @@ from typing import Any
 from dr_drills.coverage.rehearsals import FAILURE_KINDS, PRODUCTION, Rehearsal, Subject
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.rehearsal_intervals import get_rehearsal_interval_s
 from topology.language.model_rehearsals import DrillConsent
 from topology.model import Cloud
-
-DAY_S = 86400
-DEFAULT_INTERVAL_DAYS = {1: 365, 2: 365, 3: 180, 4: 180, 5: 90, 6: 90}
-"""The default of a tier's `rehearse_every`, by GB/T 20988 level. These are govcloud's values, not the standard's."""
 
 
 @dataclass(frozen=True)
@@ -90,7 +87,8 @@ def compute_coverage(cloud: Cloud, rehearsals: Iterable[Rehearsal], now: datetim
         history[rehearsal.subject, rehearsal.failure].append(rehearsal)
     coverage = []
     for subject, current_name, title, tier, consent in _list_subjects(cloud):
-        interval_s, allowed = find_rehearsal_interval_s(cloud, tier), set(consent.allow if consent else ())
+        interval_s = get_rehearsal_interval_s(cloud.tiers.get(tier or ""))
+        allowed = set(consent.allow if consent else ())
         if subject.kind == "database":  # A test failover measures applications only.
             allowed.discard("test-failover")
         failures = {
@@ -99,14 +97,6 @@ def compute_coverage(cloud: Cloud, rehearsals: Iterable[Rehearsal], now: datetim
         }
         coverage.append(SubjectCoverage(subject, current_name, title, tier, interval_s, failures))
     return tuple(coverage)
-
-
-def find_rehearsal_interval_s(cloud: Cloud, tier_name: str | None) -> int:
-    """Return how many seconds a passed rehearsal counts for a tier. A database without a tier counts as level 1."""
-    tier = cloud.tiers.get(tier_name or "")
-    if tier and tier.rehearse_every is not None:
-        return tier.rehearse_every
-    return DEFAULT_INTERVAL_DAYS[tier.gbt20988 if tier else 1] * DAY_S
 
 
 def _list_subjects(cloud: Cloud) -> Iterator[tuple[Subject, str, Text, str | None, DrillConsent | None]]:
