@@ -41,10 +41,11 @@ def load_coverage(
         except GovcloudError as error:
             note(_describe_missing_runs(error))
     runs = list_runs(get_drills_directory(home))
-    for error in (run.read_error for run in runs if run.read_error):
-        note(_describe_unreadable_run(error))
+    for run in runs:
+        if run.read_error:
+            note(_describe_unreadable_run(run.read_error))
     journals: list[JournalEvents] = [run.events for run in runs]
-    if topology:
+    if topology and home.folder.exists():  # Without the state, this machine has no credentials for etcd.
         journals += _fetch_other_journals(cloud, topology, {run.name for run in runs}, note)
     return compute_coverage(cloud, _list_all_rehearsals(cloud, home, journals), now)
 
