@@ -31,7 +31,8 @@ FAILURE_LABELS = {
 }
 RESULT_LABELS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "未通过"), "unknown": Text("unknown", "未知")}
 ENVIRONMENT_LABELS = {"lab": Text("lab", "实验环境"), "unknown": Text("place unknown", "环境未知")}
-NAMES_WIDTH = 48
+OVERDUE = Text("OVERDUE", "逾期")
+NAMES_WIDTH = 46
 
 
 def list_scenarios(console: Console, path: Path | None = None) -> int:
@@ -72,13 +73,13 @@ def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> T
     for one in coverage:
         cells = (_describe_failure(cloud, one.failures[kind]) for kind in kinds)
         name = f"{one.current_name}*" if one.subject.kind == "database" else one.current_name
-        groups[one.tier or "-", duration(one.interval_s), *cells, _describe_state(cloud, one)].append(name)
+        groups[one.tier or "-", duration(one.interval_s), *cells, _describe_next_due(cloud, one)].append(name)
     columns = (
         Text("application or database*", "应用或数据库*"),
         Text("tier", "等级"),
         Text("every", "周期"),
         *(FAILURE_LABELS[kind] for kind in kinds),
-        Text("state on production", "生产环境状态"),
+        Text("next due", "下次到期"),
     )
     rows = tuple(
         (fill(", ".join(names), NAMES_WIDTH, break_on_hyphens=False, break_long_words=False), *cells)
@@ -98,7 +99,9 @@ def _is_in_use(failure: FailureCoverage) -> bool:
 
 def _describe_failure(cloud: Cloud, failure: FailureCoverage) -> Text:
     lines = [_describe_rehearsal(cloud, one) for one in (failure.production, failure.elsewhere) if one]
-    return _join(lines or [Text("never", "从未") if failure.is_required else Text("-", "-")])
+    if not lines:
+        return Text("never", "从未") if failure.is_required else Text("-", "-")
+    return _join([*lines, OVERDUE] if failure.is_overdue else lines)
 
 
 def _describe_rehearsal(cloud: Cloud, rehearsal: Rehearsal) -> Text:
@@ -109,14 +112,11 @@ def _describe_rehearsal(cloud: Cloud, rehearsal: Rehearsal) -> Text:
     return Text(f"{day} {result.en}", f"{day} {result.zh}")
 
 
-def _describe_state(cloud: Cloud, coverage: SubjectCoverage) -> Text:
-    if labels := [FAILURE_LABELS[kind] for kind in coverage.overdue_failures]:
-        en, zh = ", ".join(label.en for label in labels), "、".join(label.zh for label in labels)
-        return Text(f"OVERDUE: {en}", f"逾期：{zh}")
+def _describe_next_due(cloud: Cloud, coverage: SubjectCoverage) -> Text:
     if coverage.is_overdue:
-        return Text("OVERDUE: no current pass", "逾期：没有有效的通过记录")
+        return OVERDUE
     day = f"{to_local_time(cloud, min(_list_due_times(coverage))):%Y-%m-%d}"
-    return Text(f"next due {day}", f"下次到期 {day}")
+    return Text(day, day)
 
 
 def _list_due_times(coverage: SubjectCoverage) -> Iterator[datetime]:

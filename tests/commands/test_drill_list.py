@@ -6,12 +6,14 @@ import io
 import json
 from pathlib import Path
 
-from commands.drill_list import list_scenarios
+from commands.drill_list import OVERDUE, build_coverage_table, list_scenarios
 from dr_drills.evidence.journal.event import encode_events
 from dr_drills.evidence.journal.local import JOURNAL
 from govcloud.console import Console
+from govcloud.text import Text
 from tests.commands.drilltown import NAME
-from tests.dr_drills.coverage.test_rehearsals import build_run
+from tests.dr_drills.coverage.test_rehearsals import build_run, load_quanzhou
+from tests.dr_drills.coverage.test_subjects import cover, rehearse
 from topology.derived.applications import list_applications
 from topology.load import load_cloud
 
@@ -50,3 +52,16 @@ def test_modified_journal_is_reported_and_does_not_count(topology: Path) -> None
     assert {"ok", "exit_code", "scenarios", "drills"} < document.keys()
     assert (site["production"], site["elsewhere"]["run"], site["current"]) == (None, "in-lab", False)
     assert "edited" in err
+
+
+def test_row_shows_the_earliest_due_date_or_what_is_overdue() -> None:
+    """A pass in the lab is shown, and is overdue all the same."""
+    passes = (rehearse(80), rehearse(1, kind="host"))
+    current, overdue = cover(*passes, allow=("host", "site")), cover(rehearse(1, environment="lab"), allow=("site",))
+    first, second = build_coverage_table(load_quanzhou(), [current, overdue]).rows
+
+    assert first[-1] == Text("2026-12-02", "2026-12-02")
+    assert second[-1] == OVERDUE
+    assert isinstance(second[-2], Text)
+    assert second[-2].en.startswith("2026-11-21")
+    assert second[-2].en.endswith(OVERDUE.en)

@@ -36,7 +36,7 @@ def units_of(topology: Path) -> dict[str, str]:
     folder = topology.parent / "timers"
     assert drill_timers.schedule_drills(console(), topology, folder) == 0
     mark = f"govcloud-drill-{NAME}-"
-    return {path.name.removeprefix(mark): path.read_text(encoding="utf-8") for path in folder.iterdir()}
+    return {path.name.removeprefix(mark): path.read_text(encoding="utf-8") for path in folder.glob(f"{mark}*")}
 
 
 def test_drill_schedule_writes_a_persistent_timer(topology: Path) -> None:
