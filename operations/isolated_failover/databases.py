@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
@@ -116,19 +116,26 @@ def start_database_server(
         for need in needs
         for address in (plan.get_copy(need.application).address, plan.access_address)
     ]
+    roles = ("postgres", *(need.storage_name for need in needs))
     files = {
+        # The topology allows no quote in a parameter's value.
+        "postgresql.conf": "".join(f"{name} = '{value}'\n" for name, value in settings.items()),
         "pg_hba.conf": "".join(["local all all peer map=loader\n", *clients]),
-        "pg_ident.conf": "".join(f'loader postgres "{name}"\n' for name in ("postgres", *_list_names(needs))),
+        "pg_ident.conf": "".join(f'loader postgres "{name}"\n' for name in roles),
     }
 
     def run(*argv: str, stdin: str = "") -> None:
         hosts.runner.run(copy.name, argv, SETUP_TIMEOUT_S, stdin)
 
     run("chown", "postgres:", "/var/lib/postgresql", "/etc/govcloud/tls/host.key")
-    options = [f"--pgoption={name}={value}" for name, value in settings.items()]
-    run("pg_createcluster", "--locale=C.UTF-8", "--encoding=UTF8", "--port=5432", *options, version, "test")
+    run("pg_createcluster", "--locale=C.UTF-8", "--encoding=UTF8", "--port=5432", version, "test")
     for name, text in files.items():
-        run("tee", f"/etc/postgresql/{version}/test/{name}", stdin=text)
+        run(
+            "tee",
+            *(["--append"] if name == "postgresql.conf" else []),
+            f"/etc/postgresql/{version}/test/{name}",
+            stdin=text,
+        )
     run("systemctl", "daemon-reload")
     run("systemctl", "start", f"postgresql@{version}-test")
     create = sql.SQL(
@@ -218,7 +225,3 @@ def _list_backups(service: RestoreService, host: str) -> tuple[list[BaseBackup],
             fix=Text("wait for the first backup, or use --source replica", "请等待首次备份，或使用 --source replica"),
         )
     return backups, WalHead(newest["segment"], newest["forks"])
-
-
-def _list_names(needs: Sequence[ResolvedNeed]) -> list[str]:
-    return [need.storage_name for need in needs]

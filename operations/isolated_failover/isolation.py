@@ -10,6 +10,7 @@ from typing import Any
 
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.errors import AnswerNo, OutcomeUnknown
+from govcloud.polling import wait_until
 from govcloud.text import Text
 from inventories.hosts import HostRegistry
 from operations.isolated_failover.hosts import call_all
@@ -21,6 +22,8 @@ from topology.kinds import MANAGED_APPLICATION
 Target = tuple[str, int]
 PROBE_SCRIPT = Path(__file__).parent / "on_hosts" / "try_connections.py"
 PROBE_TIMEOUT_S = 90.0
+TIMER_TIMEOUT_S = 180.0
+"""A server can accept SSH before cloud-init has started the timer for the deadline."""
 MAX_TARGETS = 8
 PRODUCTION_PORTS = {
     "postgresql": CLIENT_PORTS["database"],
@@ -75,15 +78,21 @@ def prove_isolation(
             where=", ".join(silent) or plan.neighbor.name,
             fix=Text("check the site's network with `govcloud status`", "请用 `govcloud status` 检查该中心的网络"),
         )
+    call_all({host: partial(_require_deadline_timer, test, host) for host in readings})
+
+
+def _require_deadline_timer(test: CommandRunner, host: str) -> None:
     argv = ("systemctl", "show", "--value", "--property=ActiveState", f"{DEADLINE_UNIT}.timer")
-    for host, state in call_all({host: partial(test.run, host, argv, PROBE_TIMEOUT_S) for host in readings}).items():
-        if state.strip() != "active":
-            raise AnswerNo(
-                Text("the server would not power itself off at the deadline", "该服务器不会在截止时间自行关机"),
-                code="test-failover-deadline-unarmed",
-                where=host,
-                fix=Text("use an image whose cloud-init runs `bootcmd`", "请使用 cloud-init 会执行 `bootcmd` 的镜像"),
-            )
+    if not wait_until(lambda: test.run(host, argv, PROBE_TIMEOUT_S).strip() == "active", TIMER_TIMEOUT_S, 1.0):
+        raise AnswerNo(
+            Text("the server would not power itself off at the deadline", "该服务器不会在截止时间自行关机"),
+            code="test-failover-deadline-unarmed",
+            where=host,
+            fix=Text(
+                "use an image whose cloud-init runs `write_files` and `runcmd`",
+                "请使用 cloud-init 会执行 `write_files` 与 `runcmd` 的镜像",
+            ),
+        )
 
 
 def _list_leaks(readings: Mapping[str, Any], outside: Sequence[Target]) -> Iterator[Text]:

@@ -19,12 +19,11 @@ POLL_INTERVAL_S = 1.0
 BUILD_TIMEOUT_S = 1800.0
 """Nova and Cinder report no progress, and a hypervisor may have to download the image first."""
 DEADLINE_UNIT = "govcloud-test-deadline"
-# cloud-init runs this at every boot. A calendar timer, unlike a relative one, is not restarted by a daemon-reload.
-POWER_OFF_SCRIPT = f"""
-[ "$(date +%s)" -lt "$1" ] || exec systemctl --no-block poweroff
-exec systemd-run --no-block --unit={DEADLINE_UNIT} --on-calendar="@$1" --timer-property=AccuracySec=1s \\
-    systemctl poweroff
-"""
+# The timer also fires at each boot, so that a server that is started again after the deadline does not stay on.
+DEADLINE_UNIT_FILES = {
+    "timer": "[Timer]\nOnCalendar=@{deadline}\nOnBootSec=1\nAccuracySec=1\n[Install]\nWantedBy=timers.target\n",
+    "service": "[Service]\nExecStart=/bin/sh -c '[ $$(date +%%s) -lt {deadline} ] || systemctl --no-block poweroff'\n",
+}
 
 
 @dataclass(frozen=True)
@@ -54,12 +53,15 @@ def write_lease(api: SiteApi, spec: IsolatedNetworkSpec, network_id: str, lease:
 
 def build_user_data(spec: IsolatedNetworkSpec) -> str:
     """Return the cloud-init settings: the test's SSH key, no IP forwarding, and the power-off at the deadline."""
+    deadline = int(spec.deadline.timestamp())
     settings = {
         "ssh_authorized_keys": [spec.public_key],
-        "bootcmd": [
-            ["sh", "-c", POWER_OFF_SCRIPT, "sh", str(int(spec.deadline.timestamp()))],
-            ["sh", "-c", "echo 0 > /proc/sys/net/ipv4/ip_forward"],
+        "bootcmd": [["sh", "-c", "echo 0 > /proc/sys/net/ipv4/ip_forward"]],
+        "write_files": [
+            {"path": f"/etc/systemd/system/{DEADLINE_UNIT}.{kind}", "content": text.format(deadline=deadline)}
+            for kind, text in DEADLINE_UNIT_FILES.items()
         ],
+        "runcmd": [["systemctl", "enable", "--now", f"{DEADLINE_UNIT}.timer"]],
     }
     return f"#cloud-config\n{json.dumps(settings)}\n"
 

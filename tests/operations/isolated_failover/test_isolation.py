@@ -8,6 +8,7 @@ import socket
 import pytest
 
 from govcloud.errors import GovcloudError
+from operations.isolated_failover import isolation
 from operations.isolated_failover.isolation import list_outside_targets, prove_isolation
 from operations.isolated_failover.on_hosts.try_connections import try_connections
 from operations.isolated_failover.plan import ACCESS_SERVER, plan_isolated_failover
@@ -47,8 +48,9 @@ class FakeHosts:
         (FakeHosts(COPY, timer="inactive\n"), "test-failover-deadline-unarmed"),
     ],
 )
-def test_leak_or_failed_control_stops_the_test(hosts: FakeHosts, code: str) -> None:
+def test_leak_or_failed_control_stops_the_test(hosts: FakeHosts, code: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The same network without the one change passes."""
+    monkeypatch.setattr(isolation, "TIMER_TIMEOUT_S", 0)
     prove_isolation(PLAN, TARGETS, FakeHosts(), FakeHosts())
     with pytest.raises(GovcloudError) as caught:
         prove_isolation(PLAN, TARGETS, hosts, hosts)
