@@ -108,8 +108,8 @@ def _describe_rehearsal(cloud: Cloud, rehearsal: Rehearsal) -> Text:
     day = f"{to_local_time(cloud, rehearsal.at):%Y-%m-%d}"
     result = RESULT_LABELS.get(rehearsal.result, RESULT_LABELS["unknown"])
     if place := ENVIRONMENT_LABELS.get(rehearsal.environment):
-        return Text(f"{day} {result.en} ({place.en})", f"{day} {result.zh}（{place.zh}）")
-    return Text(f"{day} {result.en}", f"{day} {result.zh}")
+        return Text(f"{day}\n{result.en} ({place.en})", f"{day}\n{result.zh}（{place.zh}）")
+    return Text(f"{day}\n{result.en}", f"{day}\n{result.zh}")
 
 
 def _describe_next_due(cloud: Cloud, coverage: SubjectCoverage) -> Text:

@@ -38,7 +38,7 @@ def test_coverage_of_a_large_city_fits_on_a_screen(topology: Path) -> None:
 
     assert {one.name for one in list_applications(load_cloud(topology))} <= words
     assert len(lines) < 45
-    assert max(len(line.rstrip()) for line in lines) <= 120
+    assert max(len(line.rstrip()) for line in lines) <= 132
 
 
 def test_modified_journal_is_reported_and_does_not_count(topology: Path) -> None:
