@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from hashlib import sha256
 from typing import Literal
 
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.errors import build_unknown_target_error
 from dr_drills.faults.rules import TrafficCut
 from inventories.components import Component

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed, WrongUsage
 from govcloud.text import Text, make_printable
 from topology.derived.production_faults import find_production_obstacle

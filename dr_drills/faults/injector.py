@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Self, TypeVar
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.faults import errors, servers
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import FaultTargets, HostEffect, name_fault
 from dr_drills.faults.leases import LEASE_S, FaultLapse, LeaseRenewer
 from dr_drills.faults.peers import PeerBaseline

@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from threading import Event, Thread
 
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import name_fault
 from dr_drills.faults.sessions import AgentSessions
 from govcloud.errors import GovcloudError

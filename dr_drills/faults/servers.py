@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.errors import build_not_effective_error, build_server_not_running_error, build_unhealed_error
 from govcloud.errors import GovcloudError
 from govcloud.polling import poll

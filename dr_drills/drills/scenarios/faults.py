@@ -3,19 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, Protocol
+from typing import Literal, Protocol
 
+from dr_drills.faults.active_fault import ActiveFault as ActiveFault  # noqa: PLC0414 - part of this interface
 from govcloud.text import Text
 
 FaultTargetKind = Literal["site", "link", "carrier", "feed", "host"]
-
-
-class ActiveFault(NamedTuple):
-    """Identifies an injected fault: its ID, the kind of its target, and the target's name."""
-
-    fault: str
-    kind: str
-    name: str
 
 
 class FaultInjector(Protocol):

@@ -1,0 +1,13 @@
+"""The key by which drills and injectors refer to one injected fault."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class ActiveFault(NamedTuple):
+    """Identifies an injected fault: its ID, the kind of its target, and the target's name."""
+
+    fault: str
+    kind: str
+    name: str
