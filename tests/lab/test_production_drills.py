@@ -30,11 +30,9 @@ LIMIT_S = 600.0
 
 @pytest.fixture
 def production(stage: DeployedCity) -> Iterator[Govcloud]:
-    """The command as on production, for a city that has opted in and has its primary at north."""
-    command = build_production_command(stage)
+    """The command as on production, for a city that has opted in."""
     with allow_drills(stage):
-        move_primary_north(stage)
-        yield command
+        yield build_production_command(stage)
 
 
 def move_primary_north(stage: DeployedCity) -> None:
@@ -101,6 +99,7 @@ def test_outage_on_production_matches_the_labs_injector(
     stage: DeployedCity, production: Govcloud, drill: tuple[str, ...]
 ) -> None:
     """The two RTOs differ by at most 20 % or 1 s."""
+    move_primary_north(stage)
     in_lab = run_drill(stage, *drill)
     move_primary_north(stage)
     at_hosts = run_drill(stage, *drill, command=production)
@@ -115,6 +114,7 @@ def test_fault_of_a_killed_controller_expires_and_loses_no_write(
     stage: DeployedCity, production: Govcloud, drill: tuple[str, ...]
 ) -> None:
     """The fault ends with no command run, a fence stays, the next command explains, and `recover` finishes the job."""
+    move_primary_north(stage)
     with BackgroundClients(stage, "killed") as clients:
         running = start_drill(production, stage, "== hold", *drill)
         fences = count_fences(stage)
@@ -187,6 +187,7 @@ def test_real_failure_ends_the_drill_and_recover_repairs_it(stage: DeployedCity,
 @pytest.mark.city
 def test_outage_beyond_stop_if_down_ends_the_drill(stage: DeployedCity, production: Govcloud) -> None:
     """A failover by lease expiry takes much longer than the five seconds allowed here."""
+    move_primary_north(stage)
     with allow_drills(stage, "5s"):
         running = start_drill(production, stage, "injected: ", "site-network-loss", "--site", "north")
         assert_stopped(running.wait(), "drill-stop-limit-reached", stage)
