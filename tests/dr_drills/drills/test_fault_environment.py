@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 from dataclasses import replace
 from pathlib import Path
@@ -9,17 +10,20 @@ from typing import Any, cast
 
 import pytest
 
+from commands.drills import show_drill_plan
 from commands.injector import find_lab
 from dr_drills.drills.fault_environment import ENVIRONMENT_VARIABLE
 from dr_drills.drills.gates import require_injectable_faults
 from dr_drills.drills.history import serialize_fault
 from dr_drills.drills.lab_access import LabAccess
-from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.planning import DrillOptions, PlannedDrill
 from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.runs import describe_runs_with_faults, require_no_open_run
+from dr_drills.drills.scenarios.scenario import DrillLevel
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.report.files import REPORT_HTML, write_report
+from govcloud.console import Console
 from govcloud.errors import GateRefused, WrongUsage
 from lab.layout import resolve_layout
 from lab.up import plan_sites
@@ -80,6 +84,22 @@ def test_lab_only_fault_is_refused_with_an_alternative(connection: FakeConnectio
         require_injectable_faults(plan(connection, PlannedFault("cut", "carrier", "x", 0.0, None), opted_in=opted_in))
 
     assert "city-partition" in raised.value.fix.en
+
+
+@pytest.mark.parametrize(
+    ("kind", "level", "code"), [("carrier", "full", 4), ("carrier", "tabletop", 0), ("site", "full", 0)]
+)
+def test_plan_fails_only_for_a_drill_that_production_can_never_run(
+    connection: FakeConnection, monkeypatch: pytest.MonkeyPatch, kind: str, level: DrillLevel, code: int
+) -> None:
+    """A missing opt-in is only listed, as released versions showed the plan in that case too."""
+    planned, output = plan(connection, replace(SITE_CUT, kind=kind), opted_in=False), io.StringIO()
+    monkeypatch.setattr("dr_drills.drills.planning.plan_drill", lambda *_: planned)
+    console = Console("en", as_json=True, out=output, err=io.StringIO())
+
+    assert show_drill_plan(console, connection.path, "any", DrillOptions(level)) == code
+    refusals = [one["code"] for one in json.loads(output.getvalue())["refusals"]]
+    assert refusals == ([] if level == "tabletop" else ["lab-required"])
 
 
 def test_database_without_clients_may_not_be_hit(connection: FakeConnection) -> None:
