@@ -31,9 +31,9 @@ _GAP_COLUMNS = [
     (Text("Not covered by this plan", "本计划未覆盖"), 26),
 ]
 _RULE = Text(
-    "Note: only a pass on production with verified evidence counts. Lab runs and refused drills do not. Cutting hosts "
-    "off tests neither routers nor power, so those need drills of their own.",
-    "注：仅在生产环境通过且证据经核验的演练予以计入，实验环境的演练和不予执行的演练均不计入。"
+    "Note: only a pass on production with verified evidence counts. An application without a probe cannot be "
+    "covered. Cutting hosts off tests neither routers nor power, so those need drills of their own.",
+    "注：仅在生产环境通过且证据经核验的演练予以计入；未配置探针的应用无法测量，不计为已覆盖。"
     "在主机上切断网络不能检验路由器和供电，须另行组织演练。",
 )
 

@@ -29,6 +29,7 @@ from dr_drills.papers.wording import (
     read_text,
 )
 from govcloud.text import Text
+from topology.derived.rehearsals import add_dependents
 from topology.model import Cloud
 
 Report = Mapping[str, Any]
@@ -60,7 +61,9 @@ def build_drill_account(
     facts = events[0].data
     script = facts.get("script") or {}
     measured = [entry for entry in report.get("applications", ()) if not entry["not_measured"]]
-    names = {*script.get("services", ()), *(one["service"] for one in report["outages"])}
+    # A run that was stopped has measured nobody, but has still affected everyone who needs its databases.
+    affected = add_dependents(cloud, {"service": script.get("services", ())})["service"]
+    names = {*affected, *(one["service"] for one in report["outages"])}
     # The versions that did not record the environment could inject faults only into a lab.
     environment = facts.get("environment") or ("lab" if report["faults"] else "unknown")
     return RunAccount(

@@ -54,10 +54,10 @@ _ITEM_COLUMNS = [
     (SERIAL_NUMBER, 4),
     (_DRILL, 15),
     (Text("Purpose and requirements", "目的及要求"), 23),
-    (Text("Form", "演练方式"), 11),
-    (Text("Time", "演练时间"), 13),
-    (Text("Departments", "参演部门"), 13),
-    (Text("Course", "过程安排"), 15),
+    (Text("Form", "演练方式"), 13),
+    (Text("Time", "演练时间"), 11),
+    (Text("Departments", "参演部门"), 12),
+    (Text("Course", "过程安排"), 16),
     (Text("In the budget", "经费是否纳入预算"), 6),
 ]
 _COURSES = {
@@ -191,12 +191,12 @@ def _describe_times(item: PlanItem) -> Iterator[CellPart]:
     elif item.is_truncated:
         yield Text(f"More than {MAX_STARTS} starts; only those are listed", f"全年超过 {MAX_STARTS} 次，其后各次从略")
     else:
-        yield Text(f"Starts in the year: {count}", f"全年 {count} 次")
+        yield Text(f"Starts: {count}", f"全年 {count} 次")
     if 0 < len(clock_times := sorted({f"{start.at:%H:%M}" for start in item.starts})) <= 4:
         times = join_names(clock_times)
         yield Text(f"At {times.en}", f"{times.zh} 开始")
     if item.obstacles:
-        yield StyledText(Text("Refused on production", "生产环境不予执行"), "fail")
+        yield StyledText(Text("Refused on production", "生产环境不执行"), "fail")
     elif refused := count - permitted:
         yield StyledText(Text(f"Refused: {refused}", f"其中 {refused} 次不予执行"), "fail")
 
@@ -242,7 +242,7 @@ def _list_calendar_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
         yield GridTable([(_DRILL, 16), *months], rows, frozenset(range(1, 13)))
         legend = Text(
             "Note: the figures are days of the month. × in a blackout; △ outside the allowed windows; ( ) refused on "
-            "production on every date. A start on such a day is refused and is not made up for.",
+            "production on every date. A start on such a day is refused and is not rescheduled.",
             "注：表中数字为日期。“×”表示处于禁演期，“△”表示不在允许的时间窗口内，加括号表示该项目不具备在生产环境执行的条件；"
             "上述日期的演练不予执行，也不自动补做。",
         )
