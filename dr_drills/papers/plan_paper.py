@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from dr_drills.drills.timers import needs_approval
 from dr_drills.papers.account import ENVIRONMENTS, RunKind
 from dr_drills.papers.coverage_tables import list_coverage_blocks
 from dr_drills.papers.forms import BREADTH, HANDS_ON, STANDARD_NOTE, TABLETOP, list_duty_rows
@@ -153,7 +152,7 @@ def _list_item_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
             [TickBoxes((TABLETOP, HANDS_ON), TABLETOP if item.drill.level == "tabletop" else HANDS_ON), BREADTH],
             list(_describe_times(item)),
             _describe_departments(item.departments),
-            list(_describe_course(item)),
+            _describe_course(item),
             TickBoxes((Text("Yes", "是"), Text("No", "否"))),
         ]
         for number, item in enumerate(plan.items, 1)
@@ -220,15 +219,12 @@ def _list_department_tables(plan: YearPlan) -> Iterator[GridTable]:
         )
 
 
-def _describe_course(item: PlanItem) -> Iterator[CellPart]:
+def _describe_course(item: PlanItem) -> Text:
     if item.drill.level == "tabletop":
-        yield _COURSES["tabletop"]
-    elif item.scenario is None:
-        yield _COURSES["test-failover"]
-    else:
-        yield _COURSES["faults" if item.scenario.faults else "switchover"]
-        if needs_approval(item.drill, item.scenario):
-            yield Text("Each run needs a second person's approval.", "每次须经第二人批准。")
+        return _COURSES["tabletop"]
+    if item.scenario is None:
+        return _COURSES["test-failover"]
+    return _COURSES["faults" if item.scenario.faults else "switchover"]
 
 
 def _list_calendar_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
