@@ -68,9 +68,7 @@ def build_topology(city: DeployedCity, drills: dict[str, Any], *, is_permitted: 
 
 
 def fire_site_loss(city: DeployedCity, controller: TimerController, *, is_permitted: bool) -> tuple[str, str]:
-    """Let a timer start the loss of the primary's site once; return the drill's name and its service."""
-    if is_permitted:
-        city.govcloud.run("switchover", city.path, "--to", "north", "--yes", expect=None)
+    """Let a timer start the loss of a site once; return the drill's name and its service."""
     name = f"loss-{secrets.token_hex(3)}"
     unit = f"govcloud-drill-{city.cloud.name}-{name}"
     controller.install_timers(build_topology(city, {name: SITE_LOSS}, is_permitted=is_permitted))
@@ -144,6 +142,8 @@ def test_unit_that_is_stopped_heals_its_fault(stage: DeployedCity, controller: T
 @pytest.mark.last
 def test_alerts_of_a_drill_name_its_run(city: DeployedCity, controller: TimerController) -> None:
     """The drill is then stopped. The alert about that is not part of the drill, and neither is the heartbeat."""
+    # With the primary at the lost site, the fault lasts long enough for an alert to fire.
+    city.govcloud.run("switchover", city.path, "--to", "north", "--yes", expect=None, limit=DEPLOY_SECONDS)
     name, unit = fire_site_loss(city, controller, is_permitted=True)
     host_down = wait_for_alert(city, alertname="HostDown", site="north")
     heartbeat = wait_for_alert(city, alertname="Heartbeat")
