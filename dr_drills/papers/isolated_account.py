@@ -38,7 +38,7 @@ PHASES = {
     "install": (RecordStage.EXECUTE, Text("Install the software", "安装软件")),
     "copy": (RecordStage.EXECUTE, Text("Copy the data into the test network", "将数据复制到测试环境")),
     "start": (RecordStage.EXECUTE, Text("Start the applications and run their probes", "启动应用并执行探测")),
-    "remove": (RecordStage.RESTORE, Text("Remove the test resources", "清除测试资源")),
+    "remove": (RecordStage.END, Text("Remove the test resources", "清除测试资源")),
 }
 _COLUMNS = [
     (Text("Application", "应用"), 40),
@@ -150,7 +150,13 @@ def _list_log_entries(result: IsolatedFailoverResult) -> Iterator[LogEntry]:
     if result.ended:
         details = [StyledText(capitalize(_read_message(error)), "note") for error in result.errors]
         what = Text("The test ends with errors", "测试异常结束") if details else Text("The test ends", "测试结束")
-        yield LogEntry(RecordStage.END, result.ended, [what, *details], is_unexpected=bool(details))
+        is_last = result.resources == "removed" and all(phase.began <= result.ended for phase in result.phases)
+        yield LogEntry(
+            RecordStage.RESTORE if is_last else RecordStage.END,
+            result.ended,
+            [what, *details],
+            is_unexpected=bool(details),
+        )
 
 
 def _build_application_table(cloud: Cloud, result: IsolatedFailoverResult, verification: Verification) -> GridTable:

@@ -66,7 +66,10 @@ class OffSiteHeads:
             f"etcd {store.name}": partial(lambda etcd, run: [read_etcd_head(etcd, run)], store)
             for store in targets.stores
         }
-        self._readers |= {one.name: one.list_heads for one in targets.copies if isinstance(one, HeadArchive)}
+        # The names are printed, and the query of a URL may hold a password.
+        self._readers |= {
+            one.name.partition("?")[0]: one.list_heads for one in targets.copies if isinstance(one, HeadArchive)
+        }
 
     def fetch(self, run: str) -> dict[str, list[JournalHead]]:
         """Return the heads that each place holds for a run."""
