@@ -11,7 +11,7 @@ from typing import Any
 from psycopg import sql
 
 from dr_drills.evidence.isolated_failovers import CopiedData
-from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.settings.backup import list_wal_archives
@@ -63,7 +63,7 @@ class DatabaseSource:
         return round(max(0.0, (self.restored_at or described["now"]) - max(known)), 1) if known else None
 
 
-def run_sql(runner: CommandRunner, host: str, socket: str, database: str, script: str) -> str:
+def run_sql(runner: SshCommandRunner, host: str, socket: str, database: str, script: str) -> str:
     """Run SQL as the superuser. It travels on stdin, because it can hold a password."""
     argv = (*AS_POSTGRES, "psql", "-qAtX", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=terse", "-h", socket, database)
     return runner.run(host, argv, QUERY_TIMEOUT_S, f"SET search_path = pg_catalog;\n{script}")
@@ -165,7 +165,7 @@ def _copy_database(
     dump = (*AS_POSTGRES, "nice", "pg_dump", "-Fc", "-Z1", "--no-subscriptions", "-h", source.socket, name)
     # The load runs functions that a department wrote, so it logs in as the application and not as the superuser.
     # That role may not comment on an extension that the superuser has installed.
-    load = (*AS_POSTGRES, "pg_restore", "--exit-on-error", "--no-owner", "--no-acl", "--no-publications")
+    load = [*AS_POSTGRES, "pg_restore", "--exit-on-error", "--no-owner", "--no-acl", "--no-publications"]
     load += ("--no-tablespaces", *(["--no-comments"] if extensions else []), "-U", name, "-d", name)
     origin = production.inventory.registry.by_name[source.host].address, production.inventory.ssh_targets[source.host]
     pipe_commands(build_root_command(*origin, dump), hosts.build_command(copy.name, *load), name, production.note)

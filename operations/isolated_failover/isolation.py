@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import AnswerNo, OutcomeUnknown
 from govcloud.polling import wait_until
 from govcloud.text import Text
@@ -43,7 +43,7 @@ def list_outside_targets(registry: HostRegistry, plan: IsolatedFailoverPlan) -> 
 
 
 def prove_isolation(
-    plan: IsolatedFailoverPlan, outside: Sequence[Target], test: CommandRunner, production: CommandRunner
+    plan: IsolatedFailoverPlan, outside: Sequence[Target], test: SshCommandRunner, production: SshCommandRunner
 ) -> None:
     """Try to reach production from every test server, and check that each will power itself off.
 
@@ -51,7 +51,7 @@ def prove_isolation(
     test server must reach what it is allowed to. Raises AnswerNo for a leak, and OutcomeUnknown if a control fails.
     """
 
-    def probe(runner: CommandRunner, host: str, inside: Sequence[Target], gateway: str = "") -> Any:
+    def probe(runner: SshCommandRunner, host: str, inside: Sequence[Target], gateway: str = "") -> Any:
         request = json.dumps({"inside": inside, "outside": outside, "gateway": gateway})
         argv = ("python3", "-I", "-c", PROBE_SCRIPT.read_text(encoding="utf-8"))
         return json.loads(runner.run(host, argv, PROBE_TIMEOUT_S, request))
@@ -81,7 +81,7 @@ def prove_isolation(
     call_all({host: partial(_require_deadline_timer, test, host) for host in readings})
 
 
-def _require_deadline_timer(test: CommandRunner, host: str) -> None:
+def _require_deadline_timer(test: SshCommandRunner, host: str) -> None:
     argv = ("systemctl", "show", "--value", "--property=ActiveState", f"{DEADLINE_UNIT}.timer")
     if not wait_until(lambda: test.run(host, argv, PROBE_TIMEOUT_S).strip() == "active", TIMER_TIMEOUT_S, 1.0):
         raise AnswerNo(

@@ -20,7 +20,7 @@ RIVAL_WAIT_S, POLL_INTERVAL_S = 30.0, 1.0
 
 
 def _build_running_lease(spec: IsolatedNetworkSpec) -> NetworkLease:
-    return NetworkLease("running", datetime.now(UTC) + LEASE_DURATION, spec.operator)
+    return NetworkLease("running", min(datetime.now(UTC) + LEASE_DURATION, spec.deadline), spec.operator)
 
 
 def claim_site(api: SiteApi, spec: IsolatedNetworkSpec) -> str:

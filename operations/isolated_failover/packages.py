@@ -75,6 +75,7 @@ def select_package_files(index: str, simulated: str) -> list[str]:
 
 def _list_installation_steps(cloud: Cloud, plan: IsolatedFailoverPlan, copy: PlannedCopy) -> list[tuple[str, ...]]:
     """Return the packages of each installation on a server. The roles and the program do all but the first."""
+    own: list[tuple[str, ...]]
     if copy.kind == "database":
         own = [(*BASE_PACKAGES, f"postgresql-{name_postgresql_version(cloud, copy.service)}")]
     elif copy.kind == "store":

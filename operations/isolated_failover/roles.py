@@ -85,7 +85,7 @@ class RoleRunner:
 
     def prepare_storage(self, copy: PlannedCopy, volume: str | None) -> None:
         """Mount a server's volume and, on the copy of an object store, start an empty store."""
-        roles, variables = [], {}
+        roles, variables = [], dict[str, Any]()
         if volume:
             path, units = DATA_DIRECTORIES[copy.kind]
             size = self.inventory.cloud.services[copy.service].volume_gb

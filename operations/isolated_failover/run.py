@@ -14,9 +14,6 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
-from dr_drills.guards.policy import require_test_failover_permitted
-from dr_drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
-
 from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts, connect_to_cloud
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.remote_journals import get_journal_replicas
@@ -29,10 +26,12 @@ from dr_drills.evidence.isolated_failovers import (
 )
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
+from dr_drills.guards.policy import require_test_failover_permitted
+from dr_drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, convert_os_error
 from govcloud.interrupts import allow_interrupts, install_signal_handlers
 from govcloud.text import Text
-from inventories.loading import open_inventory, stack_output_reader
+from inventories.loading import stack_output_reader
 from inventories.process_dirs import own_process_dir
 from inventories.runtime import write_private
 from inventories.ssh_keys import derive_public_key, generate_ssh_key
@@ -103,11 +102,10 @@ def run_isolated_failover(
 
     Raises GovcloudError if the test is refused. Nothing has then been created or recorded.
     """
-    inventory = open_inventory(path, os.environ, note, find_bundle)
-    plan = plan_isolated_failover(inventory.registry, request.applications, request.source)
     connection = connect_to_cloud(path, find_lab, note)
-    is_production = connection.lab is None
+    inventory, is_production = connection.inventory, connection.lab is None
     with closing(connection.hosts or build_ssh_hosts(inventory)) as hosts:
+        plan = plan_isolated_failover(inventory.registry, request.applications, request.source)
         names = [application.name for application in plan.applications]
         require_test_failover_permitted(connection, names, production=is_production)
         test = _prepare_test(

@@ -137,7 +137,8 @@ def write_to_production(town: DeployedCity) -> Iterator[ClientLog]:
     thread = Thread(target=write)
     thread.start()
     try:
-        assert wait_until(lambda: log.acknowledged, 30, 0.2), log.failures
+        assert wait_until(lambda: len(log.acknowledged) >= 5, 120, 0.2), log.failures
+        del log.acknowledged[:4], log.failures[:]  # only what happens from now on counts
         yield log
     finally:
         ended.set()
@@ -323,7 +324,7 @@ def test_servers_power_off_at_the_deadline_without_a_controller(
     city: ApplicationCity, town: DeployedCity, admin: Any
 ) -> None:
     """They run until then. Afterwards `drift` reports the test, and a machine without any state removes it."""
-    before, command = list_resources(admin), start_test(city, "--application", ZONES, "--deadline", "4m")
+    before, command = list_resources(admin), start_test(city, "--application", ZONES, "--deadline", "2m")
     command.wait_for_stderr(PHASE_TITLES["install"].en)
     command.signal(signal.SIGKILL)
     command.wait()
@@ -335,7 +336,8 @@ def test_servers_power_off_at_the_deadline_without_a_controller(
     assert wait_until(lambda: read_states() != {"ACTIVE"}, 300, 2)
     assert datetime.now(UTC) >= deadline
     assert wait_until(lambda: read_states() == {"SHUTOFF"}, 120, 2)
-    assert wait_until(lambda: city.run("drift", "--site", "away", expect=None).code == 1, 240, 10)
+    (row,) = city.run("drift", "--site", "away", "--json", expect=1).document["drift"]
+    assert row["what"].startswith("network test-failover-")
     elsewhere = {**city.environ, "GOVCLOUD_HOME": str(city.scratch / "other-machine")}
     assert RunningCommand((*REMOVE.split(), str(city.path), "--expired"), elsewhere).wait().code == 0
     assert list_resources(admin) == before
