@@ -24,7 +24,7 @@ FAILURE_KINDS = (TEST_FAILOVER, SWITCHOVER, "service", "host", "partition", "sit
 SINGLE_HOST_KINDS = frozenset({"service", "host"})
 SWITCHOVER_PLANS = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER})
 PRODUCTION, LAB = "production", "lab"
-_LOSS_FAULTS = frozenset({"cut", "power", "freeze"})
+_LOSS_FAULTS = frozenset({"cut", "power", "freeze", "stop-server"})
 _APPLICATION_RULE_IDS = frozenset(rule.id for rule in APPLICATION_RULES)
 
 

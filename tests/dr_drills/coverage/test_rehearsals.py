@@ -58,6 +58,7 @@ def judge(events: Sequence[Event]) -> dict[Subject, str]:
     [
         ([SITE_CUT], ["failover"], {"site"}),
         ([ActiveFault("power", "host", "a")], [], {"host"}),
+        ([ActiveFault("stop-server", "host", "a")], [], {"host"}),
         ([ActiveFault("crash-database", "host", "a")], [], {"service"}),
         (DIRECT_LINKS, [], {"partition"}),
         ([], ["switchover"], {"switchover"}),
