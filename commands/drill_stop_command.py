@@ -48,7 +48,7 @@ _ALLOW_HELP = CommandHelp(
 def drill_stop(
     console: Console, path: o.Topology, *, reason: StopReason = "", wait: StopWait = 360, status: StatusOnly = False
 ) -> int:
-    from dr_drills.guards.stop import stop_drills
+    from dr_drills.drills.guards.stop import stop_drills
 
     if status:
         return _show_switch(console, path)
@@ -85,7 +85,7 @@ def drill_stop(
 
 
 def _show_switch(console: Console, path: Path) -> int:
-    from dr_drills.guards.stop import connect_stop_switch
+    from dr_drills.drills.guards.stop import connect_stop_switch
     from topology.load import load_cloud
 
     switch = connect_stop_switch(load_cloud(path), path, console.note)
@@ -106,7 +106,7 @@ def _show_switch(console: Console, path: Path) -> int:
 
 @command(commands, "allow", about=_ALLOW_HELP)
 def drill_allow(console: Console, path: o.Topology) -> None:
-    from dr_drills.guards.stop import connect_stop_switch
+    from dr_drills.drills.guards.stop import connect_stop_switch
     from topology.load import load_cloud
 
     lifted = connect_stop_switch(load_cloud(path), path, console.note).lift()

@@ -87,7 +87,7 @@ def _check_production_plan(
     nothing, so any scenario will do.
     """
     from dr_drills.drills.fault_environment import FaultEnvironment, find_lab_only_refusal, find_production_refusal
-    from dr_drills.guards.policy import list_refusals
+    from dr_drills.drills.guards.policy import list_refusals
 
     is_exempt = options.level == "tabletop" or planned.resolved.scenario.is_recovery
     if is_exempt or planned.environment is FaultEnvironment.LAB:

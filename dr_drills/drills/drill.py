@@ -17,6 +17,7 @@ from dr_drills.drills.cloud import CloudConnection, build_fleet, build_ssh_hosts
 from dr_drills.drills.environment import EventCallback, NoteCallback
 from dr_drills.drills.fault_environment import FaultEnvironment
 from dr_drills.drills.gates import require_executable_plan, require_injectable_faults
+from dr_drills.drills.guards.policy import require_permitted
 from dr_drills.drills.healing import heal_run
 from dr_drills.drills.history import has_made_changes, has_run_ended, is_production_run
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabCommandRunner, LabFaultInjector, OutOfBandAccess
@@ -46,7 +47,6 @@ from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.failover.next_steps import STATUS_HINT, suggest_next_step
 from dr_drills.faults.injector import build_host_fault_injector
-from dr_drills.guards.policy import require_permitted
 from govcloud.errors import WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.interrupts import allow_interrupts

@@ -8,14 +8,14 @@ from functools import partial
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.drill import heal_runs, hold_drill_lock
 from dr_drills.drills.environment import EventCallback, NoteCallback
+from dr_drills.drills.guards.running import observe_drills
+from dr_drills.drills.guards.stop import stop_drills
+from dr_drills.drills.guards.stop_switch import open_stop_switch
 from dr_drills.drills.history import is_production_run
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario
 from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
-from dr_drills.guards.running import observe_drills
-from dr_drills.guards.stop import stop_drills
-from dr_drills.guards.stop_switch import open_stop_switch
 from govcloud.errors import GateRefused
 from govcloud.parallel import BackgroundCalls
 from govcloud.polling import poll

@@ -11,6 +11,7 @@ from typing import Any
 
 from dr_drills.drills.client_limits import BLIND_AFTER_S, ClientOutageLimit
 from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.guards.stop_switch import open_stop_switch, watch_stop_switch
 from dr_drills.drills.real_failures import RealFailureDetector, build_liveness_probes
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_errors import build_blind_error, build_lapse_error, build_stopped_error, build_window_error
@@ -18,7 +19,6 @@ from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.drills.watchdog import StopCondition
 from dr_drills.faults.injector import HostFaultInjector
-from dr_drills.guards.stop_switch import open_stop_switch, watch_stop_switch
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
 from dr_drills.workloads.waiting import RunningClients
 from govcloud.errors import GovcloudError

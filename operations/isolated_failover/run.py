@@ -15,6 +15,8 @@ from functools import partial
 from pathlib import Path
 
 from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts, connect_to_cloud
+from dr_drills.drills.guards.policy import require_test_failover_permitted
+from dr_drills.drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.remote_journals import get_journal_replicas
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
@@ -26,8 +28,6 @@ from dr_drills.evidence.isolated_failovers import (
 )
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.guards.policy import require_test_failover_permitted
-from dr_drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, convert_os_error
 from govcloud.interrupts import allow_interrupts, install_signal_handlers
 from govcloud.text import Text

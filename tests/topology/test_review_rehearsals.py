@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from dr_drills.drills.guards.capacity import list_shortages
 from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
-from dr_drills.guards.capacity import list_shortages
 from inventories.derive import derive_inventory
 from inventories.hosts import build_host_registry
 from stacks.shards import plan_shards

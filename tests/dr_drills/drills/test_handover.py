@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from dr_drills.drills import handover
+from dr_drills.drills.guards.stop_switch import StopSwitch
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.guards.stop_switch import StopSwitch
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
 from govcloud.text import Text

@@ -18,11 +18,11 @@ from threading import Event, Thread
 from typing import Any, Protocol
 from uuid import uuid4
 
+from dr_drills.drills.guards.running import announce_run
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.clock import format_utc_now
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients, build_put_op
 from dr_drills.evidence.journal.etcd_store import DRILLS_PREFIX
-from dr_drills.guards.running import announce_run
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.files import write_atomically
 from govcloud.home import StateDirectory

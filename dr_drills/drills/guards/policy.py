@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
 from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.guards.capacity import list_degraded_applications, list_shortages, list_stale_replicas
+from dr_drills.drills.guards.stop_switch import open_stop_switch
 from dr_drills.drills.planning import PlannedDrill
-from dr_drills.guards.capacity import list_degraded_applications, list_shortages, list_stale_replicas
-from dr_drills.guards.stop_switch import open_stop_switch
 from govcloud.errors import GateRefused
 from govcloud.polling import poll
 from govcloud.text import Text

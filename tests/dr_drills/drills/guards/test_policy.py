@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 from dr_drills.drills.forecast import predict_steps
+from dr_drills.drills.guards import policy
+from dr_drills.drills.guards.policy import Permit, list_refusals, require_permitted, require_test_failover_permitted
+from dr_drills.drills.guards.stop_switch import StopRequest, StopSwitch, SwitchReading
 from dr_drills.drills.planning import PlannedDrill
 from dr_drills.drills.resolution import ResolutionContext, TargetSelection, resolve_scenario
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
-from dr_drills.guards import policy
-from dr_drills.guards.policy import Permit, list_refusals, require_permitted, require_test_failover_permitted
-from dr_drills.guards.stop_switch import StopRequest, StopSwitch, SwitchReading
 from govcloud.errors import GateRefused
 from govcloud.home import StateDirectory
 from govcloud.text import Text

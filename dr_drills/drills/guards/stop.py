@@ -8,10 +8,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from dr_drills.drills.guards.running import DrillActivity, observe_drills
+from dr_drills.drills.guards.stop_switch import POLL_INTERVAL_S, StopRequest, StopSwitch
 from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.drills.runs import get_drills_directory
-from dr_drills.guards.running import DrillActivity, observe_drills
-from dr_drills.guards.stop_switch import POLL_INTERVAL_S, StopRequest, StopSwitch
 from govcloud.errors import GovcloudError, OutcomeUnknown
 from govcloud.home import get_state_directory
 from govcloud.polling import poll
