@@ -29,6 +29,7 @@ from lab.injector import LabInjector
 from tests.lab.serve.background_clients import BackgroundClients
 from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, DeployedCity
 from tests.lab.single_site import LAB
+from tests.lab.test_production_drills import move_primary_north
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(900)]
 
@@ -100,8 +101,12 @@ def injector(stage: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> Iterator[H
 def test_fault_ends_by_itself_after_the_controller_is_killed(
     stage: DeployedCity, injector: HostFaultInjector, case: str
 ) -> None:
-    """The fault outlives its first lease, another controller sees it, a fence stays, and no write is lost."""
+    """The fault outlives its first lease, another controller sees it, a fence stays, and no write is lost.
+
+    DATABASE is the primary when the fault begins, so it returns beside a new primary.
+    """
     faults, host, unit, trace = FAULTS[case]
+    move_primary_north(stage)
     fence = render_fence_rules("nowhere", {"nowhere": [IPv4Network("192.0.2.0/24")]})
     run_on(stage, host, 'printf %s "$1" | nft -f -', fence)
     try:
