@@ -193,9 +193,9 @@ def test_powerdns_is_tested_while_clients_write_to_production(
         )
         assert log.acknowledged[0][1].mark in zones
         assert log.acknowledged[-1][1].mark not in zones
-        (written_in_test,) = (one["name"] for one in json.loads(zones) if one["name"].startswith("govcloud-verify"))
-        in_production = f"SELECT count(*) FROM domains WHERE name = '{written_in_test.rstrip('.')}'"
-        assert city.query_primary("network_office_zones_db", in_production) == "0"
+        in_production = city.query_primary("network_office_zones_db", "SELECT name || '.' FROM domains").split()
+        (written_in_test,) = {one["name"] for one in json.loads(zones)} - set(in_production)
+        assert written_in_test.startswith("govcloud-verify")
         assert run_in_folder(access / ZONES, "-o", "ClearAllForwardings=yes", "tunnel", "true").returncode != 0
 
         (port,) = admin.network.ports(name=f"{report['run']}-routed")
