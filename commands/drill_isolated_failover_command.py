@@ -1,7 +1,5 @@
 """Typer definitions of `govcloud drill test-failover` and `govcloud drill remove-test-failover`."""
 
-# ruff: noqa: B006, FBT002 - Typer reads list and flag options from signatures
-
 from __future__ import annotations
 
 from enum import StrEnum
@@ -88,12 +86,12 @@ def drill_test_failover(
     from dr_drills.drills.scheduled_runs import Invocation
     from topology.language.drill_requirements import TEST_FAILOVER
 
-    names = tuple(application)
+    names, lifetime_s = tuple(application), c.parse_lifetime(deadline)
     return run_and_record(
         console,
         path,
         Invocation(TEST_FAILOVER, window=window, applications=names, source=source.value),
-        lambda: c.run_test_failover(console, path, names, source.value, deadline, window, keep=keep),
+        lambda: c.run_test_failover(console, path, names, source.value, lifetime_s, window, keep=keep),
     )
 
 

@@ -86,7 +86,7 @@ def run_test_failover(
     path: Path,
     applications: tuple[str, ...],
     source: DataSource,
-    deadline: str,
+    lifetime_s: int,
     window: str,
     *,
     keep: bool,
@@ -95,7 +95,7 @@ def run_test_failover(
     from operations.isolated_failover.inspection import locate_access_folders
     from operations.isolated_failover.run import IsolatedFailoverRequest, run_isolated_failover
 
-    request = IsolatedFailoverRequest(applications, source, keep, parse_lifetime(deadline))
+    request = IsolatedFailoverRequest(applications, source, keep, lifetime_s)
     require_open_window(window)
     record = run_isolated_failover(path, request, find_lab, console.note)
     access = locate_access_folders(record.home, record.result.run) if record.result.resources == "kept" else None
