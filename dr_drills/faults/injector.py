@@ -288,7 +288,7 @@ class HostFaultInjector:
                     raise
                 continue
             if names := ", ".join(left):
-                raise NoAnswer(Text(f"not restored: {names}", f"尚未恢复：{names}"), code="fault-heal-unconfirmed")
+                raise NoAnswer(Text(f"not restored: {names}", f"尚未恢复：{names}"), code="fault-still-active")
             return
 
     def _read_faults(self) -> set[ActiveFault]:
