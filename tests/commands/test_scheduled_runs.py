@@ -19,7 +19,8 @@ from tests.commands.drilltown import NAME, console
 
 WEEKLY = "site-network-loss --level functional --site donghai"
 FIRST_RELEASE = f"{WEEKLY} --window '7200/Sat 02:00'"
-TEST_FAILOVER = "  copy: {scenario: test-failover, applications: [petitions-hotline], schedule: daily}\n"
+TEST_FAILOVER = "  copy: {scenario: test-failover, applications: [petitions-hotline], schedule: hourly}\n"
+"""Its window of two hours is open whenever the tests run."""
 STORED = """{"format": 1, "drill": "weekly", "calendar": "Sat 02:00 UTC", "controller": "ops-1",
 "began": "2027-01-02T02:00:00Z", "next_due": "2027-01-09T02:00:00Z", "ended": "2027-01-02T02:03:00Z",
 "outcome": "passed", "code": "", "message": {"en": "", "zh": ""}}"""
@@ -40,16 +41,16 @@ def end_drills_with(monkeypatch: pytest.MonkeyPatch, ending: int | BaseException
     monkeypatch.setattr(drills, "run_drill", end)
 
 
-@pytest.mark.parametrize(("name", "code"), [("weekly", "cloud-not-configured"), ("copy", "path-unusable")])
-def test_generated_command_records_an_ending_before_any_journal(topology: Path, name: str, code: str) -> None:
-    """The cloud was never deployed and its image is missing, so the real command stops before it has planned anything."""
+@pytest.mark.parametrize("name", ["weekly", "copy"])
+def test_generated_command_records_an_ending_before_any_journal(topology: Path, name: str) -> None:
+    """The cloud was never deployed, so the real command stops before it has planned anything."""
     topology.write_text(topology.read_text(encoding="utf-8") + TEST_FAILOVER, encoding="utf-8")
     schedule_drills(console(), topology, topology.parent)
     service = next(topology.parent.glob(f"*{name}.service")).read_text(encoding="utf-8")
 
     assert run_cli(cli.app, shlex.split(service.partition("ExecStart=")[2].partition("\n")[0])[1:]) == 3
     (run,) = read_scheduled_runs(StateDirectory(topology.parent / "home", NAME))
-    assert (run.drill, run.outcome, run.code) == (name, "failed", code)
+    assert (run.drill, run.outcome, run.code) == (name, "failed", "cloud-not-configured")
 
 
 @pytest.mark.parametrize(

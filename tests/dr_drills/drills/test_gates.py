@@ -297,7 +297,8 @@ def test_faults_are_refused_when_credentials_point_elsewhere(
     sites = plan_sites(
         connection.cloud, resolve_layout(NAME), 9, {name: n for n, name in enumerate(connection.cloud.sites)}
     )
-    here = plan_drill(replace(connection, lab=LabAccess(cast("Any", None), lambda: sites)))
+    not_opted_in = connection.cloud.model_copy(update={"rehearsals": None})
+    here = plan_drill(replace(connection, cloud=not_opted_in, lab=LabAccess(cast("Any", None), lambda: sites)))
     if not refused:
         require_injectable_faults(here)
         return
