@@ -149,7 +149,7 @@ def test_second_machine_cannot_start_a_drill_but_can_stop_one(
         assert not list_fault_rules(stage)
         assert_stopped(running.wait(), "drill-stopped", stage)
         recover(production, stage)
-        refused = production.run("drill", "run", stage.path, *SITE_LOSS, "--json", expect=4)
+        refused = production.run("drill", "run", stage.path, "city-partition", "--json", expect=4)
         assert refused.document["error"]["code"] == "drills-stopped"
     finally:
         production.run("drill", "allow", stage.path)
