@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from lab.layout import LabLayout
@@ -51,9 +53,11 @@ def _lines(place: LabLayout) -> Iterator[str]:
 
 
 def _frozen(place: LabLayout) -> Iterator[str]:
-    for path in Path("/sys/fs/cgroup").rglob("cgroup.freeze"):
-        if place.name_prefix in str(path) and path.read_text().strip() == "1":
-            yield f"frozen: {path.parent}"
+    # The cgroups of a host's short jobs come and go meanwhile. Unlike rglob, os.walk skips a folder that has gone.
+    for folder, _, _ in os.walk("/sys/fs/cgroup"):
+        with suppress(OSError):
+            if place.name_prefix in folder and Path(folder, "cgroup.freeze").read_text().strip() == "1":
+                yield f"frozen: {folder}"
 
 
 def _at_work(place: LabLayout) -> Iterator[str]:
