@@ -12,6 +12,8 @@ from health.probes.exporter import parse_samples
 from health.probes.http_client import ProbeClient
 
 PORT = 2379
+NO_LEADER_ERROR = "etcdserver: no leader"
+"""etcd lists this among the alarms, but it is none: `leader` reports it, and clearing alarms would not help."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +45,7 @@ def read_etcd(web: ProbeClient, address: str) -> EtcdReading:
         version=str(payload.get("version", "")),
         size_bytes=int(payload.get("dbSize") or 0),
         learner=bool(payload.get("isLearner")),
-        alarms=tuple(str(alarm) for alarm in payload.get("errors") or ()),
+        alarms=tuple(str(alarm) for alarm in payload.get("errors") or () if alarm != NO_LEADER_ERROR),
         revision=int(header.get("revision") or 0),
     )
 

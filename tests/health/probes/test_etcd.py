@@ -57,6 +57,13 @@ def test_leader_reports_its_own_id_as_leader(member: Member) -> None:
     assert (reading.term, reading.version, reading.size_bytes, reading.alarms) == (3, "3.4.23", 40960, ())
 
 
+def test_missing_leader_is_not_an_alarm(member: Member) -> None:
+    """A fenced member has no leader, and `recover` must not advise a deployment for that."""
+    member.status["errors"] = ["etcdserver: no leader", "memberID:1 alarm:NOSPACE "]
+
+    assert etcd.read_etcd(ProbeClient(KEYS, 5), "127.0.0.1").alarms == ("memberID:1 alarm:NOSPACE ",)
+
+
 @pytest.mark.parametrize("leader", [{"leader": "0"}, {"leader": None}])
 def test_member_without_a_leader_reports_an_empty_leader(member: Member, leader: dict[str, Any]) -> None:
     """The gateway either omits a zero id or sends it."""
