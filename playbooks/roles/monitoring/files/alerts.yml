@@ -450,7 +450,9 @@ groups:
           and topk by (schedule) (1, govcloud_drill_scheduled_timestamp_seconds{outcome!="refused"})) > 2 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The scheduled drill {{ $labels.schedule }} started on {{ $labels.controller }} over 2 hours ago and has reported no result. See govcloud drill history"
+          summary: >-
+            The scheduled drill {{ $labels.schedule }} started on {{ $labels.controller }} over 2 hours ago and has reported no result.
+            See govcloud drill history
           summary_zh: "定时演练 {{ $labels.schedule }} 在 {{ $labels.controller }} 上启动已超过 2 小时，仍未报告结果。请查看 govcloud drill history"
       - alert: RestoreRehearsalFailed
         expr: >-
