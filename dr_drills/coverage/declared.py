@@ -13,8 +13,8 @@ from dr_drills.coverage.rehearsals import (
 )
 from dr_drills.drills.resolution import ResolutionContext, TargetSelection, resolve_target
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, Scenario
+from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import find_application, list_applications
 from topology.derived.links import link_names
 from topology.language.drill_requirements import TEST_FAILOVER

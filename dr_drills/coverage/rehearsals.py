@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, NamedTuple
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.report.application_rules import APPLICATION_RULES, build_application_entries
 from dr_drills.evidence.report.record import RunRecord
+from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import DeclaredApplication, find_application, list_applications
 from topology.derived.hostnames import server_name
 from topology.language.drill_requirements import TEST_FAILOVER

@@ -41,11 +41,12 @@ from dr_drills.drills.runs import (
     require_current_plan,
     require_no_open_run,
 )
-from dr_drills.drills.scenarios.faults import ActiveFault, FaultInjector
+from dr_drills.drills.scenarios.faults import FaultInjector
 from dr_drills.drills.window import require_open_window
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.failover.next_steps import STATUS_HINT, suggest_next_step
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.injector import build_host_fault_injector
 from govcloud.errors import WrongUsage
 from govcloud.home import StateDirectory, get_state_directory

@@ -18,10 +18,11 @@ from dr_drills.drills.history import (
     serialize_fault,
 )
 from dr_drills.drills.resolution import PlannedFault, ResolvedScenario
-from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, ActiveFault, FaultInjector
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.run_log import RunLog
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GovcloudError
 from govcloud.interrupts import allow_interrupts
 from govcloud.text import Text

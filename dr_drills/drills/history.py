@@ -6,9 +6,9 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
 from dr_drills.drills.resolution import TAKEOVER_PLANS
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.event import Event, EventKind, find_outage_start_event
 from dr_drills.evidence.phases import PHASES
+from dr_drills.faults.active_fault import ActiveFault
 from topology.planning.cluster_state import ClusterState, NodeRole
 
 TAKEOVER_RULES = frozenset({"promote-dr", "force-store", "take-lease"})

@@ -7,9 +7,10 @@ from typing import Any
 
 from dr_drills.drills.history import serialize_fault
 from dr_drills.drills.resolution import PlannedFault
-from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, ActiveFault, FaultInjector
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.run_log import RunLog
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.time_source import TimeSource
 
 GetEvidence = Callable[[ActiveFault], Mapping[str, Any]]

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Protocol
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text

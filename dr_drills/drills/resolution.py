@@ -6,9 +6,9 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, Self
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, DrillLevel, Scenario, ScenarioPlan, SymbolicTarget
 from dr_drills.failover.executor import PlanRequest
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.text import Text
 from topology.derived.links import link_names

@@ -40,13 +40,13 @@ from dr_drills.drills.run_errors import (
     build_unhealed_error,
     build_verdict_reason,
 )
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.watchdog import DrillStopped, enforce_stop_conditions
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
 from govcloud.errors import GovcloudError

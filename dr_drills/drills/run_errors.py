@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.failover.next_steps import RECOVER_HINT
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
 

@@ -15,9 +15,9 @@ from dr_drills.drills.guards.stop_switch import open_stop_switch, watch_stop_swi
 from dr_drills.drills.real_failures import RealFailureDetector, build_liveness_probes
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_errors import build_blind_error, build_lapse_error, build_stopped_error, build_window_error
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.drills.watchdog import StopCondition
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.injector import HostFaultInjector
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
 from dr_drills.workloads.waiting import RunningClients

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.drills.watchdog import StopCondition
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.workloads.waiting import RunningClients
 
 

@@ -17,8 +17,8 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.injector import HostFaultInjector, build_host_fault_injector
 from dr_drills.faults.leases import LEASE_S
 from govcloud.errors import GateRefused

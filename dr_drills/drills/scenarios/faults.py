@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, Protocol
 
-from dr_drills.faults.active_fault import ActiveFault as ActiveFault  # noqa: PLC0414 - part of this interface
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.text import Text
 
 FaultTargetKind = Literal["site", "link", "carrier", "feed", "host"]

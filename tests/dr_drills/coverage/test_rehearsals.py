@@ -10,9 +10,9 @@ import pytest
 
 from dr_drills.coverage.declared import list_declared_coverage
 from dr_drills.coverage.rehearsals import Subject, classify_failures, list_rehearsals, list_test_failover_rehearsals
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
 from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.faults.active_fault import ActiveFault
 from tests.dr_drills import city
 from tests.dr_drills.evidence.report.runs import FACTS, LINKS, START, Builder, measured
 from tests.dr_drills.evidence.report.test_application_rules import application, outage, unmeasured

@@ -16,7 +16,6 @@ from dr_drills.drills.resolution import PlannedFault, ResolvedScenario, TargetSe
 from dr_drills.drills.run import RunController
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.approvals.approval import Approval, VerifiedApproval
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from dr_drills.evidence.journal.clock import JournalClock
@@ -26,6 +25,7 @@ from dr_drills.failover.detection.site_loss import ObserverReport
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.failover.step import StepResult
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from dr_drills.workloads.measure import MeasurementInput
 from govcloud.errors import OutsideFailed

@@ -11,11 +11,11 @@ from dr_drills.drills.environment import RunListener
 from dr_drills.drills.healing import heal_run
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run import RunController
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.event import EventKind, find_outage_start_event
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT, STATUS_HINT, suggest_next_step
+from dr_drills.faults.active_fault import ActiveFault
 from tests.dr_drills.drills.simulated_cloud import (
     BY_LEASE,
     CITY_LOST,

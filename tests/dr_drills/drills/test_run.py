@@ -16,10 +16,10 @@ from dr_drills.drills.history import has_run_ended, list_unhealed_faults, may_ha
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
-from dr_drills.drills.scenarios.faults import ActiveFault
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import HEAD, read_events
 from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, OutsideFailed
 from tests.dr_drills.drills.simulated_cloud import (
     BY_LEASE,

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from dr_drills.drills.cloud import build_fleet
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import FaultTargets
 from dr_drills.faults.host_agent import FaultRefused
 from dr_drills.faults.injector import HostFaultInjector

@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-from dr_drills.drills.scenarios.faults import ActiveFault
+from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.injector import build_host_fault_injector
 from inventories.loading import open_inventory
 
