@@ -101,9 +101,12 @@ def convert_failure(result: Value | Exception) -> Value | Unknown:
 
 
 def _describe_failure(error: Exception) -> Unknown:
-    if isinstance(error, GovcloudError):
-        return Unknown(error.what, isinstance(error, NoAnswer) and error.is_refused)
-    return Unknown(describe_unexpected(error))
+    return Unknown(describe_exception(error), isinstance(error, NoAnswer) and error.is_refused)
+
+
+def describe_exception(error: Exception) -> Text:
+    """Return the message of a GovcloudError, or the type and text of any other exception."""
+    return error.what if isinstance(error, GovcloudError) else describe_unexpected(error)
 
 
 def describe_unexpected(error: Exception) -> Text:

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from dr_drills.drills.run_errors import build_blind_error
 from govcloud.errors import GovcloudError
 from govcloud.interrupts import raise_unless_deferred
-from govcloud.parallel import describe_unexpected
+from govcloud.parallel import describe_exception
 
 CHECK_INTERVAL_S = 1.0
 INTERRUPT_INTERVAL_S = 0.05
@@ -73,4 +73,4 @@ def _evaluate(condition: StopCondition) -> GovcloudError | None:
     try:
         return condition()
     except Exception as error:  # noqa: BLE001 - a drill must not continue without one of its stop conditions
-        return build_blind_error(error.what if isinstance(error, GovcloudError) else describe_unexpected(error))
+        return build_blind_error(describe_exception(error))

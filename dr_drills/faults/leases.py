@@ -9,8 +9,7 @@ from threading import Event, Thread
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import name_fault
 from dr_drills.faults.sessions import AgentSessions
-from govcloud.errors import GovcloudError
-from govcloud.parallel import NoAnswer, describe_unexpected
+from govcloud.parallel import NoAnswer, describe_exception
 from govcloud.text import Text, make_printable
 
 LEASE_S = 15.0
@@ -49,7 +48,7 @@ class LeaseRenewer:
         try:
             self._renew(host, set_s)
         except Exception as error:  # noqa: BLE001 - whatever ends the renewals also ends the fault
-            cause = error.what if isinstance(error, GovcloudError) else describe_unexpected(error)
+            cause = describe_exception(error)
             name = " ".join(self._fault)
             reason = Text(
                 f"the fault {name} could not be renewed on {host} and has ended there: {make_printable(cause.en)}",
