@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
+from typing import NamedTuple
 
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_errors import build_blind_error, build_real_failure_error
@@ -34,23 +35,30 @@ LivenessProbes = Mapping[str, Callable[[], object]]
 """Calls that raise if something is down, by the name of what they probe."""
 
 
+class _FailureStreak(NamedTuple):
+    """The consecutive failures of one probe: when the first failed attempt began, and how many attempts failed."""
+
+    began_s: float
+    attempts: int
+
+
 class RealFailureDetector:
     """A stop condition that is met when something that should be unaffected by the drill stays down."""
 
     def __init__(self, probes: LivenessProbes, seconds: Callable[[], float]) -> None:
         self._probes, self._seconds = probes, seconds
-        self._failures: dict[str, list[float]] = {}
-        """The start times of each probe's consecutive failures."""
+        self._streaks: dict[str, _FailureStreak] = {}
 
     def __call__(self) -> GovcloudError | None:
         began_s = self._seconds()
         results = call_parallel(self._probes, PROBE_TIMEOUT_S + 1)
         failed = {name: result.reason for name, result in results.items() if isinstance(result, Unknown)}
-        self._failures = {name: [*self._failures.get(name, ()), began_s] for name in failed}
+        earlier = {name: self._streaks.get(name, _FailureStreak(began_s, 0)) for name in failed}
+        self._streaks = {name: _FailureStreak(streak.began_s, streak.attempts + 1) for name, streak in earlier.items()}
         down = {
             name: failed[name]
-            for name, times in self._failures.items()
-            if len(times) >= MIN_FAILED_PROBES and self._seconds() - times[0] >= MIN_FAILED_S
+            for name, streak in self._streaks.items()
+            if streak.attempts >= MIN_FAILED_PROBES and self._seconds() - streak.began_s >= MIN_FAILED_S
         }
         if not down:
             return None
