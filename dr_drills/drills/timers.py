@@ -15,7 +15,7 @@ from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.time_zones import drill_calendars
 from topology.model import Cloud, Drill
 from topology.planning.plan import RULES_BY_PLAN_KIND
-from topology.planning.steps import RequiredApproval
+from topology.planning.steps import PlanKind, RequiredApproval, StepAction
 
 UNIT_HEADER = "# Written by `govcloud drill schedule`; change the topology, not this file.\n"
 DRILL_TIMEOUT = "12h"
@@ -41,7 +41,10 @@ class UnitEnvironment:
 def needs_approval(drill: Drill, scenario: Scenario) -> bool:
     """Return whether a drill has a step that can lose data and therefore needs a second person's approval."""
     courses = (*scenario.recovery.courses, *scenario.recovery.afterwards)
-    rules = (rule for course in courses for rule in RULES_BY_PLAN_KIND[course.plan])
+    rules = [rule for course in courses for rule in RULES_BY_PLAN_KIND[course.plan]]
+    if any(course.plan is PlanKind.CITY_SWITCHOVER for course in courses):
+        # A switchover leaves no diverged timeline, so the failback that follows it skips the rebuild.
+        rules = [rule for rule in rules if rule.action is not StepAction.REBUILD_CITY]
     return drill.level != "tabletop" and any(rule.consent is RequiredApproval.SECOND_PERSON for rule in rules)
 
 

@@ -15,9 +15,11 @@ from dr_drills.drills.resolution import (
 from dr_drills.drills.scenarios.catalogue import find_scenario_file, list_scenario_names, load_named_scenario
 from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, SymbolicTarget
+from dr_drills.drills.timers import needs_approval
 from govcloud.errors import GateRefused, WrongUsage
 from tests.dr_drills import city
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS, TEST_FAILOVER, ScenarioRequirements
+from topology.model import Drill
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
 
 RECOVERY_SCENARIOS = {
@@ -93,6 +95,16 @@ def test_scenario_resolves_and_plans_on_quanzhou(name: str, holder: str, site: s
     assert [one.step.id for one in steps if one.refused] == []
     assert bool(resolved.courses) == (resolved.scenario.recovery.by in {"lease", "plan"})
     assert {row[0] for row in predict_timeline(steps, resolved)} >= {"hold", "heal"}
+
+
+@pytest.mark.parametrize("name", sorted(ISSUED))
+def test_schedule_and_run_agree_on_approval(name: str) -> None:
+    """`drill schedule` asks for an approval exactly if the plan that `drill run` makes on a healthy cloud needs one."""
+    resolved = written(name)
+    steps = predict_steps(resolved, {"citizen-db": healthy()})
+    drill = Drill(scenario=name, level=resolved.level)
+
+    assert needs_approval(drill, resolved.scenario) == any(step.needs_second_person for step in steps)
 
 
 @pytest.mark.parametrize("name", CATALOGUE)
