@@ -170,7 +170,10 @@ class Console:
         return report.exit_code
 
     def show_or_watch(self, show: Callable[[], int], *, watch: bool) -> int:
-        """Call `show` once or, with `watch`, repeatedly until Ctrl-C, clearing the terminal in between."""
+        """Call `show` to print a report, and return its exit code.
+
+        With `watch`, repeat until Ctrl-C, clearing the terminal in between.
+        """
         if watch and self.as_json:
             what = Text("--watch and --json cannot be used together", "--watch 与 --json 不能同时使用")
             raise WrongUsage(what, code="watch-with-json")

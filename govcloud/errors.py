@@ -60,7 +60,7 @@ class GovcloudError(Exception):
 
 
 class AnswerNo(GovcloudError):
-    """A check ran to its end and failed."""
+    """A check, such as a validation or a drill, ran to completion and its result is a failure."""
 
     exit_code = 1
 

@@ -45,7 +45,7 @@ class StateDirectory:
         return self.root / "passphrase"
 
     def make(self) -> None:
-        """Create the folders, readable by their owner only."""
+        """Create the state directory and its subdirectories, readable by their owner only."""
         for folder in (self.root, self.root / "stacks", self.folder, self.states, self.records):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
@@ -60,14 +60,14 @@ def get_state_directory(cloud: str, environ: Mapping[str, str]) -> StateDirector
 
 
 def list_local_clouds(root: Path) -> tuple[str, ...]:
-    """Return the names of the clouds that have state here."""
+    """Return the names of the clouds that have a state directory under `root`."""
     folder = root / "stacks"
     return tuple(sorted(p.name for p in folder.iterdir() if p.is_dir())) if folder.is_dir() else ()
 
 
 @dataclass(frozen=True)
 class Passphrase:
-    """The state passphrase. `generated_file` is set if it was just generated, so that the user can be informed."""
+    """The passphrase that encrypts a cloud's state. `generated_file` is the key file, if it was just generated."""
 
     text: str
     generated_file: Path | None = None
@@ -93,7 +93,10 @@ def load_or_create_passphrase(home: StateDirectory, environ: Mapping[str, str]) 
 
 
 def load_passphrase(home: StateDirectory, environ: Mapping[str, str]) -> str:
-    """Like `load_or_create_passphrase`, but never generates one; for state that another machine encrypted."""
+    """Return the existing state passphrase, or raise GateRefused if there is none.
+
+    Unlike `load_or_create_passphrase`, this never generates one, so it suits state that another machine encrypted.
+    """
     if given := _find_passphrase(home, environ):
         return given
     raise _build_missing_error(home)
@@ -120,7 +123,7 @@ def _build_missing_error(home: StateDirectory) -> GateRefused:
 def _read_private_key_file(path: Path) -> str:
     if path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         raise GateRefused(
-            Text("the key file is readable by other users", "密钥文件可被其他用户读取"),
+            Text("the state passphrase file is readable by other users", "状态口令文件可被其他用户读取"),
             code="passphrase-file-exposed",
             where=str(path),
             fix=Text(f"chmod 600 {path}", f"chmod 600 {path}"),

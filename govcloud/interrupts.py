@@ -12,7 +12,10 @@ SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
 class _SignalHandler:
-    """Signal handler. `remaining` signals may still interrupt; `is_pending` means that a further one was deferred."""
+    """A signal handler that raises KeyboardInterrupt, or defers the signal when no interrupt is allowed.
+
+    `remaining` is the number of signals that may still interrupt. `is_pending` is set when a signal was deferred.
+    """
 
     def __init__(self) -> None:
         self.remaining, self.is_pending = math.inf, False
@@ -37,7 +40,7 @@ def install_signal_handlers() -> None:
 
 @contextmanager
 def allow_interrupts(limit: int) -> Iterator[None]:
-    """Allow `limit` signals to interrupt the block. Any further signal is deferred until after the block."""
+    """Let at most `limit` termination signals interrupt the `with` block; defer later ones until the block ends."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -52,7 +55,7 @@ def allow_interrupts(limit: int) -> Iterator[None]:
 
 
 def raise_unless_deferred(error: BaseException) -> None:
-    """Raise `error` from a signal handler like an interrupt, or do nothing while interrupts are being deferred."""
+    """Raise `error` from a signal handler, unless `allow_interrupts` is currently deferring interrupts."""
     if _HANDLER.remaining:
         _HANDLER.remaining -= 1
         raise error

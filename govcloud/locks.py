@@ -18,7 +18,10 @@ from govcloud.polling import poll
 from govcloud.text import Text
 
 BACKEND_READ_COMMAND = "a look at the shared store"
-"""The command recorded by a short read of the state backend. Other commands wait for it instead of failing."""
+"""The command name written to the lock file during a short read of the state backend.
+
+Other commands wait for a lock with this holder instead of failing.
+"""
 BACKEND_READ_WAIT_S = 10.0
 
 
@@ -92,7 +95,7 @@ def _build_locked_error(path: Path) -> GateRefused:
         Text(f"another command is running on this cloud: {who}", f"另一个命令正在操作该云：{who}"),
         code="cloud-locked",
         where=str(path),
-        fix=Text("wait for it to finish, then try again", "请等待其结束后重试"),
+        fix=Text("wait for that command to finish, then try again", "请等待其结束后重试"),
     )
 
 
