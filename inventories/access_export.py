@@ -44,7 +44,10 @@ def export_access_directory(inventory: LoadedInventory, folder: Path) -> tuple[s
     known = inventory.home.folder / KNOWN_HOSTS
     if not hosts or not known.exists():
         raise GateRefused(
-            Text("no host of this cloud is deployed with a known host key yet", "该云尚无已部署并确认过主机密钥的主机"),
+            Text(
+                "no host has been deployed and had its SSH host key recorded yet",
+                "该云尚无已部署并确认过主机密钥的主机",
+            ),
             code="no-accessible-hosts",
             where=inventory.cloud.name,
             fix=Text("run govcloud deploy first", "请先运行 govcloud deploy"),
@@ -54,7 +57,7 @@ def export_access_directory(inventory: LoadedInventory, folder: Path) -> tuple[s
         (folder / "keys").mkdir(mode=0o700)
     except FileExistsError as error:
         raise InputInvalid(
-            Text("the path already exists", "该路径已存在"),
+            Text("the export directory already exists", "导出目录已存在"),
             code="access-directory-exists",
             where=str(folder),
             fix=Text("choose a new directory, or remove the existing one first", "请指定新的目录，或先删除原目录"),

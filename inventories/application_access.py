@@ -31,7 +31,7 @@ Note = Callable[[Text], None]
 CA_FILE = "ca.crt"
 MAX_SECRET_BYTES = 64 * 1024
 _CONFIGURED_HOSTS_FILE = "configured.json"
-"""This file in the state directory exists once a host has been given secrets."""
+"""A file in the state directory whose existence shows that secrets have been installed on at least one host."""
 
 
 def _ignore_note(_: Text) -> None:
@@ -39,7 +39,9 @@ def _ignore_note(_: Text) -> None:
 
 
 def read_connection_details(loaded: LoadedInventory, name: str, note: Note = _ignore_note) -> dict[str, Any]:
-    """Return an application's values by need, passwords included. `app.servers` lists its deployed servers.
+    """Return an application's connection details, including passwords, keyed by its entries under `needs`.
+
+    `app.servers` lists the application's deployed servers.
 
     Raises InputInvalid for an unknown application, and GateRefused if its needs are not deployed yet.
     """
@@ -48,7 +50,7 @@ def read_connection_details(loaded: LoadedInventory, name: str, note: Note = _ig
 
 
 def write_access_files(loaded: LoadedInventory, name: str, folder: Path, note: Note = _ignore_note) -> tuple[Path, ...]:
-    """Write an application's values, the CA, and a server certificate for its DNS name into a new private folder.
+    """Write an application's connection details, the CA and a server certificate into a new private folder.
 
     Return the files. Raises like `read_connection_details`, and InputInvalid if the folder cannot be created.
     """
@@ -78,7 +80,9 @@ def write_access_files(loaded: LoadedInventory, name: str, folder: Path, note: N
 def set_application_secret(
     loaded: LoadedInventory, name: str, need: str, value: str | None, note: Note = _ignore_note
 ) -> tuple[str, ...]:
-    """Store the secret, database password or S3 secret key of a need; None generates a new one.
+    """Store the secret, database password or S3 secret key for one entry under an application's `needs`.
+
+    If `value` is None, a new value is generated.
 
     Return the hosts that the next deploy reconfigures. Raises InputInvalid if the need or the value is unsuitable.
     """
@@ -117,7 +121,7 @@ def set_application_certificate(
 def _store_secret(
     loaded: LoadedInventory, secret_name: str, value: str, services: Collection[str], note: Note
 ) -> tuple[str, ...]:
-    """Store a secret, and reissue the certificates of these services' hosts, which marks them for reconfiguration."""
+    """Store a secret, and mark the hosts of `services` for reconfiguration by reissuing their certificates."""
     registry, now = loaded.registry, datetime.now(UTC)
     with lock_cloud(loaded.home, "govcloud app", note) as (_, push_state):
         vault = open_vault(loaded, os.environ, note)
@@ -179,7 +183,7 @@ def _write_new_folder(folder: Path, files: Mapping[str, str]) -> None:
             write_private(folder / file, content)
     except OSError as error:
         raise InputInvalid(
-            Text(f"the folder cannot be created: {error.strerror}", f"无法创建该目录：{error.strerror}"),
+            Text(f"the output folder cannot be created: {error.strerror}", f"无法创建输出目录：{error.strerror}"),
             code="application-folder-unwritable",
             where=str(folder),
             fix=Text("name a folder that does not exist yet, in a writable place", "请指定可写位置下尚不存在的目录"),
@@ -195,7 +199,7 @@ def _require_application(loaded: LoadedInventory, name: str) -> DeclaredApplicat
             code="application-unknown",
             where=loaded.cloud.name,
             fix=Text(
-                f"join the names of the department and the application, such as {example}",
+                f"give the name as DEPARTMENT-APPLICATION, such as {example}",
                 f"请用连字符连接部门名与应用名，如 {example}",
             ),
         )
@@ -207,10 +211,13 @@ def _require_secret_need(application: DeclaredApplication, key: str) -> Resolved
     if key not in needs:
         listed = ", ".join(needs) or "-"
         raise InputInvalid(
-            Text(f"the application has no need {key} with a secret", f"该应用没有带密钥的需求 {key}"),
+            Text(
+                f"the application has no database, bucket, folder or secret named {key} under `needs`",
+                f"该应用的 `needs` 中没有名为 {key} 的数据库、存储桶、目录或密钥",
+            ),
             code="application-need-unknown",
             where=".".join((*application.path, "needs")),
-            fix=Text(f"name one of these needs: {listed}", f"请指定以下需求之一：{listed}"),
+            fix=Text(f"use one of these names: {listed}", f"请指定以下需求之一：{listed}"),
         )
     return needs[key]
 
@@ -219,7 +226,9 @@ def _require_usable_value(need: ResolvedNeed, value: str | None) -> None:
     if value is None:
         if need.spec.secret != "given":  # noqa: S105 - the kind of the secret, not its value
             return
-        what = Text("govcloud cannot generate a `given` secret", "govcloud 无法生成 `given` 类型的密钥")
+        what = Text(
+            "govcloud cannot generate a secret that is declared as `given`", "govcloud 无法生成 `given` 类型的密钥"
+        )
         fix = Text("supply the new value", "请提供新的值")
     elif need.service:
         if LOGIN_PASSWORD.fullmatch(value):
@@ -233,7 +242,7 @@ def _require_usable_value(need: ResolvedNeed, value: str | None) -> None:
         encoded = value.encode(errors="ignore")
         if 0 < len(encoded) <= MAX_SECRET_BYTES and encoded.decode() == value and "\0" not in value:
             return
-        what = Text("the value is empty, too long, or not text", "该值为空、过长或不是文本")
+        what = Text("the secret value is empty, too long, or not text", "密钥值为空、过长或不是文本")
         fix = Text(
             "supply at most 64 KiB of UTF-8 text; use Base64 for other data",
             "请提供不超过 64 KiB 的 UTF-8 文本；其他数据请用 Base64",

@@ -17,14 +17,17 @@ LOGIN_PASSWORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{15,127}")
 """The form of a database password or S3 secret key. It is written unquoted into the platform's configuration files."""
 GENERATED_SECRET_BYTES = 32
 SHORTEST_SECRET_LINE = 8
-"""Shorter lines of a multi-line secret, such as a closing brace, are too common to be redacted on their own."""
+"""The minimum length for a single line of a multi-line secret to be redacted from output.
+
+Shorter lines, such as a closing brace, are too common.
+"""
 # An object store may itself be named `application`. The names of its accounts are `operator`, or contain a hyphen.
 _APPLICATION_SECRET_NAME = re.compile(r"application/(?!operator$)\w+|application-certificate/.+\..+")
 _PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END", re.DOTALL)
 
 
 def is_application_secret(name: str) -> bool:
-    """Return whether one of the cloud's passwords belongs to an application, which exempts it from rotation."""
+    """Return whether the named secret belongs to a department's application. Such secrets are not rotated."""
     return _APPLICATION_SECRET_NAME.fullmatch(name) is not None
 
 
@@ -33,7 +36,7 @@ def generate_secret(need: ResolvedNeed) -> str:
 
 
 def generate_missing_secrets(cloud: Cloud, known: Mapping[str, str]) -> dict[str, str]:
-    """Return a new value, by secret name, for each need that should have one and has none that is usable."""
+    """Generate the application passwords and secrets that are missing or unusable in `known`; return them by name."""
     needs = (need for application in list_applications(cloud) for need in application.list_needs())
     return {need.secret_name: generate_secret(need) for need in needs if _is_missing(need, known.get(need.secret_name))}
 
@@ -66,7 +69,7 @@ def build_secret_variables(cloud: Cloud, passwords: Mapping[str, str]) -> dict[s
 
 
 def list_secret_forms(name: str, value: str) -> Iterator[str]:
-    """Yield the other forms in which a secret may appear in a message: escaped, or as single lines."""
+    """Yield the variants of a secret that must also be redacted from output: its escaped forms and single lines."""
     if escaped := {json.dumps(value)[1:-1], repr(value)[1:-1]} - {value}:
         yield from sorted(escaped)
     if "\n" in value:

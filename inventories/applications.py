@@ -11,12 +11,12 @@ from inventories.components import ProxyEndpoint
 from topology.language.model_applications import Probe
 
 APPLICATIONS_VARIABLE = "govcloud_applications"
-"""The variable of a DNS host that describes the applications that it names or proxies for."""
+"""The Ansible variable that describes the applications for which a DNS host provides DNS records or a proxy."""
 
 
 @dataclass(frozen=True)
 class ApplicationInstance:
-    """A server of an application. Only the servers of a managed application are also hosts of the fleet."""
+    """One server of an application. It is in the Ansible inventory only if govcloud manages the application."""
 
     name: str
     site: str
@@ -26,7 +26,7 @@ class ApplicationInstance:
 
 @dataclass(frozen=True)
 class ProxiedDatabase:
-    """A database in the cluster `service`, with its role and the write ports of the proxies in front of it.
+    """A PostgreSQL database with its login role and the proxies that route to its primary. `service` is its cluster.
 
     `secret_name` is the name of the role's password among the cloud's passwords.
     """

@@ -26,7 +26,7 @@ BOOT_PROBLEMS = (
     BootProblem(
         "silent",
         r"\A\s*\Z",
-        Text("the console log is empty", "控制台没有输出"),
+        Text("the server's console log is empty", "控制台没有输出"),
         Text(
             "check that the image is a bootable disk in the declared disk_format and its kernel has console=ttyS0",
             "镜像是否为可启动磁盘、disk_format 是否与声明一致、内核参数是否含 console=ttyS0？",
@@ -73,7 +73,7 @@ BOOT_PROBLEMS = (
         "",
         Text("the server was still booting", "仍在启动"),
         Text(
-            "run the same command again; a slow site needs a longer sites.*.limits.boot",
+            "run the same command again; if the site is slow, increase sites.*.limits.boot",
             "请重新执行；若该中心较慢，请加大 sites.*.limits.boot",
         ),
     ),

@@ -17,7 +17,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 CA_DAYS = 3650
 HOST_DAYS = 180
 RENEW_DAYS = 60
-"""A host certificate with fewer days left is reissued."""
+"""A host certificate is reissued when it expires in fewer than this many days."""
 NO_ETCD = "no-etcd.invalid"
 """A dummy DNS name added to the certificates of hosts that must not access etcd; etcd's CA rejects this name."""
 _BACKDATE = timedelta(days=1)
@@ -97,7 +97,9 @@ def derive_etcd_ca(ca: CertificatePair) -> str:
 
 
 def derive_log_ca(ca: CertificatePair) -> str:
-    """Return the certificate of the log CA: the CA's key under another name, which only the log receivers trust.
+    """Return the CA certificate that log receivers trust for log shipping.
+
+    It has the key of the cloud's CA under another subject name, which only the log receivers trust.
 
     The result is deterministic, because the receivers are restarted whenever it changes.
     """
@@ -112,9 +114,9 @@ def derive_log_ca(ca: CertificatePair) -> str:
 
 
 def derive_log_certificate(ca: CertificatePair, host_certificate: str) -> str:
-    """Return the client certificate with which a host ships its logs if its own certificate is for servers only.
+    """Return a client certificate for log shipping, for a host whose own certificate allows only server use.
 
-    It has the key, name and lifetime of the host's certificate, and is issued by the log CA.
+    The new certificate has the key, name and lifetime of the host's certificate, and is issued by the log CA.
     """
     host, signer = x509.load_pem_x509_certificate(host_certificate.encode()), _load_signing_key(ca)
     issuer = _name_log_ca(x509.load_pem_x509_certificate(ca.certificate.encode()))

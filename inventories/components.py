@@ -72,7 +72,7 @@ class ProxyEndpoint:
 
 @dataclass(frozen=True)
 class ProxiedCluster:
-    """A database service behind a proxy, with the proxy's ports for it. `pool_port` is None without a pooler."""
+    """A database service behind HAProxy, with its write, read and PgBouncer ports (`pool_port` may be None)."""
 
     service: str
     write_port: int
@@ -100,7 +100,7 @@ class BackupStanza:
 
 @dataclass(frozen=True)
 class ObservedCluster:
-    """A Patroni cluster that a failover agent observes, and the members of its etcd cluster."""
+    """A Patroni cluster that a failover agent monitors, and the members of the etcd cluster that it uses."""
 
     scope: str
     etcd_members: tuple[PeerHost, ...]
@@ -186,7 +186,10 @@ class AppInstanceView(ComponentView):
 
 
 class ManagedInstanceView(ComponentView):
-    """The settings of an instance of a department's managed application. `units` are the program's own units."""
+    """The settings of one host of a department's application that govcloud installs and runs.
+
+    `units` are the systemd units of the application itself.
+    """
 
     name = _Variable("application_name", str)
     is_single_instance = _Variable("application_single_instance", bool)
@@ -258,7 +261,7 @@ class ObjectServerView(ComponentView):
 
     @property
     def replica_by_server(self) -> dict[str, int]:
-        """The number of the replica that each server of the object store holds, by host name."""
+        """The index of the data replica that each object store server holds, by host name."""
         return {server["name"]: server["replica"] for server in self._variables["object_store_servers"]}
 
 

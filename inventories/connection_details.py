@@ -1,4 +1,4 @@
-"""The values with which a department connects its own servers to what their application needs."""
+"""Builds the connection details (endpoints and credentials) for an application's databases, buckets and secrets."""
 
 from __future__ import annotations
 
@@ -24,13 +24,16 @@ from topology.model import Cloud, SiteRole
 
 S3_REGION = "us-east-1"
 CONNECT_TIMEOUT_SECONDS = 3
-"""Without a timeout, a client would wait for minutes at the address of a lost site before it tries the next."""
+"""The `connect_timeout` in database URLs. Without it, a client waits minutes for a failed site's address."""
 
 
 def build_connection_details(
     registry: HostRegistry, application: DeclaredApplication, passwords: Mapping[str, str], ca_file: str
 ) -> dict[str, Any]:
-    """Return the values of an application by need, and its own under `app`. A secret that is not set is None."""
+    """Return the endpoints and credentials for each entry under an application's `needs`, keyed by entry name.
+
+    The key `app` holds the application's own name, URL and DNS servers. A secret that is not set is None.
+    """
     cloud, spec = registry.cloud, application.spec
     dns_name = application.build_dns_name(cloud) if application.is_routed else ""
     dns_servers = registry.of_service(find_dns_service(cloud, application) or "")
@@ -123,7 +126,7 @@ def _describe_bucket(
 
 
 def render_environment(details: Mapping[str, Any]) -> str:
-    """Return the values as assignments for a shell or systemd's `EnvironmentFile`, such as `DB_HOST=...`."""
+    """Render connection details as lines such as `DB_HOST=...`, for a shell or systemd's `EnvironmentFile`."""
     return "".join(f"{name.upper()}={_quote_value(value)}\n" for name, value in _flatten(details) if value is not None)
 
 

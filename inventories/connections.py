@@ -114,7 +114,7 @@ def set_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
 
 
 def add_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
-    """Add routes as `set_routes` does, but keep those of other hosts."""
+    """Register the routes to more hosts (see `set_routes`), keeping the routes that are already registered."""
     jumps = dict.fromkeys(route.jump for route in routes.values() if route.jump)
     chains = {jump: PortForwarder(jump, folder / f"forwards-{n}") for n, jump in enumerate(jumps, len(_routes))}
     _routes.update(

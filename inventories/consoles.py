@@ -18,7 +18,7 @@ from inventories.hostkeys import HostKeys, parse_host_keys
 REQUEST_TIMEOUT_S = 20.0
 POLL_INTERVAL_S = 3.0
 MAX_FAILED_REQUESTS = 3
-"""Give up on a site after this many consecutive failed requests."""
+"""The number of consecutive failed Nova requests after which polling of a site's console logs stops."""
 CONSOLE_IDLE_TIMEOUT_S = 300.0
 """Seconds without new console output after which waiting for a server's host keys is abandoned.
 

@@ -1,4 +1,4 @@
-"""The certificates and passwords of a cloud's hosts; existing ones are kept unless they need replacing."""
+"""Generates the certificates and passwords of a cloud's hosts, keeping existing ones that are still valid."""
 
 from __future__ import annotations
 
@@ -50,11 +50,11 @@ class RenewalStage(StrEnum):
     """The stages of a secret rotation, in order."""
 
     ANNOUNCE = "announce"
-    """Hosts use the old secrets and also accept the new ones."""
+    """First rotation stage: hosts use the old secrets and also accept the new ones."""
     SWITCH = "switch"
-    """Hosts use the new secrets and still accept the old ones."""
+    """Second rotation stage: hosts use the new secrets and still accept the old ones."""
     RETIRE = "retire"
-    """Hosts refuse the old secrets."""
+    """Last rotation stage: hosts refuse the old secrets."""
 
 
 @dataclass(frozen=True)
@@ -132,12 +132,12 @@ def issue_host_certificate(
 
 
 def _is_department_host(registry: HostRegistry, host: PlannedHost) -> bool:
-    """Return whether a department's code runs on a host as root, so that the platform must not trust it as a client."""
+    """Return whether a host runs a department's code as root, and so must not get a client certificate."""
     return registry.service(host).kind == MANAGED_APPLICATION
 
 
 def certificate_names(registry: HostRegistry, host: PlannedHost) -> tuple[str, ...]:
-    """Return the names in a host's certificate: its own, and its service's DNS name if that has one."""
+    """Return the subject alternative names for a host's certificate, including its service's DNS name, if any."""
     etcd_marker = () if is_etcd_client(registry, host) else (NO_ETCD,)
     return (host.name, "localhost", host.address, "127.0.0.1", *_list_service_names(registry, host), *etcd_marker)
 
@@ -231,7 +231,7 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
 def list_secret_strings(credentials: CloudSecrets) -> tuple[str, ...]:
     """Return the strings that must never appear in output: all passwords, and the secret lines of each private key.
 
-    The longest come first: replacing a short secret inside a longer one would leave the rest of that one readable.
+    The longest come first: redacting a short secret inside a longer one would leave the longer one partly readable.
     """
     keys = (
         line for pair in (*credentials.authorities, *credentials.hosts.values()) for line in private_key_lines(pair.key)

@@ -28,7 +28,7 @@ def require_dependency(cloud: Cloud, service: str, kind: str) -> str:
 
 
 def find_dependency(cloud: Cloud, service: str, kind: str) -> str | None:
-    """Like `require_dependency`, but return None if the cloud has no service of that kind."""
+    """Return the service of `kind` that `service` depends on, or None. Raises InputInvalid if there are several."""
     candidates = find_candidates(cloud, service, kind)
     if len(candidates) > 1:
         listed = ", ".join(candidates)
@@ -39,7 +39,7 @@ def find_dependency(cloud: Cloud, service: str, kind: str) -> str | None:
             ),
             code="service-dependency-ambiguous",
             where=f"services.{service}.uses",
-            fix=Text("name one of them under uses", "请在 uses 中指明一个"),
+            fix=Text("name one of these services under `uses`", "请在 uses 中指明一个"),
         )
     return candidates[0] if candidates else None
 

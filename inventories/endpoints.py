@@ -30,7 +30,7 @@ def list_database_proxies(
 def describe_database(
     registry: HostRegistry, dns_service: str | None, database_service: str, name: str, secret_name: str
 ) -> dict[str, Any]:
-    """Return the input of `ProxiedDatabase.from_variable` for a database whose role has the same name."""
+    """Return a database's name, login role and proxies, in the format that `ProxiedDatabase.from_variable` reads."""
     return {
         "service": database_service,
         "name": name,
@@ -41,10 +41,10 @@ def describe_database(
 
 
 def list_instances(registry: HostRegistry, application: DeclaredApplication) -> list[dict[str, Any]]:
-    """Return the input of `ApplicationInstance` for each server of an application that has a fixed IP address.
+    """Return the name, site and address of each application server with a fixed IP, as `ApplicationInstance` fields.
 
-    A self-managed application has such servers only if it is routed. Its servers have the same names at every site,
-    so an instance is named `SERVER.SITE`.
+    A self-managed application's servers have fixed IPs only if the application has a DNS name. They have the same names
+    at every site, so each instance is named `SERVER.SITE`.
     """
     cloud = registry.cloud
     servers = [(host.name, host.site, host.address) for host in registry.of_service(application.name)]

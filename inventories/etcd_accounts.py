@@ -11,7 +11,7 @@ from inventories.hosts import HostRegistry, PlannedHost
 from topology.kinds.dns import list_proxied_databases
 
 DRILL_KEYS = ("/govcloud/drills/lock", "/govcloud/drills/unattended")
-"""The keys that tell a failover agent whether a drill or a recovery plan is running."""
+"""The etcd keys from which a failover agent reads whether a drill or a recovery plan is running."""
 
 
 def list_etcd_accounts(registry: HostRegistry, member: PlannedHost) -> list[dict[str, Any]]:

@@ -60,7 +60,10 @@ def render_fence_rules(site: str, networks: SiteNetworks) -> str:
 
 
 def render_expiring_block(site: str, networks: SiteNetworks, seconds: int) -> str:
-    """Return an `nft -f` script that blocks a site as a fence does, but only for a time. It is no proof of a fence."""
+    """Return an `nft -f` script that blocks a site's traffic for `seconds`.
+
+    The block expires by itself, so it does not count as fencing the site.
+    """
     elements = ", ".join(map(str, networks[site]))
     blocked = f"  set blocked {{ type ipv4_addr; flags interval; timeout {seconds}s; elements = {{ {elements} }}; }}\n"
     return FENCE_TEMPLATE.format(table=fence_table_name(site), first=FENCE_PRIORITY, sets=blocked, networks="@blocked")

@@ -1,4 +1,4 @@
-"""The hosts of a cloud, built from the inventory variables and selectable by what they run."""
+"""Typed access to the hosts of the Ansible inventory, with filters by service kind and installed software."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Host:
 
     @property
     def probe_database(self) -> ProxiedDatabase | None:
-        """The database of the built-in SQL probe in this database host's cluster, if it has one."""
+        """The database that govcloud's built-in SQL health probe uses in this host's PostgreSQL cluster, or None."""
         entry = self._variables.get("govcloud_probe_database")
         return ProxiedDatabase.from_variable(entry) if entry else None
 
@@ -134,7 +134,10 @@ class Fleet:
         return tuple(dict.fromkeys(host.site for host in self.hosts))
 
     def list_applications(self) -> tuple[DeployedApplication, ...]:
-        """Return the departments' applications with a DNS name or a probe, except managed ones outside this fleet."""
+        """Return the departments' applications that have a DNS name or a probe.
+
+        A managed application is omitted if none of its hosts is in this fleet.
+        """
         return self._applications
 
     @cached_property
@@ -145,7 +148,7 @@ class Fleet:
         return tuple(one for one in found if not one.is_managed or one.name in services)
 
     def list_probe_databases(self) -> tuple[ProxiedDatabase, ...]:
-        """Return the database of the built-in SQL probe for each cluster that has one."""
+        """Return the databases that govcloud's built-in SQL health probe uses, at most one per PostgreSQL cluster."""
         found = (host.probe_database for host in self.running(Component.PATRONI))
         return tuple({database.service: database for database in found if database}.values())
 

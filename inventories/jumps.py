@@ -32,7 +32,7 @@ MAX_SOCKET_DIR_LENGTH = 107 - len("/") - 40 - len(".0123456789abcdef")
 SSH_TIMEOUT_S = 20.0
 MAX_LOG_BYTES = 1 << 20
 FORWARD_REFUSAL_TIMEOUT_S = 5.0
-"""A jump host refuses a forward at once, so one that is still connecting after this long allows it."""
+"""Seconds to wait for a jump host to refuse a port forward. A refusal is immediate, so a timeout means allowed."""
 SSH_CONFIG_TEMPLATE = """\
 {header}: settings for jump hosts. Your own ssh config overrides the defaults under `Host *`.
 BatchMode yes
@@ -84,7 +84,10 @@ class JumpChain:
 
     @property
     def socket(self) -> str:
-        """The control socket of the last jump host, as `-S` takes it. `ControlPath none` does not switch it off."""
+        """The path of the SSH control socket for the last jump host, escaped for `ssh -S`.
+
+        A socket is used even if the operator's configuration sets `ControlPath none`.
+        """
         return self.settings.values.get("controlpath", str(self.log.with_suffix(".socket"))).replace("%", "%%")
 
     def control_command(self, *args: str) -> tuple[str, ...]:
@@ -95,7 +98,7 @@ class JumpChain:
         return ("ssh", "-F", os.devnull, "-S", self.socket, "jump-host", "-O", *args)
 
     def list_prefixes(self) -> list[JumpChain]:
-        """Return the chain up to each of its jump hosts, the shortest first."""
+        """Return one chain per jump host, each ending at that host: for A, B, C these are (A), (A, B) and (A, B, C)."""
         return [*(replace(self, hosts=self.hosts[:count]) for count in range(1, len(self.hosts))), self]
 
     def forward_failure_reason(self, port: int) -> str:
@@ -181,7 +184,8 @@ def require_forwarding(jump: JumpChain, address: str, port: int = 22) -> None:
             ),
             code="jump-forwarding-prohibited",
             fix=Text(
-                "ask its owner to allow forwarding for your account (AllowTcpForwarding and PermitOpen in sshd_config),"
+                "ask the jump host's administrator to allow forwarding for your account"
+                " (AllowTcpForwarding and PermitOpen in sshd_config),"
                 " or run govcloud on a machine that reaches the servers directly",
                 "请其管理方为您的账户开放转发（sshd_config 的 AllowTcpForwarding 与 PermitOpen），"
                 "或在能直达服务器的机器上运行 govcloud",

@@ -37,7 +37,7 @@ KNOWN_HOSTS = "known_hosts"
 PLAIN_PATH = re.compile(r"^[A-Za-z0-9_./+-]+$")
 
 FindBundle = Callable[[Cloud, Path], Path | None]
-"""Returns the package bundle directory for a cloud and the directory of its topology, or None if there is none."""
+"""A function that takes a cloud and its topology directory, and returns the offline package directory or None."""
 
 
 def no_bundle(_: Cloud, __: Path) -> Path | None:
@@ -124,7 +124,7 @@ def load_program_folders(cloud: Cloud, topology_dir: Path) -> dict[str, ProgramF
 def _write_renewed_key(
     state_dir: StateDirectory, folder: Path, environ: Mapping[str, str], note: Callable[[Text], None]
 ) -> Path | None:
-    """Write the cloud's rotated SSH key to a tmpfs directory and return its path; None if there is no such key."""
+    """Write the SSH private key from the last key rotation to `folder` and return its path; None if never rotated."""
     path = state_dir.folder / SECRETS_FILE
     # Decrypt only if there is a rotated key, so that hosts otherwise stay accessible when this file is damaged.
     if not path.exists() or b'"ssh_key"' not in path.read_bytes():

@@ -19,7 +19,7 @@ _ASK_ISSUER = Text("ask the issuer for a new certificate", "请向签发机构�
 
 
 def build_certificate_bundle(domain: str, chain: str, key: str, now: datetime) -> str:
-    """Return a PEM chain and its key as one text, without anything else that the given texts contain.
+    """Validate a PEM certificate chain and private key, and return both as one PEM text with any other content removed.
 
     Raises InputInvalid unless the first certificate belongs to the key and is valid for `domain` at the time `now`.
     """
@@ -46,7 +46,7 @@ def _parse_chain(domain: str, chain: str) -> list[x509.Certificate]:
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm) as error:
         what = Text("the file is not a chain of PEM certificates", "该文件不是 PEM 格式的证书链")
         fix = Text(
-            "put the server's certificate first, and after each certificate that of its issuer",
+            "put the server's certificate first, and follow each certificate with its issuer's certificate",
             "请把服务器证书放在最前，每张证书之后是其签发者的证书",
         )
         raise InputInvalid(what, code="certificate-unreadable", where=domain, fix=fix) from error

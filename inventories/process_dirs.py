@@ -19,7 +19,7 @@ The command waits on a pipe that only that process holds open, so it also works 
 
 
 def own_process_dir(parent: Path) -> Path:
-    """Return this process's directory under `parent`; it is removed when the process exits for any reason."""
+    """Create and return this process's temporary directory under `parent`; it is removed when the process exits."""
     folder = process_dir_of(parent, os.getpid())
     _spawn_cleanup_process(folder)
     return folder
@@ -37,7 +37,7 @@ def process_dir_of(parent: Path, owner: int) -> Path:
 
 
 def clear_orphans(parent: Path) -> None:
-    """Remove the directories of processes that have exited; start times detect reused process ids."""
+    """Remove the temporary directories of exited processes, comparing start times to detect reused process ids."""
     for key in parent.glob("*.key"):  # earlier versions left keys here permanently
         key.unlink(missing_ok=True)
     for folder in parent.glob(f"{PREFIX}*"):

@@ -28,7 +28,7 @@ from stacks.passwords import generate_password
 
 SECRET_KINDS = ("certificates", "authority", "passwords", "ssh-key")
 ANNOUNCE_DAYS, SWITCH_DAYS = 365, 90
-"""Days before the CA expires at which hosts automatically start to trust a new CA, and then to use the new CA."""
+"""How many days before the CA expires hosts start to trust a new CA (announce), and start to use it (switch)."""
 
 
 def renew_expiring(registry: HostRegistry, before: CloudSecrets | None, now: datetime) -> CloudSecrets:
@@ -46,7 +46,7 @@ def renew_expiring(registry: HostRegistry, before: CloudSecrets | None, now: dat
 
 
 def is_renewal_urgent(credentials: CloudSecrets, now: datetime) -> bool:
-    """Return whether a CA expires so soon that the rotation must advance without being requested."""
+    """Return whether a CA expires within SWITCH_DAYS, in which case the CA rotation advances automatically."""
     return any(days_left(pair.certificate, now) < SWITCH_DAYS for pair in credentials.authorities)
 
 

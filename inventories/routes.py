@@ -60,7 +60,7 @@ class RoutesReport:
 
     @property
     def exit_code(self) -> int:
-        """0, or the highest exit code among the site errors."""
+        """The command's exit code: 0, or the highest exit code among the errors of sites that could not be queried."""
         return max((error.exit_code for error in self.messages), default=0)
 
     def document(self) -> dict[str, Any]:

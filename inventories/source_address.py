@@ -19,7 +19,7 @@ FindSourceAddress = Callable[[IPv4Address], IPv4Address | None]
 
 @dataclass(frozen=True)
 class SourceAddressCheck:
-    """The operator's source address at one site, compared with the `allowed` management networks.
+    """The result of checking whether this machine's source IP address is in a site's `allowed` management networks.
 
     `is_allowed` is None if that cannot be determined from this machine; `reason` explains the result.
     """
@@ -90,8 +90,8 @@ def evaluate_source_addresses(
             site, address, allowed, True, Text(f"{address} is in {allowed}", f"{address} 在 {allowed} 内")
         )
     reason = Text(
-        f"this machine connects from {address}, but the servers accept operators only from {allowed}",
-        f"本机以 {address} 访问，而服务器只允许来自 {allowed} 的运维",
+        f"this machine connects from {address}, but the servers accept SSH only from {allowed}",
+        f"本机以 {address} 访问，而服务器只允许来自 {allowed} 的 SSH 连接",
     )
     return SourceAddressCheck(site, address, allowed, False, reason)
 

@@ -15,11 +15,11 @@ from govcloud.text import Text
 
 INHERITED_ENV = ("HOME", "PATH", "USER", "SSH_AUTH_SOCK", "KRB5CCNAME", "XDG_RUNTIME_DIR")
 GENERATED_HEADER = "# Written by govcloud"
-"""The start of a configuration file that is not the operator's own."""
+"""The first words of an ssh config file that govcloud generated; they distinguish it from the operator's files."""
 READ_TIMEOUT_S = 5.0
-"""Reading the configuration can run the operator's `Match exec` commands and look up names."""
+"""The timeout for `ssh -G`, which can be slow because it runs `Match exec` commands and resolves host names."""
 ANY_SERVER = "192.0.2.1"
-"""A documentation address that stands for a server when the configuration is read. Nothing connects to it."""
+"""A placeholder server address (RFC 5737) passed to `ssh -G` to read the configuration. Nothing connects to it."""
 SERVER_SETTINGS = (
     "Port=22",
     "PubkeyAuthentication=yes",
@@ -32,15 +32,15 @@ SERVER_SETTINGS = (
     # The cloud's key must not outlive the command.
     "AddKeysToAgent=no",
 )
-"""Overrides for every login to a server of the cloud."""
+"""The ssh options that override the operator's configuration for every login to a server of the cloud."""
 _UNATTENDED_SETTINGS = (
     "RequestTTY=no",
     "PermitLocalCommand=no",
     "ClearAllForwardings=yes",
-    "LogLevel=INFO",  # ssh's messages tell a booting host from a refused login
+    "LogLevel=INFO",  # ssh's messages distinguish a booting host from a refused login
 )
 _SESSION_SETTINGS = ("SessionType=default", "StdinNull=no", "ForkAfterAuthentication=no")
-"""Settings that OpenSSH knows from 8.7 on; older versions reject them."""
+"""The ssh options for unattended sessions that require OpenSSH 8.7 or later; older versions reject them."""
 _FILE_READ = re.compile(r"^debug1: Reading configuration data (.+)$", re.MULTILINE)
 _BLOCK_APPLIED = re.compile(r"^debug1: (.+) line (\d+): Applying options for ", re.MULTILINE)
 _LINE_ERROR = re.compile(r"^(?!debug\d)(/.+?):? line (\d+):? (.+)$", re.MULTILINE)
@@ -60,7 +60,7 @@ class SshSettings:
     log: str = ""
 
     def locate(self, text: str) -> str:
-        """Return `file:line` of the first line that applies to the host and contains `text`; empty if there is none."""
+        """Return `file:line` of the first ssh config line that applies to the host and contains `text`, or ""."""
         return next((place for place, line in self._list_applied_lines() if text.lower() in line.lower()), "")
 
     def _list_applied_lines(self) -> Iterator[tuple[str, str]]:
@@ -82,7 +82,7 @@ def ssh_environment() -> dict[str, str]:
 
 @cache
 def list_unattended_settings() -> tuple[str, ...]:
-    """Return the overrides for connections that a program uses, as far as the installed ssh knows them."""
+    """Return the ssh options for non-interactive connections, omitting those that the installed ssh lacks."""
     is_known = read_ssh_settings(("ssh", "-F", os.devnull, "-o", _SESSION_SETTINGS[0], ANY_SERVER)).values
     return _UNATTENDED_SETTINGS + (_SESSION_SETTINGS if is_known else ())
 
@@ -118,7 +118,9 @@ def require_valid_ssh_config(command: Sequence[str] = ("ssh", ANY_SERVER)) -> Ss
         file, line, cause = errors[0]
         raise ssh_config_error(f"{file}:{line}", Text(cause, cause))
     if error := _FILE_ERROR.search(settings.log):
-        fix = Text("make the file your own, and run chmod 600 on it", "请将该文件归您所有，并对其执行 chmod 600")
+        fix = Text(
+            "make yourself the file's owner, and run chmod 600 on the file", "请将该文件归您所有，并对其执行 chmod 600"
+        )
         raise ssh_config_error(error[2], Text(error[1], error[1]), fix)
     if error := _EXPANSION_ERROR.search(settings.log):
         token, variables = error[1] or error[2], ", ".join(INHERITED_ENV)
@@ -131,7 +133,7 @@ def require_valid_ssh_config(command: Sequence[str] = ("ssh", ANY_SERVER)) -> Ss
 
 
 def _is_warning(message: str) -> bool:
-    """Return whether ssh continues after this message about a line of its configuration."""
+    """Return whether an ssh message about a configuration line is only a warning, not a fatal error."""
     return message.startswith(("Unsupported option", "Deprecated option"))
 
 

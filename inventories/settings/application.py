@@ -113,20 +113,23 @@ def _describe_hook(hook: Hook) -> dict[str, Any]:
 
 
 def _build_calendar(cloud: Cloud, schedule: str) -> str:
-    """Return a calendar expression with a time zone, so that it means the same times on every host."""
+    """Return a job's systemd calendar expression with a time zone, so that it means the same times on every host."""
     calendar = add_time_zone(cloud, schedule)
     return calendar if has_time_zone(calendar) else f"{calendar.rstrip()} UTC"
 
 
 def _identify_upstream(need: ResolvedNeed) -> tuple[str, str] | None:
-    """Return the kind and the name of the service or application that a need connects to."""
+    """Return the kind and name of the HAProxy upstream for an entry under `needs`, or None if it has no upstream."""
     if need.spec.application:
         return "application", need.spec.application
     return ("database" if need.spec.database else "store", need.service) if need.service else None
 
 
 def _list_upstreams(registry: HostRegistry, application: DeclaredApplication, site: str) -> list[dict[str, Any]]:
-    """Return each port of the local HAProxy with its servers: this site's, then other active sites', then DR sites'."""
+    """Return the upstreams of an application host's local HAProxy, each with its port and backend servers.
+
+    The servers at this site come first, then those at other active sites, then those at DR sites.
+    """
     upstreams: list[dict[str, Any]] = []
     sites = registry.cloud.sites
     for kind, name in dict.fromkeys(filter(None, map(_identify_upstream, application.list_needs()))):
@@ -173,7 +176,7 @@ def _describe_need(cloud: Cloud, need: ResolvedNeed, upstreams: list[dict[str, A
 
 
 def _compute_drain_seconds(cloud: Cloud, application: DeclaredApplication) -> int:
-    """Return how long clients may still get an instance's address after its health check began to fail."""
+    """Return for how many seconds DNS may still send clients to an instance after its health check starts failing."""
     dns_service = find_dns_service(cloud, application)
     if dns_service is None or not application.is_routed:
         return 0
@@ -181,7 +184,7 @@ def _compute_drain_seconds(cloud: Cloud, application: DeclaredApplication) -> in
 
 
 def _sum_start_timeouts(cloud: Cloud, application: DeclaredApplication) -> int:
-    """Return the time that all applications may take to start that this one needs, directly or indirectly."""
+    """Return the sum of the start timeouts of all applications that this one depends on, directly or indirectly."""
     needed: dict[str, DeclaredApplication] = {}
     waiting = [application]
     while waiting:

@@ -46,9 +46,10 @@ def find_remote_repository(registry: HostRegistry, host: PlannedHost) -> Planned
 
 
 def list_repositories(registry: HostRegistry, host: PlannedHost) -> list[PlannedHost]:
-    """Return the hosts that store the backups of a database host's cluster.
+    """Return the pgBackRest repository hosts of a database host's cluster.
 
-    These are the off-site repository and, if the cluster has only one of those, the nearest other object store server.
+    These are the off-site repositories of the cluster's members. If there is only one, the nearest other object store
+    server is added.
     """
     store = find_dependency(registry.cloud, host.service, "object-store")
     if store is None:
@@ -72,7 +73,7 @@ def list_repositories(registry: HostRegistry, host: PlannedHost) -> list[Planned
 
 
 def list_wal_archives(registry: HostRegistry, service: str) -> list[list[str]]:
-    """Return every [repository host, stanza] that may hold a service's WAL; each cluster archives to its own."""
+    """Return every [repository host, stanza] that may hold a service's WAL. Each Patroni cluster has its own stanza."""
     clusters = {patroni_scope(registry, host): host for host in registry.of_service(service)}
     return [
         [repository_host.name, stanza]

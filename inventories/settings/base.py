@@ -17,7 +17,7 @@ PLATFORM_PORTS = {
     "postgresql": (PATRONI_PORT, PGBACKREST_PORT),
     "object-store": (*PEER_PORTS.values(), PGBACKREST_PORT),
 }
-"""The ports, by service kind, that no application's server may reach. etcd's ports have a list of their own."""
+"""The internal ports, by service kind, that are closed to application servers. etcd's ports are handled separately."""
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -67,7 +67,7 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
 
 
 def _platform_port_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    """Return the ports of a host that only the platform's hosts and operators may reach, and those hosts' addresses.
+    """Return the firewall variables that limit a host's internal ports to operators and govcloud's service hosts.
 
     The allowed hosts are listed, because OpenStack chooses the addresses of most self-managed servers.
     """
@@ -87,8 +87,9 @@ def _fence_rules(registry: HostRegistry, host: PlannedHost) -> dict[str, str]:
 def _time_server_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
     """Return the NTP server variable of a host, or {} if its site declares no NTP servers.
 
-    Package repository hosts use them and relay the time to the other hosts, which ask them only to correct a wrong
-    clock before their first configuration. At a site without a repository, every host uses them.
+    Package repository hosts use the NTP servers and relay the time to the other hosts. Those other hosts query the NTP
+    servers only to correct a wrong clock before their first configuration. At a site without a repository, every host
+    uses the NTP servers directly.
     """
     servers = registry.cloud.sites[host.site].time_servers
     relays = {other.name for other in registry.of_kind("repository") if other.site == host.site}

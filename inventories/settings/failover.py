@@ -27,7 +27,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
             continue
         members = etcd_members(registry, databases[0])
         if host.service == name or host in members:
-            clusters.append({"scope": name, "databases": _describe(databases), "etcd": _describe(members)})
+            clusters.append({"scope": name, "databases": _describe_hosts(databases), "etcd": _describe_hosts(members)})
             sites = [member.site for member in members]
             round_trip_ms = max(round_trip_ms, longest_round_trip(registry.cloud, sites, f"services.{name}"))
     if not clusters:
@@ -41,5 +41,5 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {"failover_clusters": clusters, "failover_timings": timings}
 
 
-def _describe(hosts: tuple[PlannedHost, ...]) -> list[dict[str, Any]]:
+def _describe_hosts(hosts: tuple[PlannedHost, ...]) -> list[dict[str, Any]]:
     return [{**host.peer, "site": host.site} for host in hosts]

@@ -1,4 +1,4 @@
-"""Describes the departments' applications to the DNS hosts: their DNS records, and the details that probes need."""
+"""Ansible variables for the DNS hosts about the departments' applications: DNS records and probe settings."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from topology.kinds.dns import STATUS_PORT
 from topology.model import SiteRole
 
 WRITABLE_PATH = "/writable/"
-"""A proxy answers 200 at this path, followed by a database's name, while it routes writes to a primary."""
+"""The database proxy's health check path. `/writable/NAME` returns 200 while the proxy routes NAME to a primary."""
 
 
 def describe_applications(registry: HostRegistry, dns_service: str) -> list[dict[str, Any]]:
-    """Return the input of `DeployedApplication.from_variable` for each application with a DNS name or a probe."""
-    served = _list_served(registry, dns_service)
-    return [_describe(registry, dns_service, one) for one in served if one.is_routed or one.spec.probe]
+    """Describe each application with a DNS name or a probe, in the format of `DeployedApplication.from_variable`."""
+    served = _list_served_applications(registry, dns_service)
+    return [_describe_application(registry, dns_service, one) for one in served if one.is_routed or one.spec.probe]
 
 
 def list_dns_records(registry: HostRegistry, dns_service: str) -> list[dict[str, Any]]:
@@ -35,7 +35,7 @@ def list_dns_records(registry: HostRegistry, dns_service: str) -> list[dict[str,
 
     A name without any server gets no record.
     """
-    routed = (one for one in _list_served(registry, dns_service) if one.is_routed)
+    routed = (one for one in _list_served_applications(registry, dns_service) if one.is_routed)
     records = (
         *(_build_application_record(registry, one) for one in routed),
         *_list_service_records(registry, dns_service),
@@ -43,11 +43,11 @@ def list_dns_records(registry: HostRegistry, dns_service: str) -> list[dict[str,
     return [record for record in records if any(record["groups"])]
 
 
-def _list_served(registry: HostRegistry, dns_service: str) -> list[DeclaredApplication]:
+def _list_served_applications(registry: HostRegistry, dns_service: str) -> list[DeclaredApplication]:
     return [one for one in list_applications(registry.cloud) if find_dns_service(registry.cloud, one) == dns_service]
 
 
-def _describe(registry: HostRegistry, dns_service: str, application: DeclaredApplication) -> dict[str, Any]:
+def _describe_application(registry: HostRegistry, dns_service: str, application: DeclaredApplication) -> dict[str, Any]:
     spec, is_behind_proxy = application.spec, application.is_managed and application.is_routed
     return {
         "name": application.name,

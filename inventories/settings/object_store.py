@@ -19,7 +19,7 @@ OPERATOR_ACCOUNT, CHECKS_BUCKET = "operator", "checks"
 """The account and the bucket that smoke tests and drills use."""
 SCANS_BUCKET = "scans"
 DATA_BUCKET = "data"
-"""The bucket of every account that an application's `bucket` or `folder` need has."""
+"""The name of the S3 bucket created for each `bucket` or `folder` entry under an application's `needs`."""
 BYTES_PER_GIB = 1024**3
 PATRONI_PORT = 8008
 
@@ -78,8 +78,8 @@ def find_takeover_databases(registry: HostRegistry, host: PlannedHost) -> list[P
     """Return the database hosts that an object store server at a DR site watches to detect a DR failover.
 
     These are the databases of the store's applications or, if there are none, those that back up to the store.
-    Only hosts at the same site qualify. They must also be in the same zone, unless a department's application needs
-    them: only then is Patroni's port opened to the store.
+    Only hosts at the same site qualify. A host in another network zone qualifies only if a department's application
+    needs its database, because only then is Patroni's port opened to the object store.
     """
     cloud = registry.cloud
     if cloud.sites[host.site].role is not SiteRole.DR:

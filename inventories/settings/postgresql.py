@@ -25,9 +25,12 @@ ROLES = ("patroni", "etcd", "backup")
 ETCD_CLIENT = True
 DATA = DataDirectory("/var/lib/postgresql", ("patroni",))
 MIN_APP_CONNECTIONS, MIN_PROBE_CONNECTIONS = 20, 64
-"""The least that a `kind: app` and the built-in probe get, however much the needs take. Only drills use all of 64."""
+"""The minimum connection limits of a `kind: app` service and of the built-in SQL probe.
+
+They apply however many connections the departments' applications reserve. Only drills use all 64 probe connections.
+"""
 TEMP_FILE_VOLUME_SHARE, MIN_TEMP_FILE_MB = 4, 16
-"""All sessions of an application together may fill a quarter of the volume with temporary files."""
+"""Limits for `temp_file_limit`: an application's sessions share a quarter of the volume, with at least 16 MB each."""
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -56,7 +59,7 @@ def list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]]
     """Return the name and owner of each database of a service, with `secret_name` if that is not the owner's name.
 
     The first belongs to a `kind: app` or to the built-in probe. Health checks log in to it, so they do not depend on a
-    department's application. The databases of needs follow, each with its `limits`.
+    department's application. The databases that applications declare under `needs` follow, each with its `limits`.
     """
     platform: list[dict[str, Any]] = [
         {"name": sql_identifier(app), "owner": sql_identifier(app)}
@@ -96,7 +99,10 @@ def _list_proxy_services(registry: HostRegistry, service: str) -> list[str]:
 
 
 def _list_client_networks(registry: HostRegistry, host: PlannedHost) -> Iterator[str]:
-    """Yield the networks that may log in. A client in another zone comes through a proxy and has its address."""
+    """Yield the networks from which clients may log in to PostgreSQL.
+
+    A client in another network zone connects through a database proxy, so the proxies' addresses are included.
+    """
     zone = registry.cloud.zones[host.zone].addresses
     yield from map(str, (zone, *registry.cloud.management_at(host.site)))
     for dns_service in _list_proxy_services(registry, host.service):
@@ -132,7 +138,11 @@ def _derive_capacity(registry: HostRegistry, host: PlannedHost) -> dict[str, Any
 
 
 def _size_pooler(service: Service, connections: int, pools: int) -> dict[str, Any]:
-    """Return PgBouncer's limits. `pool_size` is for the `pools` databases that share `connections`, not for needs."""
+    """Return PgBouncer's mode and limits, or {} if the service has no pooler.
+
+    `pool_size` applies to the `pools` databases that share `connections`. A database declared under an application's
+    `needs` has its own pool size.
+    """
     if service.pooler == "none":
         return {}
     size = _size_pool(service, connections, max(1, pools))
@@ -140,7 +150,7 @@ def _size_pooler(service: Service, connections: int, pools: int) -> dict[str, An
 
 
 def _size_pool(service: Service, connections: int, pools: int = 1) -> int:
-    """Return the size of one pool. The pools leave a quarter of their connections to direct clients."""
+    """Return the size of one PgBouncer pool, leaving a quarter of `connections` for clients that bypass the pooler."""
     size = max(1, connections * 3 // 4 // pools)
     # More than about 8 concurrent transactions per vCPU only contend for CPUs and locks.
     return min(size, max(20, 8 * service.flavor.vcpus)) if service.pooler == "transaction" else size

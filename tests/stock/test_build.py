@@ -63,5 +63,5 @@ def test_operator_outside_the_management_range_is_reported(stock: StockSite, tmp
     found = remarks(stock.govcloud.run("preflight", town, "--json", expect=1, limit=LIMIT))
 
     assert found == {
-        "P09": [f"this machine connects from {GATEWAY}, but the servers accept operators only from 10.250.0.0/16"]
+        "P09": [f"this machine connects from {GATEWAY}, but the servers accept SSH only from 10.250.0.0/16"]
     }
