@@ -18,7 +18,8 @@ from stacks.engine.values import UNKNOWN, has_secret, mark_secret, without_unkno
 class AdoptExecutor:
     """Executor for `govcloud state recover`: records existing OpenStack objects in the state instead of creating them.
 
-    It changes an object only to reset a secret that was lost with the state, or if `RunRequest.recall` asks for it.
+    An object is changed only to reset a secret that was lost with the state, or to re-create it with the inputs that
+    `RunRequest.recall` returns.
     """
 
     def __init__(

@@ -55,7 +55,7 @@ def find_delete_blocker(request: RunRequest, resource: Resource, verb: str) -> s
 
 
 class DeleteOrder:
-    """Dependency order for deletes: a resource is ready once nothing else in the set depends on it."""
+    """Tracks the order in which resources can be deleted: each is ready once no remaining resource depends on it."""
 
     def __init__(self, resources: Iterable[Resource]) -> None:
         self._todo = {_key(resource): resource for resource in resources}
@@ -199,7 +199,7 @@ class ResourceDeleter:
     def delete_under_intent(
         self, number: int, resource: Resource, *, pending: bool, maybe_deleted: bool = True
     ) -> None:
-        """Delete an object whose deletion is already recorded in the journal as started (an open intent).
+        """Delete an OpenStack object whose deletion the journal already records as started, under intent `number`.
 
         `maybe_deleted` means that an earlier attempt may have succeeded. Raises ApiRejected and closes the intent if
         the object still exists. Raises ResponseLost and leaves the intent open if the outcome is unknown.

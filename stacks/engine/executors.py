@@ -32,14 +32,17 @@ from stacks.engine.values import has_unknown, mark_secret_outputs
 
 _CONFLICT = 409
 _CREATE_ATTEMPTS = 3
-"""How often to try a create that an overloaded service rejects. A retry first checks that no object was created."""
+"""The maximum number of attempts for a create that an overloaded service rejects.
+
+Each retry first checks that no object was created.
+"""
 
 
 @dataclass(frozen=True)
 class ResourceTask:
-    """One resource and the step planned for it.
+    """The work for one resource: its desired state, its stored state and the planned operation, such as an update.
 
-    `stored` is the resource in the state, `old` is the same after an optional refresh, and `inputs` are validated.
+    `stored` is the resource in the state, `old` is that resource after an optional refresh, and `inputs` are validated.
     """
 
     goal: ResourceGoal

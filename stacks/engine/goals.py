@@ -21,7 +21,7 @@ _TIMED_OPERATIONS = ("create", "update", "delete", "read")
 
 @dataclass(frozen=True)
 class ResourceGoal:
-    """One resource as the program declares it. `timeouts` maps each operation to seconds."""
+    """The desired state of one resource, as the Pulumi program declares it. `timeouts` has seconds per operation."""
 
     urn: str
     type: str

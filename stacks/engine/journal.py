@@ -61,7 +61,10 @@ def read_journal(path: Path) -> tuple[list[JournalRecord], int]:
 
 def _corrupt_record_error(path: Path, number: int) -> InputInvalid:
     return InputInvalid(
-        Text("a journal record is corrupt; nothing was changed", "日志中有一条记录已损坏；未做任何更改"),
+        Text(
+            "a record in the stack's state journal is corrupt; nothing was changed",
+            "堆栈的状态日志中有一条记录已损坏；未做任何更改",
+        ),
         code="stack-journal-corrupt",
         where=f"{path}:{number}",
         fix=Text(
@@ -86,14 +89,17 @@ def state_write_error(path: Path, err: OSError) -> OutsideFailed:
         code="state-unwritable",
         where=str(path),
         fix=Text(
-            "free up space in the state directory and run the same command again; it checks the interrupted operations",
+            "free up space in the state directory and run the same command again to recover the interrupted operations",
             "请为状态目录腾出空间后重新运行同一命令；届时会核对进行中的操作",
         ),
     )
 
 
 class StackJournal:
-    """Journal writer. Writes are unbuffered, so a killed process loses no record; concurrent writers share an fsync."""
+    """Appends records to a stack's write-ahead journal file.
+
+    Writes are unbuffered, so a killed process loses no record. Concurrent writers share one fsync.
+    """
 
     def __init__(self, path: Path, valid_bytes: int) -> None:
         self._path = path

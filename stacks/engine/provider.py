@@ -11,7 +11,10 @@ from govcloud.errors import GovcloudError
 Result = TypeVar("Result")
 
 UNUSABLE_KEY = "__broken"
-"""Output key marking an unusable object left by an interrupted create. It holds no data and can be replaced."""
+"""The output key that marks an object left unusable by an interrupted create.
+
+Such an object holds no data, so it can be replaced.
+"""
 
 Properties = dict[str, Any]
 """Property values as the Pulumi SDK sends them: camelCase keys, secrets already revealed, `__defaults` kept."""

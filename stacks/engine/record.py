@@ -74,7 +74,7 @@ class RunRecord:
         return opened
 
     def apply_alias(self, urn: str, former: Iterable[str]) -> None:
-        """Rename a resource to `urn` if the state has it only under a former URN."""
+        """Rename a stored resource to `urn` if the state has it only under a `former` URN (a Pulumi alias)."""
         if urn in self.state.live:
             return
         for old in former:
@@ -86,7 +86,7 @@ class RunRecord:
                 return
 
     def list_undeclared(self) -> list[Resource]:
-        """Return the live resources that the program did not declare."""
+        """Return the resources that are in the stack's state but that the Pulumi program no longer declares."""
         kept = set(self.registered) | set(self._aliased.values())
         return [resource for urn, resource in self.state.live.items() if urn not in kept]
 
@@ -101,7 +101,10 @@ class RunRecord:
             self._started.add(urn)
 
     def reserve(self, urns: Collection[str]) -> frozenset[str]:
-        """Keep work on these resources from starting until `release`. Return the URNs that had not started yet."""
+        """Block operations on these resources until `release`, and return the URNs that were blocked.
+
+        A resource whose operation has already started is not blocked.
+        """
         with self._condition:
             free = frozenset(urns) - self._started
             self._reserved |= free
@@ -131,7 +134,7 @@ class RunRecord:
         return provider_urn(reference) in self._failed
 
     def stop(self) -> None:
-        """Start no new operations; those in progress run to completion."""
+        """Prevent new resource operations from starting; those in progress run to completion."""
         self._stopped = True
 
     @property
@@ -175,7 +178,7 @@ class RunRecord:
         try:
             self.request.listen(progress)
         except Exception:  # a failing display must not lose the result of an operation
-            LOG.exception("the listener failed")
+            LOG.exception("the progress listener failed")
 
 
 def make_change(op: Op, resource: Mapping[str, Any]) -> ResourceChange:

@@ -83,7 +83,9 @@ class IntentRecovery:
             self._record.state.drop_intent(number)
 
     def find_created(self, resource: Resource, started_at: float, timeout: float) -> CloudObject | None:
-        """Return the object produced by a create that started at Unix time `started_at` (0 if unknown), or None.
+        """Find the object that an interrupted create produced, or return None.
+
+        `started_at` is the Unix time at which the create started, or 0 if that is unknown.
 
         Waits `timeout` seconds for a request still in flight. Raises ResourceError, listing the IDs, if several objects
         match or if all matches were created by someone else.
@@ -107,7 +109,7 @@ class IntentRecovery:
             pause *= 2
 
     def find_unmanaged(self, resource: Resource, started_at: float = 0.0) -> list[CloudObject]:
-        """Return the objects that match this resource and are not managed by the stack."""
+        """Return the existing OpenStack objects that match this resource but are not in the stack's state."""
         connection = self._providers.get_connection(resource["provider"])
         return connection.find(resource, self.list_managed_ids(resource["type"]), started_at)
 

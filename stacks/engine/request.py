@@ -18,7 +18,7 @@ StackOutputReader = Callable[[str], Mapping[str, Any] | None]
 
 @dataclass(frozen=True)
 class RecoveredValues:
-    """Values that an API returns only at creation (a private key), obtained elsewhere when a lost state is rebuilt.
+    """Values that an API returns only at creation, such as a private key, recovered when a lost state is rebuilt.
 
     The fields are empty if no such value is known.
 
@@ -30,9 +30,12 @@ class RecoveredValues:
 
 
 ObjectChooser = Callable[[str, str, Sequence[CloudObject]], CloudObject | None]
-"""Picks the existing object for a resource type and name, or None. Raises ResourceError if it is ambiguous."""
+"""A function that picks, among existing objects, the one for a resource type and name, or returns None.
+
+It raises ResourceError if the choice is ambiguous.
+"""
 ValueRecoverer = Callable[[str, Properties], RecoveredValues]
-"""Returns the recovered values for an object, given its type and outputs."""
+"""A function that takes an object's type and outputs, and returns its creation-only values, such as a private key."""
 
 
 def _choose_first(_: str, __: str, found: Sequence[CloudObject]) -> CloudObject | None:

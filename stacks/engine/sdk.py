@@ -71,7 +71,7 @@ _loading = threading.Lock()
 
 
 def _load_lazy_modules() -> None:
-    """Load lazy modules now: before Python 3.12, a second thread can see such a module partly initialized."""
+    """Load all lazily imported modules now. Before Python 3.12, another thread could see one partly initialized."""
     with _loading:
         for module in list(sys.modules.values()):
             if type(module).__name__ == "_LazyModule":
@@ -79,7 +79,7 @@ def _load_lazy_modules() -> None:
 
 
 class _GcThrottle:
-    """Raises the garbage collection threshold during runs, whose many objects stay alive until the run ends."""
+    """A context manager that makes garbage collection rarer during engine runs, which keep many objects alive."""
 
     def __init__(self) -> None:
         self._lock, self._runs, self._before = threading.Lock(), 0, gc.get_threshold()
@@ -102,7 +102,7 @@ _gc_throttle = _GcThrottle()
 
 
 def run_program(program: Callable[[], None], record: RunRecord, monitor: ResourceMonitor) -> None:
-    """Run a program in its own context, event loop and thread pool. The program's exceptions propagate."""
+    """Run a Pulumi program in its own context, event loop and thread pool. The program's exceptions propagate."""
     _load_lazy_modules()
     with _gc_throttle:
         Context().run(_run_in_context, program, record, monitor)

@@ -43,7 +43,7 @@ class StackState:
 
     @classmethod
     def open(cls, folder: Path, name: str, secrets: SecretsCipher) -> StackState:
-        """Load a stack's state, which is empty if it was never written. Writes nothing and derives no key.
+        """Load a stack's state from disk, without writing or decrypting anything. A new stack's state is empty.
 
         Raises InputInvalid if the checkpoint or the journal cannot be read; neither is modified.
         """
@@ -100,7 +100,10 @@ class StackState:
     def _journal_mismatch_error(self) -> InputInvalid:
         journal, checkpoint = self._journal_path.name, self._checkpoint.name
         return InputInvalid(
-            Text(f"{journal} does not match {checkpoint}", f"{journal} 与 {checkpoint} 不匹配"),
+            Text(
+                f"the state journal {journal} does not belong to the state file {checkpoint}",
+                f"状态日志 {journal} 与状态文件 {checkpoint} 不匹配",
+            ),
             code="stack-journal-mismatch",
             where=str(self._journal_path),
             fix=Text(
@@ -111,7 +114,7 @@ class StackState:
         )
 
     def record_intent(self, op: str, resource: Resource) -> int:
-        """Write to the journal on disk that an operation is about to start, and return the number of this intent.
+        """Record in the on-disk journal that an operation is about to start, and return the number of that record.
 
         If this raises OutsideFailed, the caller must not run the operation.
         """
@@ -131,12 +134,12 @@ class StackState:
         self._record({"k": "put", "n": intent, "res": self.secrets.encrypt(resource)}, sync=sync)
 
     def record_deleted(self, resource: Resource, intent: int = 0, *, pending: bool = False) -> None:
-        """Record that an object no longer exists. With `pending`, its URN is kept for the replacement."""
+        """Record in the state that an object was deleted. With `pending`, its URN is kept for a replacement object."""
         record = {"k": "gone", "n": intent, "urn": resource["urn"], "id": resource.get("id", ""), "pending": pending}
         self._record(record, sync=pending)
 
     def drop_intent(self, intent: int) -> None:
-        """Mark the journaled operation number `intent` as ended without having changed anything."""
+        """Record in the journal that the started operation number `intent` ended without changing anything."""
         self._record({"k": "drop", "n": intent}, sync=False)
 
     def rename(self, old: str, new: str) -> None:

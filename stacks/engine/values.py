@@ -119,9 +119,9 @@ def has_unknown(value: Any) -> bool:
 
 
 def escape_unknowns(value: Any) -> Any:
-    """Encode each not-yet-known value inside a nested structure, so that the known values next to it survive.
+    """Escape each unknown value (one not yet computed in a preview) inside a nested structure.
 
-    The Pulumi SDK treats a whole structure as unknown if one value in it is. `from_struct` reverses the encoding.
+    Otherwise the Pulumi SDK would treat the whole structure as unknown. `from_struct` reverses the escaping.
     """
     if isinstance(value, dict):
         return {key: escape_unknowns(item) for key, item in value.items()}
@@ -131,7 +131,7 @@ def escape_unknowns(value: Any) -> Any:
 
 
 def without_unknown(values: Mapping[str, Any], fallback: Mapping[str, Any]) -> dict[str, Any]:
-    """Return `values` with each unknown value replaced by its `fallback` value, or dropped if there is none."""
+    """Replace each value that is still unknown (not yet computed) by its `fallback`, or drop it if it has none."""
     kept = {key: fallback.get(key) if has_unknown(value) else value for key, value in values.items()}
     return {key: value for key, value in kept.items() if key in fallback or not has_unknown(values[key])}
 

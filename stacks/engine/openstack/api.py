@@ -146,7 +146,7 @@ class OpenStackApi:
     def poll(self, probe: Callable[[], T | None], what: str, wait_kind: str = "") -> T:
         """Call `probe` until it returns a value other than None. Raises ResponseLost at the deadline.
 
-        `wait_kind` labels a recurring wait: the first poll is then delayed according to how long the last one took.
+        `wait_kind` labels a recurring wait. The first poll is then delayed based on the duration of earlier such waits.
         """
         began, paces = time.monotonic(), self._client.wait_times
         if wait_kind:

@@ -39,7 +39,7 @@ class HttpStatusError(Exception):
 
 @dataclass(frozen=True)
 class CallFailure:
-    """A failed call: its chain of exceptions, outermost first, and the requested URL if known."""
+    """A failed OpenStack API call: its chain of exceptions, outermost first, and the requested URL if known."""
 
     errors: tuple[BaseException, ...]
     requested_url: str = ""

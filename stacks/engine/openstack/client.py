@@ -89,9 +89,11 @@ class SiteLimiter:
 
 
 class OpenStackClient:
-    """Thread-safe HTTP client of one provider. The first call logs in unless the process already has a token.
+    """A thread-safe HTTP client for the OpenStack APIs of one site and project.
 
-    `clocks` holds the seconds by which each service's clock was ahead of ours in its last response.
+    The first call logs in to Keystone, unless the process already has a token.
+
+    `clocks` holds the seconds by which each service's clock was ahead of this machine's in its last response.
     """
 
     def __init__(

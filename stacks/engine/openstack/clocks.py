@@ -9,7 +9,10 @@ from email.utils import parsedate_to_datetime
 from stacks.engine.provider import CreationWindow
 
 SKEW_MARGIN_S = 60.0
-"""Tolerance in seconds for skew between a service's hosts and for later adjustments of its clock."""
+"""The clock skew, in seconds, allowed when checking an object's creation time after the skew was measured.
+
+It covers differences between a service's hosts and later adjustments of their clocks.
+"""
 UNKNOWN_SKEW_MARGIN_S = 300.0
 """Clock skew tolerance in seconds if the service's time is unknown. A larger skew would break Keystone tokens."""
 SLOW_RESPONSE_S = 15.0

@@ -39,7 +39,7 @@ def check_resource_inputs(
 
 
 def _generate_name(key: str, old: Mapping[str, Any], urn: str) -> str:
-    """Return the resource's existing generated name, or generate a new one."""
+    """Return the name that was generated for the resource earlier, or generate one with a random suffix."""
     if old.get(key) and key in old.get("__defaults", ()):
         return str(old[key])
     return f"{urn.rsplit('::', 1)[-1]}-{secrets.token_hex(4)[:_HEX_DIGITS]}"

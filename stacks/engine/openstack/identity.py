@@ -78,7 +78,7 @@ class KeystoneTokenCache:
             return self._access
 
     def _raise_if_failed_since(self, requested_at: float) -> None:
-        """Re-raise a login failure that occurred while this thread waited, so that waiters do not each retry."""
+        """Re-raise a login failure that occurred while this thread waited for the lock, instead of logging in again."""
         if self._failure and self._failure[0] > requested_at:
             raise self._failure[1]
 

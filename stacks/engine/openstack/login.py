@@ -121,7 +121,7 @@ def _from_clouds_yaml(inputs: Mapping[str, Any]) -> LoginSettings:
 
 
 def _apply_project_scope(auth: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the entry's auth settings, scoped to another project if the inputs specify one."""
+    """Return a clouds.yaml entry's auth settings, scoped to another project if the provider inputs name one."""
     wanted = {"project_id": inputs.get("tenantId"), "project_name": inputs.get("tenantName")}
     if not any(wanted.values()):
         return dict(auth)

@@ -85,13 +85,13 @@ class OpenStackProviderFactory:
     """Creates OpenStack providers that share one limit on concurrent requests per site."""
 
     def __init__(self, limits: Mapping[str, int], counted: RequestCallback) -> None:
-        self._gates, self._counted = SiteLimiter(limits), counted
+        self._limiter, self._counted = SiteLimiter(limits), counted
 
     def __call__(self, package: str, inputs: Mapping[str, Any]) -> OpenStackProvider:
         if package != PACKAGE:
             raise Unsupported(f"the embedded engine has no provider for package {package}")
         check_inputs(inputs)
-        return OpenStackProvider(OpenStackClient(inputs, get_token_cache(inputs), self._gates, self._counted))
+        return OpenStackProvider(OpenStackClient(inputs, get_token_cache(inputs), self._limiter, self._counted))
 
 
 def make_provider_factory(

@@ -13,7 +13,7 @@ from stacks.engine.openstack.responses import ApiRequest
 from stacks.engine.provider import ApiRejected, ResponseLost
 
 ApiGetter = Callable[[str, str, Mapping[str, str]], Any]
-"""Sends a GET to a service, given the path and query, and returns the decoded body."""
+"""A function that sends a GET request, given the service, path and query, and returns the decoded body."""
 
 _QUOTA_ERROR_PATTERNS = tuple(
     re.compile(text)
@@ -29,7 +29,7 @@ _QUOTA_ERROR_PATTERNS = tuple(
 """Quota error formats of Nova, Neutron, Nova, Cinder, Cinder and Keystone unified limits, in that order."""
 _KEYS = {"servers in group": "server_group_members"}
 _UNCOUNTED = frozenset({"server_group_members", "key_pairs"})
-"""Per-group and per-user quotas, for which Nova always reports a usage of 0."""
+"""Nova's per-group and per-user quotas, for which Nova always reports a usage of 0."""
 
 
 @dataclass(frozen=True)
@@ -72,7 +72,10 @@ def parse_quota_error(message: str) -> tuple[ExceededQuota, ...]:
 def explain_quota_error(
     site: str, request: ApiRequest, message: str, project: str, read: ApiGetter
 ) -> OutsideFailed | None:
-    """Return the user-facing error for a quota error, otherwise None. Queries usage that the message omits."""
+    """Convert an API's "quota exceeded" message into a user-facing error; return None for any other message.
+
+    If the message omits the usage or the limit, they are queried from the service.
+    """
     named = parse_quota_error(message)
     if not named:
         return None

@@ -1,4 +1,4 @@
-"""Compares what OpenStack reports after a change with what was requested, because it accepts some changes in vain."""
+"""Verifies that a change took effect, because OpenStack accepts some requests without applying them."""
 
 from __future__ import annotations
 
@@ -10,12 +10,16 @@ from govcloud.text import Text
 from stacks.engine.provider import ApiRejected
 
 Differences = Mapping[str, tuple[Any, Any]]
-"""The requested and the actual value, by the API's name for the setting."""
+"""The settings that a change did not apply: (requested value, actual value), by the API's name for the setting."""
 _UNPROCESSABLE = 422
 
 
 def find_differences(requested: Mapping[str, Any], actual: Mapping[str, Any]) -> Differences:
-    """Return the settings that differ. Services write numbers as text at times, and omit settings that they lack."""
+    """Return the settings whose actual value differs from the requested one.
+
+    Values are compared as strings, because services sometimes return numbers as text. A setting that the service omits
+    is ignored.
+    """
     return {
         key: (value, actual[key])
         for key, value in requested.items()
@@ -24,7 +28,10 @@ def find_differences(requested: Mapping[str, Any], actual: Mapping[str, Any]) ->
 
 
 def not_applied_error(site: str, name: str, differences: Differences, reason: str, fix: Text) -> ApiRejected:
-    """Return the error for a change to the object `name` that had no effect. `reason` is the service's own, if any."""
+    """Return the error for a change that OpenStack accepted for the object `name` but did not apply.
+
+    `reason` is the explanation that the service gave, if any.
+    """
     rows = sorted(differences.items())
     english = ", ".join(f"{key} is {actual} instead of {wanted}" for key, (wanted, actual) in rows)
     chinese = "，".join(f"{key} 为 {actual} 而非 {wanted}" for key, (wanted, actual) in rows)

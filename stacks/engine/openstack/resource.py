@@ -16,7 +16,7 @@ from stacks.engine.provider import UNUSABLE_KEY, ApiRejected, CloudObject, Creat
 from stacks.engine.values import has_unknown
 
 CONFLICT_SECONDS = 60.0
-"""How long a delete is retried while a dependent object is still being deleted."""
+"""How long a request is retried after HTTP 409, for example while a dependent object is still being deleted."""
 
 _ROLLBACK_SECONDS = 60.0
 
@@ -141,7 +141,7 @@ def to_cloud_object(spec: ResourceTypeSpec, api: OpenStackApi, raw: ApiObject, i
 
 
 def build_outputs(spec: ResourceTypeSpec, api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> Properties:
-    """Return the outputs in the format of the Terraform-bridged pulumi-openstack provider."""
+    """Convert an API object into Pulumi outputs, in the format of the upstream pulumi-openstack provider."""
     shown = {row.name: row.output(raw, inputs) for row in spec.properties}
     shown["id"] = spec.hooks.identify(raw)
     shown["region"] = inputs.get("region") or api.region
@@ -153,7 +153,7 @@ def build_outputs(spec: ResourceTypeSpec, api: OpenStackApi, raw: ApiObject, inp
 
 
 def build_request_body(spec: ResourceTypeSpec, inputs: Inputs, names: Iterable[str]) -> ApiObject:
-    """Return the request body for the named inputs. A removed input is reset to its empty value."""
+    """Return the API request body for the inputs in `names`. A removed input is reset to its empty value."""
     rows = [spec.by_name[name] for name in sorted(names)]
     return {row.key: row.encode(inputs.get(row.name)) for row in rows if row.key}
 

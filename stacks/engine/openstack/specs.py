@@ -12,7 +12,7 @@ from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.canonical import normalize_value
 
 ApiObject = dict[str, Any]
-"""An object as returned by its API."""
+"""An OpenStack object, such as a server or a port, as the JSON dictionary that its API returns."""
 Inputs = Mapping[str, Any]
 """The validated input properties of a resource, with camelCase keys as in Pulumi."""
 Outputs = dict[str, Any]
@@ -27,7 +27,7 @@ def to_snake_case(name: str) -> str:
 
 @dataclass(frozen=True)
 class PropertySpec:
-    """Spec of one resource input: how it is sent, read back and compared.
+    """The definition of one input property of a resource type: how it is sent, read back and compared.
 
     `api` is its key in request bodies: None for the name in snake case, "" if it is sent some other way.
     `computed`: the API fills it in, so omitting it from the program is not a change.
@@ -103,7 +103,7 @@ class ObjectUpdate:
 
 @dataclass(frozen=True)
 class TypeHooks:
-    """Per-type overrides of the generic POST, GET, PUT and DELETE handling. None selects the generic behavior.
+    """Functions with which a resource type overrides the generic API calls. None selects the generic behavior.
 
     `body` extends the POST body. `finish` runs after creation, waits until the object is usable and returns it.
     `wait_deleted` waits after DELETE. After an interrupted create, `settle` waits until the object is ready or has
@@ -149,7 +149,7 @@ TOKEN_DEFAULTS: Mapping[str, Callable[[OpenStackApi], str]] = {
 
 @dataclass(frozen=True)
 class ResourceTypeSpec:
-    """Spec of one OpenStack resource type.
+    """The definition of one OpenStack resource type: its API path, its properties and its special handling.
 
     `natural_key` lists the inputs that identify the object of an interrupted create. If one is unset, `token_defaults`
     may supply it from the token's scope. `creation_time` returns the creation time reported by the API. `exclusive`

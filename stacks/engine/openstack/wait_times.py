@@ -5,7 +5,10 @@ from __future__ import annotations
 import threading
 
 FIRST_POLL_FRACTION = 0.7
-"""The first poll is delayed by this fraction of the previous wait. Below 1, so that a faster run loses little time."""
+"""The delay before the first poll, as a fraction of the time that the previous operation of this kind took.
+
+It is below 1, so that a faster operation loses little time.
+"""
 MAX_FIRST_POLL_S = 6.0
 """The longest delay in seconds before the first poll, so that one slow operation does not delay later ones."""
 

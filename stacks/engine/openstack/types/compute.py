@@ -39,7 +39,7 @@ _QUOTAS = (
 
 
 def _finish_flavor(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
-    """Check the new flavor's sizes, and set its extra specs."""
+    """Verify that a new flavor has the requested vCPUs, RAM and disk, then set its extra specs."""
     if differences := find_differences({key: inputs.get(key) for key in ("vcpus", "ram", "disk")}, raw):
         fix = Text("ask the site's team which flavor sizes it allows", "请向该中心的运维团队确认允许的规格大小")
         raise not_applied_error(api.site, inputs["name"], differences, "", fix)
@@ -95,7 +95,11 @@ def _keypair_outputs(raw: ApiObject, _inputs: Inputs) -> Outputs:
 
 
 def _explain_lost_key(_raw: ApiObject, inputs: Inputs) -> str:
-    return "" if inputs.get("publicKey") else "its private key was returned only once, to a run that was interrupted"
+    return (
+        ""
+        if inputs.get("publicKey")
+        else "its private key was lost when the run that created the key pair was interrupted"
+    )
 
 
 def _server_group_body(_api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
@@ -141,7 +145,7 @@ def _attach(api: OpenStackApi, inputs: Inputs) -> ApiObject:
 
 
 def _wait_attached(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
-    """Wait until the volume is in use. If the hypervisor cannot attach it, Nova removes the attachment again."""
+    """Wait until a volume is attached to its server. Raises ApiRejected if Nova rolls the attachment back."""
 
     def probe() -> ApiObject | None:
         volume = wait_for_volume_status(api, raw["volumeId"], frozenset({"in-use", "available"}))

@@ -1,4 +1,4 @@
-"""Asks Nova and Cinder why an asynchronous operation failed. The object itself shows no reason."""
+"""Reads the reason for a failed asynchronous operation from Nova's server actions and Cinder's user messages."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from stacks.engine.provider import ApiRejected, ResponseLost
 _MESSAGE_FILTER_VERSION = "3.5"
 _EVENT_DETAILS_VERSION = "2.84"
 _REASON_WAIT_S, _REASON_POLL_S = 2.0, 0.4
-"""Both services restore the object's status first and record the reason afterwards."""
+"""How long and how often to poll for a failure reason. Nova and Cinder record it only after resetting the status."""
 
 
 def list_volume_messages(api: OpenStackApi, volume_id: str) -> dict[str, str]:
@@ -25,7 +25,7 @@ def list_volume_messages(api: OpenStackApi, volume_id: str) -> dict[str, str]:
 
 
 def read_volume_failure(api: OpenStackApi, volume_id: str, earlier: Collection[str] = ()) -> str:
-    """Return Cinder's newest message about a volume, or "". The messages with the ids `earlier` do not count."""
+    """Return Cinder's newest user message about a volume, or "". Messages whose ids are in `earlier` are ignored."""
 
     def find_new_messages() -> list[str]:
         return [text for id_, text in list_volume_messages(api, volume_id).items() if id_ not in earlier]
@@ -34,7 +34,7 @@ def read_volume_failure(api: OpenStackApi, volume_id: str, earlier: Collection[s
 
 
 def read_action_failure(api: OpenStackApi, server_id: str, action: str) -> str:
-    """Return why a server's latest `action`, such as `resize`, failed, or "" if Nova does not say."""
+    """Return why a server's latest `action`, such as `resize`, failed, or "" if Nova recorded no reason."""
     path = f"/servers/{server_id}/os-instance-actions"
 
     def read_details(request_id: str) -> str:

@@ -21,12 +21,15 @@ from stacks.engine.openstack.specs import (
 from stacks.engine.openstack.types.properties import DESCRIPTION, NAME, REGION
 
 _PROPAGATION_SECONDS = 5.0
-"""How long a new object may be invisible to another Keystone node or database connection."""
+"""The seconds for which a new Keystone object may be invisible to another Keystone node or database connection."""
 _REVOCATION_SECONDS = 1.1
-"""Wait after a password change: revocation has 1 s resolution, so a token issued in the same second is rejected."""
+"""The seconds to wait after changing a password, because Keystone also revokes tokens issued in the same second."""
 _INACTIVITY_OPTION, _INACTIVITY_OUTPUT = "ignore_user_inactivity", "__ignoreUserInactivity"
-"""An account whose password never expires is a service account, which may go unused for months. So it is also exempted
-from `disable_user_account_days_inactive`, for which the Pulumi provider has no input."""
+"""The Keystone user option that exempts an account from `disable_user_account_days_inactive`, and its output key.
+
+An account whose password never expires is a service account, which may go unused for months, so it gets this exemption.
+The Pulumi provider has no input for the option.
+"""
 _USER_OPTIONS = {
     "ignoreChangePasswordUponFirstUse": "ignore_change_password_upon_first_use",
     "ignoreLockoutFailureAttempts": "ignore_lockout_failure_attempts",
@@ -57,7 +60,7 @@ def _read_inactivity_exemption(raw: ApiObject, _inputs: Inputs) -> Outputs:
 
 
 def _find_missing_exemption(inputs: Inputs, outputs: Inputs) -> tuple[str, ...]:
-    """Return the input to apply again for a service account that is not known to be exempt from the inactivity rule."""
+    """Return the input to reapply if a service account lacks its exemption from Keystone's inactivity lockout."""
     is_service = inputs.get("ignorePasswordExpiry") and outputs.get("ignorePasswordExpiry")
     is_missing = is_service and not outputs.get(_INACTIVITY_OUTPUT)
     return ("ignorePasswordExpiry",) if is_missing else ()

@@ -38,7 +38,7 @@ def _properties(raw: ApiObject) -> dict[str, str]:
 
 
 def _read_managed_properties(raw: ApiObject, inputs: Inputs) -> Any:
-    """Return only the properties that the program sets, because Glance adds its own."""
+    """Return only the image properties that the Pulumi program sets, because Glance adds its own."""
     there, wanted = _properties(raw), inputs.get("properties")
     return there if wanted is None else {key: there[key] for key in wanted if key in there}
 

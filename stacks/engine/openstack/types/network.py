@@ -108,10 +108,11 @@ def _subnets_overlap(old: Inputs, new: Inputs) -> bool:
         return True
 
 
-def _finish_group(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
-    """Leave a new group with Neutron's stock rules, which allow all egress, or with none if the program says so.
+def _reset_default_rules(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
+    """Reset a new security group to Neutron's standard rules (allow all egress), then tag the group.
 
-    A site can change the rules of new groups. The program would then neither get the stock rules nor know the others.
+    With `deleteDefaultRules`, all rules are deleted instead. A site can customize the rules of new groups, which would
+    otherwise leave the group without egress or with rules that the Pulumi program does not declare.
     """
     wanted = set() if inputs.get("deleteDefaultRules") else {"IPv4", "IPv6"}
     rules = raw.get("security_group_rules")
@@ -121,7 +122,7 @@ def _finish_group(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObjec
             wanted.remove(rule["ethertype"])
         else:
             api.delete("network", f"/security-group-rules/{rule['id']}")
-    # govcloud's networks have no IPv6, so a site that removed that rule may keep it so.
+    # govcloud's networks have no IPv6, so a missing IPv6 egress rule is not restored.
     if rules is not None and "IPv4" in wanted:
         rule = {"security_group_id": raw["id"], "direction": "egress", "ethertype": "IPv4"}
         api.send("POST", "network", "/security-group-rules", {"security_group_rule": rule})
@@ -230,7 +231,7 @@ KINDS = (
         natural_key=("name", "tenantId"),
         timeout_minutes={"delete": 10},
         hooks=TypeHooks(
-            finish=_finish_group,
+            finish=_reset_default_rules,
             update=make_tagged_update_hook("/security-groups", "security_group"),
             outputs=read_all_tags,
         ),

@@ -97,7 +97,7 @@ def _read_security_groups(raw: ApiObject, inputs: Inputs) -> Any:
 
 
 def _read_fixed_ips(raw: ApiObject, inputs: Inputs) -> Any:
-    """Return a port's fixed IPs: in the program's notation if they match the declaration, else as Neutron has them."""
+    """Return a port's fixed IPs: as the program declares them if they match, otherwise as Neutron reports them."""
     wanted = inputs.get("fixedIps")
     shown = [{name: ip.get(api) for name, api in FIXED_ADDRESS.items()} for ip in raw.get("fixed_ips") or []]
     if wanted is None or len(shown) != len(wanted):
@@ -126,7 +126,7 @@ def _port_outputs(raw: ApiObject, inputs: Inputs) -> Outputs:
     }
 
 
-def _share_address(old: Inputs, new: Inputs) -> bool:
+def _have_same_address(old: Inputs, new: Inputs) -> bool:
     """Return whether the old and new ports request the same IP or MAC address."""
     named = [old.get("macAddress"), *(ip.get("ipAddress") for ip in old.get("fixedIps") or [])]
     wanted = [new.get("macAddress"), *(ip.get("ipAddress") for ip in new.get("fixedIps") or [])]
@@ -213,7 +213,7 @@ PORT = ResourceTypeSpec(
         finish=make_tagging_hook("/ports"),
         update=_update_port,
         outputs=_port_outputs,
-        clashes=_share_address,
+        clashes=_have_same_address,
     ),
 )
 FLOATING_IP = ResourceTypeSpec(

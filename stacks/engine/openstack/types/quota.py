@@ -29,7 +29,7 @@ _QUOTA_FIX = Text(
     "（`openstack registered limit list`）",
 )
 _REMOVED_FROM_NOVA = frozenset({"fixed_ips", "floating_ips", "security_groups", "security_group_rules"})
-"""Quotas of the former nova-network, which Nova accepts and always reports as -1."""
+"""The obsolete nova-network quotas. Nova accepts updates to them but always reports them as -1."""
 
 
 def make_quota_spec(
@@ -94,7 +94,7 @@ def make_quota_spec(
 
 
 def _set_quotas(api: OpenStackApi, service: str, path: str, key: str, project: str, wanted: ApiObject) -> ApiObject:
-    """Set a project's quotas and return those in force. Raises ApiRejected if they are not the `wanted` ones."""
+    """Set a project's quotas and return the effective values. Raises ApiRejected if they differ from `wanted`."""
     actual = dict(api.send("PUT", service, f"{path}/{project}", {key: wanted})[key])
     checked = {name: value for name, value in wanted.items() if name not in _REMOVED_FROM_NOVA}
     if service == "compute" and find_differences(checked, actual) and (registered := find_registered_limits(api)):
@@ -110,7 +110,10 @@ def _select_site_wide_limits(quotas: ApiObject) -> ApiObject:
 
 
 def _hide_site_wide_limits(api: OpenStackApi, service: str, wanted: ApiObject, actual: ApiObject) -> ApiObject:
-    """Return quotas without the differences that no deploy can remove, because Nova uses unified limits."""
+    """Return the `actual` quotas, with the `wanted` values for those that cannot be set per project.
+
+    Under Nova's unified limits some quotas are site-wide. No deploy can change them, so they must not count as drift.
+    """
     site_wide = _select_site_wide_limits(wanted) if service == "compute" else {}
     return actual | site_wide if find_differences(site_wide, actual) and find_registered_limits(api) else actual
 

@@ -87,12 +87,15 @@ def create_server(api: OpenStackApi, inputs: Inputs) -> ApiObject:
         return dict(api.send("POST", "compute", "/servers", body, version=_choose_microversion(inputs))["server"])
     except ApiRejected as refused:
         if refused.status == 409:
-            refused.meaning = _explain_held_port(api, inputs) or refused.meaning
+            refused.meaning = _explain_port_in_use(api, inputs) or refused.meaning
         raise
 
 
-def _explain_held_port(api: OpenStackApi, inputs: Inputs) -> OutsideFailed | None:
-    """Return an error if a soft-deleted server holds a port of the new one. Someone may still want to restore it."""
+def _explain_port_in_use(api: OpenStackApi, inputs: Inputs) -> OutsideFailed | None:
+    """Return an error if a port that the new server needs is still attached to a soft-deleted server, else None.
+
+    The soft-deleted server is not removed, because an operator may still want to restore it.
+    """
     with suppress(ApiRejected, ResponseLost):
         for port_id in filter(None, (network.get("port") for network in inputs.get("networks") or ())):
             holder = api.get("network", f"/ports/{port_id}")["port"]["device_id"]

@@ -26,7 +26,7 @@ def get_server(api: OpenStackApi, id_: str) -> ApiObject | None:
 
 
 def get_server_record(api: OpenStackApi, id_: str) -> ApiObject | None:
-    """Return the server even if it is soft-deleted, or None if it is deleted for good."""
+    """Return the server even if it is soft-deleted, or None if it is permanently deleted."""
     answer = api.get_or_none("compute", f"/servers/{id_}", version=SERVER_MICROVERSION)
     return None if answer is None or answer["server"]["status"] == "DELETED" else dict(answer["server"])
 
@@ -54,7 +54,7 @@ def wait_until_stable(api: OpenStackApi, id_: str) -> ApiObject:
 
 
 def wait_until_deleted(api: OpenStackApi, id_: str) -> None:
-    """Wait until the server is deleted for good. Raises ApiRejected with its fault if the deletion fails."""
+    """Wait until the server is permanently deleted. Raises ApiRejected with its fault if the deletion fails."""
 
     def probe() -> bool | None:
         server = get_server_record(api, id_)

@@ -83,7 +83,7 @@ def _update_password(api: OpenStackApi, change: ObjectUpdate) -> None:
 
 
 def _resize(api: OpenStackApi, change: ObjectUpdate) -> None:
-    """Resize the server and confirm. Also confirms a resize that an interrupted run left unconfirmed."""
+    """Resize a server to its new flavor and confirm the resize, including one that an interrupted run left pending."""
     # An interrupted run may have left a resize in progress.
     server = wait_for_status(api, change.id, ("VERIFY_RESIZE", *_RUNNING), "resize")
     wanted = resolve_flavor_id(api, change.new)
@@ -98,7 +98,10 @@ def _resize(api: OpenStackApi, change: ObjectUpdate) -> None:
 
 
 def _reverted_error(api: OpenStackApi, server: ApiObject, action: str, differences: Differences) -> ApiRejected:
-    """Return the error for an action that Nova gave up. A server that is still running shows no fault."""
+    """Return the error for a resize or rebuild that Nova accepted but did not complete.
+
+    A server that is still running has no fault message, so the reason is then read from its action log.
+    """
     reason = (server.get("fault") or {}).get("message") or read_action_failure(api, server["id"], action)
     return not_applied_error(api.site, server["name"], differences, reason, _FIXES[action])
 

@@ -47,7 +47,7 @@ def wait_for_volume_status(
 ) -> ApiObject:
     """Wait until the volume has a `wanted` status and return it. Raises ApiRejected if it fails or disappears.
 
-    The error has Cinder's newest message about the volume, except those with the ids `earlier_messages`.
+    The error includes Cinder's newest message about the volume, ignoring messages whose ids are in `earlier_messages`.
     """
 
     def probe() -> ApiObject | None:
@@ -82,7 +82,7 @@ def _require_applied(api: OpenStackApi, volume: ApiObject, wanted: Inputs, earli
 
 
 def _has_type(api: OpenStackApi, volume: ApiObject, wanted: str) -> bool:
-    """Return whether a volume has a type, given by name or id. The volume shows the name, in the type's own case."""
+    """Return whether a volume has the volume type `wanted`, given as an id or a case-insensitive name."""
     shown = str(volume["volume_type"])
     if shown.lower() == wanted.lower():
         return True
@@ -91,14 +91,17 @@ def _has_type(api: OpenStackApi, volume: ApiObject, wanted: str) -> bool:
 
 
 def _change_volume(api: OpenStackApi, id_: str, action: ApiObject, wanted: Inputs, version: str = "") -> None:
-    """Run a volume action and check its result. If no backend can do it, Cinder only restores the former status."""
+    """Run a volume action, such as extend or retype, and verify that it took effect.
+
+    If no backend can perform the action, Cinder only restores the volume's former status.
+    """
     earlier = list_volume_messages(api, id_)
     api.send("POST", SERVICE, f"/volumes/{id_}/action", action, version=version)
     _require_applied(api, wait_for_volume_status(api, id_, _SETTLED, earlier), wanted, earlier)
 
 
 def _read_when_idle(api: OpenStackApi, id_: str) -> ApiObject:
-    """Return a volume, after waiting for a change that an interrupted run has left in progress."""
+    """Return a volume, first waiting for any extend or retype that an interrupted run left in progress."""
     volume = dict(api.get(SERVICE, f"/volumes/{id_}")["volume"])
     return wait_for_volume_status(api, id_, _SETTLED) if volume["status"] in {"extending", "retyping"} else volume
 

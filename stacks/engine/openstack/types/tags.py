@@ -22,7 +22,7 @@ def read_all_tags(raw: ApiObject, _inputs: Inputs) -> Outputs:
 
 
 def make_tagging_hook(path: str) -> Callable[[OpenStackApi, ApiObject, Inputs], ApiObject]:
-    """Return a hook that tags a newly created object of this collection."""
+    """Return a hook that tags a newly created Neutron object. `path` is its collection, such as `/ports`."""
 
     def finish(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
         tags = inputs.get("tags")

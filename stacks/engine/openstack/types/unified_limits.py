@@ -1,4 +1,4 @@
-"""Nova's unified limits: Nova then ignores quota updates and enforces the limits that are stored in Keystone."""
+"""Supports Nova's unified limits, under which Nova ignores quota updates and enforces limits stored in Keystone."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.specs import ApiObject
 
 PROJECT_LIMITS = {"cores": "class:VCPU", "ram": "class:MEMORY_MB", "instances": "servers"}
-"""Keystone's name for each Nova quota that can be set per project. Nova's other quotas are the same for all."""
+"""The Keystone limit name of each Nova quota that can be set per project. Nova's other quotas are site-wide."""
 
 
 def find_registered_limits(api: OpenStackApi) -> dict[str, ApiObject]:
