@@ -1,4 +1,4 @@
-"""The interface of one storage location of a state backend, and the errors that it raises."""
+"""The storage interface of each replica of the state backend (folder, S3 or PostgreSQL), and its errors."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class StoreSilent(OutsideFailed):
 
 
 class RequestRejected(StoreSilent):
-    """The state backend cannot be used until its settings or permissions are corrected, so waiting does not help."""
+    """The state backend rejected a request because of wrong settings or permissions, so retrying does not help."""
 
     code = "backend-request-rejected"
 
@@ -40,21 +40,21 @@ class StateBackend(Protocol):
 
 
 def create_or_confirm(backend: StateBackend, name: str, data: bytes) -> bool:
-    """Create an object and return whether it holds `data`.
+    """Create an object in the state backend. Return True if it was created or already has exactly this content.
 
-    If a response is lost, the client repeats the request and then finds its own write.
+    The second case occurs when a response is lost: the client repeats the request and finds its own earlier write.
     """
     return backend.create(name, data) or backend.read(name) == data
 
 
 def backend_unavailable(where: str, reason: str | Text) -> StoreSilent:
-    """Return the error for an outage. A string is the service's own reason, which is not translated."""
+    """Return the error for an unavailable state backend. A `reason` given as a plain string is not translated."""
     en, zh = reason if isinstance(reason, Text) else (_shorten(reason),) * 2
     return StoreSilent(Text(f"the state backend is unavailable: {en}", f"状态后端不可用：{zh}"), where=where)
 
 
 def request_rejected(where: str, reason: str, fix: Text) -> RequestRejected:
-    """Return the error for a request that the service refused with `reason`."""
+    """Return the error for a request that the state backend refused with `reason`."""
     summary = _shorten(reason)
     return RequestRejected(
         Text(f"the request to the state backend failed: {summary}", f"对状态后端的请求失败：{summary}"),
@@ -64,7 +64,7 @@ def request_rejected(where: str, reason: str, fix: Text) -> RequestRejected:
 
 
 def locking_unsupported(where: str, reason: Text) -> InputInvalid:
-    """Return the error for a service that lacks create-only writes."""
+    """Return the error for a state backend that lacks conditional (create-only) writes, which locking requires."""
     return InputInvalid(
         Text(
             f"this state backend does not support conditional writes, so it cannot provide locking: {reason.en}",

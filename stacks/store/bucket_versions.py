@@ -27,7 +27,7 @@ _UNSUPPORTED_CODES = frozenset({"AccessDenied", "InvalidArgument", "InvalidReque
 
 
 def list_versioned_names(where: str, settings: BucketSettings, prefix: str) -> list[str] | None:
-    """Return the names under a prefix, or None if the service or the access key cannot list versions."""
+    """Return the object names under a prefix, including deleted ones; None if object versions cannot be listed."""
     try:
         return list(_list_pages(settings, prefix))
     except HTTPError as error:

@@ -36,12 +36,15 @@ class BackendCipher:
         return hmac.digest(self._id_key, data, "sha256").hex()
 
     def encrypt(self, name: str, *parts: bytes) -> bytes:
-        """Return an object that holds the parts as consecutive zlib streams. Release f3564a6 reads only the first."""
+        """Compress and encrypt `parts` into one object to store under `name`.
+
+        The parts are consecutive zlib streams. Release f3564a6 reads only the first.
+        """
         nonce = os.urandom(_NONCE_BYTES)
         return nonce + self._cipher.encrypt(nonce, b"".join(map(zlib.compress, parts)), name.encode())
 
     def decrypt(self, where: str, name: str, encrypted: bytes) -> list[bytes]:
-        """Return the parts of an object from the replica at `where`. Raises InputInvalid if it is corrupt."""
+        """Decrypt an object from the replica at `where` and return its parts. Raises InputInvalid if it is corrupt."""
         parts = []
         try:
             compressed = self._cipher.decrypt(encrypted[:_NONCE_BYTES], encrypted[_NONCE_BYTES:], name.encode())
@@ -55,7 +58,10 @@ class BackendCipher:
 
 
 def generate_key_object(state_dir: StateDirectory, environ: Mapping[str, str], note: Callable[[Text], None]) -> bytes:
-    """Return a new random key, encrypted with the passphrase. It is also the identity of the backend that stores it."""
+    """Generate the encryption key for a new state backend, and return it encrypted with the cloud's passphrase.
+
+    The result, called the key object, also serves as the backend's unique identity.
+    """
     secrets = open_secrets(state_dir, environ, note)
     secrets.verify_passphrase()
     new_key = {SIGNATURE: SECRET, "value": b64encode(os.urandom(2 * _KEY_BYTES)).decode()}
@@ -86,8 +92,8 @@ def corrupt_object_error(where: str, name: str) -> InputInvalid:
         code="backend-object-corrupt",
         where=where,
         fix=Text(
-            "restore this location from a backup or empty it, then run `govcloud state sync TOPOLOGY`;"
+            "restore this replica from a backup or empty it, then run `govcloud state sync TOPOLOGY`;"
             " the local state is unchanged",
-            "请从备份恢复或清空该位置，然后执行 `govcloud state sync 拓扑文件`；本机状态未做更改",
+            "请从备份恢复或清空该副本，然后执行 `govcloud state sync 拓扑文件`；本机状态未做更改",
         ),
     )

@@ -14,14 +14,18 @@ from govcloud.text import Text
 from stacks.store.backend import backend_unavailable, request_rejected
 
 _TEMPORARY_MARK = "#"
-"""Separates the name of a half-written file from a random number. Release f3564a6 skips such files too."""
+"""The character that marks a temporary file, between its name and a random number.
+
+Listings skip such files, as does release f3564a6.
+"""
 _READ_BITS = stat.S_IRUSR | stat.S_IRGRP | stat.S_IROTH
 
 
 class DirectoryBackend:
-    """A state backend in an existing directory, which is never created because it may be an unmounted share.
+    """A state backend that stores objects as files in a directory.
 
-    Everything below the directory gets the directory's group and permissions, whatever the operator's umask is.
+    The directory must exist. It is never created, because a missing one may be an unmounted share. New files and
+    folders get the directory's group and permissions, regardless of the operator's umask.
     """
 
     def __init__(self, where: str, root: Path) -> None:
@@ -73,7 +77,7 @@ class DirectoryBackend:
                 yield name
 
     def _make_parents(self, name: str, root: os.stat_result) -> None:
-        """Create the folders above an object. Existing folders of this account get the right permissions too."""
+        """Create an object's parent folders, with the root directory's group and permissions where possible."""
         folder = self._root
         for part in name.split("/")[:-1]:
             folder /= part
@@ -85,11 +89,12 @@ class DirectoryBackend:
 
     @contextmanager
     def _access(self) -> Iterator[os.stat_result]:
-        """Yield the status of the root directory, and convert the block's errors."""
+        """Yield the root directory's `stat` result, and convert OS errors in the block into state backend errors."""
         try:
             if not self._root.is_dir():
                 raise backend_unavailable(
-                    self._where, Text("no such folder; is it mounted?", "没有该目录；是否已挂载？")
+                    self._where,
+                    Text("no such folder; check that the share is mounted", "没有该目录；请检查共享目录是否已挂载"),
                 )
             yield self._root.stat()
         except PermissionError as error:
@@ -104,7 +109,7 @@ class DirectoryBackend:
 
 @contextmanager
 def _write_temporary_file(beside: Path, data: bytes, root: os.stat_result) -> Iterator[Path]:
-    """Yield a file that holds `data` on disk, and delete it after the block."""
+    """Write `data` to a temporary file next to `beside`, yield the file's path, and delete it after the block."""
     path = beside.with_name(f"{beside.name}{_TEMPORARY_MARK}{secrets.randbits(63)}")
     try:
         with path.open("xb") as file:
@@ -118,7 +123,7 @@ def _write_temporary_file(beside: Path, data: bytes, root: os.stat_result) -> It
 
 
 def _set_permissions(path: Path, mode: int, group: int) -> None:
-    """Set a path's group and mode where that is allowed. It is not for another account's files, or on some shares."""
+    """Set a path's group and mode, ignoring failures, which occur for other accounts' files and on some shares."""
     found = path.stat()
     if found.st_gid != group:
         with suppress(OSError):

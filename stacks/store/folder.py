@@ -13,7 +13,7 @@ from stacks.engine.journal import STATE_SUFFIXES
 from stacks.store.replica import MAX_PARALLEL_TRANSFERS
 
 FileIndex = Mapping[str, str]
-"""Maps each path in the state directory to the id of its content."""
+"""A listing of the state directory: each file's relative path, mapped to its content id (a keyed hash)."""
 FileStamp = tuple[int, int, int]
 LOCAL_ONLY_NAMES = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt"})
 """Names of files and folders that are never shared, at any depth of the state directory."""
@@ -71,7 +71,7 @@ class SharedFolder:
         self._known: dict[str, tuple[FileStamp | None, str]] = {}
 
     def files(self, store_content: Callable[[bytes], str]) -> dict[str, str]:
-        """Return the current content id of each file, reading every group of related files as one snapshot.
+        """Return the content id (a keyed hash) of each shared file, reading related files as one consistent snapshot.
 
         `store_content` is called with each changed content and returns its id.
         """
@@ -128,7 +128,7 @@ class SharedFolder:
             return None
 
     def back_up(self, paths: Iterable[str], backup_folder: Path) -> None:
-        """Copy those of the files that exist to a local backup folder."""
+        """Copy the files at `paths` into a local backup folder, skipping any that do not exist."""
         for path in paths:
             if (data := self._data(path)) is not None:
                 write_atomically(backup_folder / path, data)

@@ -1,4 +1,7 @@
-"""A cloud's history across the replicas of its state backend. Writes need a majority; reads need any one replica."""
+"""Reads and writes the versions of a cloud's state across the replicas of the state backend.
+
+A write needs a majority of the replicas. A read needs only one.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +19,11 @@ from stacks.store.replicated import ReplicatedBackend
 from stacks.store.version import NO_VERSION, StateVersion, is_format_1
 
 CATCH_UP_GRACE_S = 10.0
-"""Seconds that a command's first and last writes wait for a replica, which may have many contents to receive."""
+"""Extra seconds that a command's first and last writes wait for a lagging replica, which may need many files."""
 
 
 class StateHistory:
-    """One cloud's history in a state backend. `heads` holds the newest version of each usable replica."""
+    """The versions of one cloud's state in the state backend. `heads` has the newest version on each usable replica."""
 
     def __init__(self, backend: ReplicatedBackend, cloud: str, key_object: bytes, cipher: BackendCipher) -> None:
         self.backend, self.cloud, self.key_object, self.cipher = backend, cloud, key_object, cipher
@@ -34,7 +37,7 @@ class StateHistory:
         return self._replicas[address]
 
     def read_heads(self, addresses: Iterable[str], required: int) -> None:
-        """Add the newest versions of these replicas to `heads`, waiting for at least `required` of them."""
+        """Read each replica's newest state version into `heads`, waiting until at least `required` replicas respond."""
         found = self.backend.query(lambda one: self.replica(one).read_head(), addresses, lambda r: len(r) >= required)
         for address, head in found.items():
             # A replica that missed some versions in format 1 infers fewer ancestors for the same head.
@@ -42,7 +45,7 @@ class StateHistory:
             self.heads[address] = head.inherit_ancestry(same) if is_format_1(head) else head
 
     def exclude(self, address: str, error: GovcloudError) -> None:
-        """Stop using a replica."""
+        """Stop using a replica of the state backend, and record `error` as the reason."""
         self.heads.pop(address, None)
         self.backend.exclude(address, error)
 
@@ -51,9 +54,10 @@ class StateHistory:
             raise self.backend.build_quorum_error(len(self.heads))
 
     def choose_latest(self, *, follow_majority: bool = False) -> StateVersion:
-        """Return the head that supersedes the heads of all other replicas. Raises BackendMismatch if there is none.
+        """Return the newest state version, which contains the changes on all replicas.
 
-        With `follow_majority`, a head that supersedes those of a majority is enough, and the others are excluded.
+        Raises BackendMismatch if the replicas have diverged. With `follow_majority`, it is enough that the version
+        contains the changes on a majority of the replicas; the diverged replicas are then excluded.
         """
         diverged = {
             address: [other for other, head in self.heads.items() if not candidate.supersedes(head)]
@@ -73,7 +77,7 @@ class StateHistory:
         return max((head.number for head in self.heads.values()), default=0)
 
     def find_leases(self, own_seat: str) -> list[tuple[StateVersion, float]]:
-        """Return each lease of another machine that was not released, with the seconds since its last renewal."""
+        """Return the unreleased leases (locks) of other machines, each with the seconds since its last renewal."""
         held = [
             address
             for address, head in self.heads.items()
@@ -85,7 +89,10 @@ class StateHistory:
         return [(self.heads[address], age) for address, age in ages.items()]
 
     def append_first(self, version: StateVersion, load: LoadContent) -> bool:
-        """Store a command's first version. Return False if another writer has stored one since the heads were read."""
+        """Write a command's first state version to a majority of the replicas.
+
+        Return False if another machine has written a version since the replicas were last read.
+        """
         accepted = self._append(version, load, lambda _: False, self.heads, CATCH_UP_GRACE_S)
         if sum(accepted.values()) >= self.backend.quorum:
             return True
@@ -95,7 +102,7 @@ class StateHistory:
         return False
 
     def append_next(self, version: StateVersion, load: LoadContent, confirmed: int) -> bool:
-        """Store another version under a lease. Return False if another machine has taken the lease over.
+        """Write a further state version while holding the lease. Return False if another machine has taken the lease.
 
         `confirmed` is the number of the holder's last version that a majority accepted.
         """
@@ -128,12 +135,12 @@ class StateHistory:
         )
 
     def _withdraw(self, version: StateVersion, accepted: Mapping[str, bool]) -> None:
-        """Delete a version that only a minority accepted, so that it looks neither like a lease nor like a fork."""
+        """Delete a version that only a minority of replicas accepted, so it is not mistaken for a lease or a fork."""
         written = [address for address, is_written in accepted.items() if is_written]
         self.backend.query(lambda address: self.replica(address).delete_versions([version.number]), written)
 
-    def find_competitor(self, own_turn: str) -> StateVersion:
-        """Return the newest version that another command has written, for the message about a lost race."""
+    def find_competing_version(self, own_turn: str) -> StateVersion:
+        """Return the newest state version written by another command, to name that command in a conflict message."""
         heads = self.backend.query(lambda address: self.replica(address).read_head(), self.backend.list_writable())
         others = (head for head in heads.values() if head.turn != own_turn)
         return max(others, key=lambda head: head.number, default=NO_VERSION)
@@ -144,10 +151,13 @@ class StateHistory:
         return sorted((one for versions in found.values() for one in versions), key=lambda one: -one.number)
 
     def download(self, content_id: str) -> bytes:
-        """Return a file content from the most current replica that has it intact."""
+        """Download a state file by its content id, from the most up-to-date replica that has an intact copy."""
         failure: GovcloudError = backend_unavailable(
             self.backend.where,
-            Text(f"the file content {content_id[:12]} is missing", f"缺少文件内容 {content_id[:12]}"),
+            Text(
+                f"no replica has the state file with content id {content_id[:12]}",
+                f"所有副本均缺少内容 ID 为 {content_id[:12]} 的状态文件",
+            ),
         )
         for address in sorted(self.heads, key=lambda one: (one in self.backend.failures, -self.heads[one].number)):
             try:
@@ -164,11 +174,11 @@ class StateHistory:
             return dict(zip(wanted, pool.map(self.download, wanted), strict=True))
 
     def prune(self, retained: int, obsolete: Collection[int], wanted: Collection[str]) -> None:
-        """Delete old versions and unused contents on each replica; see `ReplicaHistory.prune`."""
+        """Delete old state versions and unreferenced files on each replica; see `ReplicaHistory.prune`."""
         self.clean_up(lambda address: self.replica(address).prune(retained, obsolete, wanted))
 
     def delete_versions(self, numbers: Collection[int], replaced_by: StateVersion) -> None:
-        """Delete versions on the replicas that have accepted the version which replaces them."""
+        """Delete the state versions `numbers`, but only on replicas that have their successor `replaced_by`."""
 
         def delete(address: str) -> None:
             if self.replica(address).head is replaced_by:
@@ -177,7 +187,7 @@ class StateHistory:
         self.clean_up(delete)
 
     def clean_up(self, delete: Callable[[str], None]) -> None:
-        """Call a function for each healthy replica. A failure only leaves garbage behind, so it is ignored."""
+        """Run the cleanup function `delete` on each healthy replica, ignoring failures, which only leave garbage."""
 
         def try_delete(address: str) -> None:
             with suppress(GovcloudError):

@@ -1,6 +1,7 @@
-"""Decides which replicas belong to a cloud's state backend, and sets up new ones.
+"""Verifies that replicas belong to a cloud's state backend, and initializes new replicas.
 
-A backend's identity is its key object, which is random, is created once, and is the same on all replicas.
+A backend is identified by its key object: the encrypted random key that is created once and is the same on all
+replicas.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from stacks.store.replicated import ReplicatedBackend
 from stacks.store.sync_record import SyncRecord
 
 KeyObjects = Mapping[str, bytes | None]
-"""The key object of each replica that responded, or None for a replica that holds no state of the cloud."""
+"""The key object (the backend's identity) of each replica that responded; None if the replica is empty."""
 
 
 def open_history(
@@ -32,9 +33,9 @@ def open_history(
     note: Callable[[Text], None],
     required: int,
 ) -> StateHistory:
-    """Return a cloud's history, read from at least `required` replicas of the backend that `record` identifies.
+    """Open a cloud's state history on at least `required` replicas of the backend that this machine last synced with.
 
-    A backend is set up only if this machine has never synced the cloud with one.
+    A new backend is initialized only if this machine has never synced the cloud with one.
     """
     keys = read_key_objects(backend, state_dir.cloud, record, required)
     key_object = choose_key_object(backend, keys, record)
@@ -42,7 +43,7 @@ def open_history(
         key_object = _create_identity(backend, state_dir, note)
     elif key_object is None and not record.shared.number:
         raise backend.build_quorum_error(len(keys))
-    _exclude_strangers(backend, keys, key_object)
+    _exclude_empty_and_foreign_replicas(backend, keys, key_object)
     if key_object is None:
         raise backend.build_quorum_error(0)
     history = read_history(backend, state_dir, keys, key_object, required)
@@ -54,7 +55,7 @@ def open_history(
 
 
 def read_key_objects(backend: ReplicatedBackend, cloud: str, record: SyncRecord, required: int) -> KeyObjects:
-    """Return the replicas' key objects, waiting until `required` of them agree or all have responded."""
+    """Read each replica's key object (the backend's identity) until `required` agree or all have responded."""
 
     def is_enough(keys: KeyObjects) -> bool:
         counts = Counter(key for key in keys.values() if key and record.key in {"", key.decode(errors="replace")})
@@ -64,7 +65,10 @@ def read_key_objects(backend: ReplicatedBackend, cloud: str, record: SyncRecord,
 
 
 def choose_key_object(backend: ReplicatedBackend, keys: KeyObjects, record: SyncRecord) -> bytes | None:
-    """Return the identity that this machine knows, else the one that most replicas have, else None."""
+    """Return the key object that identifies the backend: the locally recorded one, else the replicas' most common one.
+
+    Return None if all replicas are empty.
+    """
     if record.key:
         return record.key.encode()
     ranked = Counter(key for key in keys.values() if key is not None).most_common(2)
@@ -76,15 +80,15 @@ def choose_key_object(backend: ReplicatedBackend, keys: KeyObjects, record: Sync
 def read_history(
     backend: ReplicatedBackend, state_dir: StateDirectory, keys: KeyObjects, key_object: bytes, required: int
 ) -> StateHistory:
-    """Return the history on the replicas that have this identity, and exclude the other replicas."""
-    _exclude_strangers(backend, keys, key_object)
+    """Return the state history on the replicas that hold `key_object` (the backend's identity); exclude the others."""
+    _exclude_empty_and_foreign_replicas(backend, keys, key_object)
     cipher = open_backend_cipher(backend.where, key_object, state_dir, os.environ)
     history = StateHistory(backend, state_dir.cloud, key_object, cipher)
     history.read_heads((address for address, key in keys.items() if key == key_object), required)
     return history
 
 
-def _exclude_strangers(backend: ReplicatedBackend, keys: KeyObjects, key_object: bytes | None) -> None:
+def _exclude_empty_and_foreign_replicas(backend: ReplicatedBackend, keys: KeyObjects, key_object: bytes | None) -> None:
     for address, key in keys.items():
         if key is None:
             backend.exclude(address, state_missing_error(address))
@@ -97,7 +101,10 @@ def list_empty_replicas(keys: KeyObjects) -> list[str]:
 
 
 def _create_identity(backend: ReplicatedBackend, state_dir: StateDirectory, note: Callable[[Text], None]) -> bytes:
-    """Store a new key object on the first replica. If two machines do so at once, both use the one that was stored."""
+    """Initialize a new backend by storing a new key object on its first replica, and return the stored key object.
+
+    If two machines do so at the same time, both use the key object that was stored first.
+    """
     name, first = KEYS_PREFIX + state_dir.cloud, backend.open(backend.addresses[0])
     for address in backend.addresses:
         storage = backend.open(address)
@@ -108,20 +115,23 @@ def _create_identity(backend: ReplicatedBackend, state_dir: StateDirectory, note
 
 
 def enrol_replicas(history: StateHistory, addresses: Iterable[str]) -> None:
-    """Give empty replicas the backend's identity. They receive the state with the next version."""
+    """Add empty replicas to the backend by writing its key object to them. The next state write fills them."""
     backend, name = history.backend, KEYS_PREFIX + history.cloud
-    enrolled = backend.query(lambda address: backend.open(address).create(name, history.key_object), addresses, _never)
+    enrolled = backend.query(
+        lambda address: backend.open(address).create(name, history.key_object), addresses, _wait_for_all
+    )
     history.read_heads(enrolled, len(enrolled))
 
 
-def _never(_: Mapping[str, bool]) -> bool:
+def _wait_for_all(_: Mapping[str, bool]) -> bool:
     return False
 
 
 def probe_replicas(history: StateHistory) -> None:
-    """Exclude each replica that overwrites objects. Raises InputInvalid if two addresses lead to the same storage.
+    """Test that each replica supports create-only writes, and exclude any replica that overwrites objects.
 
-    All replicas create an object of the same new name, so of two addresses with one storage only one succeeds.
+    Raises InputInvalid if two addresses point to the same storage. That is detected by creating an object of the same
+    new name at every address: only one of two such addresses can succeed.
     """
     backend, name, addresses = history.backend, f"probes/{secrets.token_hex(8)}", list(history.heads)
 
@@ -140,7 +150,7 @@ def probe_replicas(history: StateHistory) -> None:
     if duplicates := [address for address, first in is_first.items() if not first]:
         raise InputInvalid(
             Text(
-                "this address leads to the same storage as another replica of the state backend",
+                "this address points to the same storage as another replica of the state backend",
                 "该地址与状态后端的另一个副本指向同一处存储",
             ),
             code="backend-replicas-identical",

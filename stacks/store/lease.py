@@ -22,7 +22,7 @@ LEASE_TTL_S = 30.0
 PUSH_INTERVAL_S = 2.0
 """Seconds between checks of the state directory for changes."""
 RETAINED_VERSIONS = 20
-"""How many versions of the shared state the backend keeps. Each command that takes the lease leaves one."""
+"""How many versions of the shared state the backend keeps. Each command that takes the lease adds one version."""
 _PRUNE_BATCH = 20
 
 Note = Callable[[Text], None]
@@ -38,7 +38,10 @@ def require_free_lease(copy: WorkingCopy) -> None:
 
 
 class StateLease:
-    """A lease on a cloud's shared state, held from `acquire` to `release`. `stop` is set if it may have been lost."""
+    """An expiring lock on a cloud's shared state, held from `acquire` to `release`.
+
+    The `stop` event is set if the lock may have been lost.
+    """
 
     def __init__(self, copy: WorkingCopy, holder: str, stop: Event) -> None:
         self._copy, self._holder, self._stop = copy, holder, stop
@@ -61,7 +64,7 @@ class StateLease:
         turn, seat, started_at = secrets.token_hex(8), copy.sync_record.machine_id, time.monotonic()
         version = replace(latest, number=history.highest_number + 1, holder=self._holder, turn=turn, seat=seat)
         if not history.append_first(version, copy.load_content):
-            raise lease_held_error(history.find_competitor(turn), LEASE_TTL_S)
+            raise lease_held_error(history.find_competing_version(turn), LEASE_TTL_S)
         self._attempted, self._confirmed, self._renewed_at = version, version, started_at
         self._own_versions.append(version.number)
         try:
@@ -107,7 +110,10 @@ class StateLease:
                 self._copy.history.delete_versions(self._own_versions[:-1], replaced_by=self._confirmed)
 
     def _prune(self, files: Mapping[str, str]) -> None:
-        """Delete old versions, including this command's own except the last. `files` are about to be published."""
+        """Delete old state versions, including all but the last that this command wrote.
+
+        The contents of `files` are kept, because they are about to be uploaded.
+        """
         obsolete, self._own_versions = self._own_versions[:-1], self._own_versions[-1:]
         if time.monotonic() - self._renewed_at < LEASE_TTL_S / 2:
             self._copy.history.prune(RETAINED_VERSIONS, obsolete, set(files.values()))
@@ -117,7 +123,7 @@ class StateLease:
             self.push()
 
     def _publish(self, files: Mapping[str, str], holder: str) -> None:
-        """Upload a new state version. It is noted locally first, so the next command recognizes it after a crash."""
+        """Upload a new state version. It is recorded locally first, so the next command recognizes it after a crash."""
         copy, started_at = self._copy, time.monotonic()
         # An attempt that failed may still have reached a replica, so the new version follows that attempt.
         version = replace(self._attempted, number=self._attempted.number + 1, files=files, holder=holder)
@@ -126,7 +132,7 @@ class StateLease:
         if not copy.history.append_next(version, copy.load_content, self._confirmed.number):
             self._own_versions.clear()
             self._stop.set()
-            copy.note(_lease_lost_warning(copy.history.find_competitor(version.turn)))
+            copy.note(_lease_lost_warning(copy.history.find_competing_version(version.turn)))
             return
         self._confirmed, self._renewed_at, self._warned = version, started_at, False
         self._own_versions.append(version.number)
@@ -169,8 +175,9 @@ def _takeover_warning(latest: StateVersion, age: float) -> Text:
 
 def _lease_lost_warning(latest: StateVersion) -> Text:
     return Text(
-        f"another machine took over the lease, so no new operations will start here: {latest.holder or latest.seat}",
-        f"另一台机器已接手该云，本机不再开始新操作：{latest.holder or latest.seat}",
+        "another machine took over the lease on the cloud's state, so no new operations will start here:"
+        f" {latest.holder or latest.seat}",
+        f"另一台机器已接手该云状态的租约，本机不再开始新操作：{latest.holder or latest.seat}",
     )
 
 

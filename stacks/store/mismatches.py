@@ -1,4 +1,4 @@
-"""The errors for a state backend that responds but does not hold the history that this machine knows."""
+"""The errors for a reachable state backend whose content does not match this machine's last sync."""
 
 from __future__ import annotations
 
@@ -9,20 +9,23 @@ from govcloud.text import Text
 
 
 class BackendMismatch(GateRefused):
-    """Using the state backend as it is could lose or fork the state, so an operator has to decide."""
+    """The state backend does not match the local state, and using it could lose or fork the state.
+
+    An operator must decide how to resolve the mismatch.
+    """
 
 
 def state_missing_error(where: str) -> BackendMismatch:
     return BackendMismatch(
         Text(
-            "this location holds no state of the cloud, although the cloud already has a state backend",
-            "该云已有状态后端，但此位置没有该云的状态",
+            "this location of the state backend is empty, although the cloud's state was uploaded before",
+            "该云的状态此前已上传，但状态后端的此位置是空的",
         ),
         code="backend-state-missing",
         where=where,
         fix=Text(
             "check the address and that the share is mounted. If the data is lost, run `govcloud state sync TOPOLOGY`"
-            " to upload it again. To change to a new backend, run `govcloud state move` with the old one still set",
+            " to upload it again. To change backends, run `govcloud state move` with the old address still set",
             "请检查地址以及共享目录是否已挂载。若数据已丢失，请执行 `govcloud state sync 拓扑文件` 重新上传；"
             "若要更换状态后端，请保持原设置并执行 `govcloud state move`",
         ),
@@ -49,8 +52,8 @@ def identity_changed_error(where: str) -> BackendMismatch:
 def rolled_back_error(where: str) -> BackendMismatch:
     return BackendMismatch(
         Text(
-            "the state backend lacks changes that it had before; it may have been restored from a backup",
-            "状态后端缺少此前已有的改动；它可能是从备份恢复的",
+            "the state backend has lost changes that it had at the last sync; it may have been restored from a backup",
+            "状态后端丢失了上次同步时已有的改动；它可能是从备份恢复的",
         ),
         code="backend-rolled-back",
         where=where,
@@ -77,8 +80,8 @@ def diverged_error(where: str) -> BackendMismatch:
 def replicas_diverged_error(replicas: Iterable[str]) -> BackendMismatch:
     return BackendMismatch(
         Text(
-            "this replica and the other replicas of the state backend each have changes that the other side lacks",
-            "该副本与状态后端的其他副本各有对方没有的改动",
+            "this replica has diverged from the state backend's other replicas: each side has changes the other lacks",
+            "该副本与状态后端的其他副本已分叉：双方各有对方没有的改动",
         ),
         code="backend-diverged",
         where=" ".join(replicas),

@@ -1,4 +1,4 @@
-"""Moves a cloud's state to another backend, keeping its identity and ancestry, and retires the old replicas."""
+"""Moves a cloud's state to another backend, keeping its key and version history, and retires the old replicas."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _COMMAND = "govcloud state move"
 def move_backend(state_dir: StateDirectory, new_url: str, confirm: Confirm, note: Note) -> BackendReport:
     """Copy the state to the replicas at `new_url`, which must all be reachable, and use them from now on.
 
-    The old backend stays locked until its replicas point to the new ones, so that nobody continues there.
+    The old backend stays locked until its replicas point to the new ones, so that no other operator writes to it.
     """
     state_dir.make()
     with hold_cloud_lock(state_dir.lock, _COMMAND):
@@ -43,22 +43,22 @@ def move_backend(state_dir: StateDirectory, new_url: str, confirm: Confirm, note
             lease.push()
             _fill_new_replicas(copy, new)
             if lease_lost.is_set():
-                raise lease_held_error(old.find_competitor(copy.sync_record.shared.turn), LEASE_TTL_S)
+                raise lease_held_error(old.find_competing_version(copy.sync_record.shared.turn), LEASE_TTL_S)
             _retire_replicas(copy, new, retired)
         finally:
             lease.release()
         copy.save_sync_record(replace(copy.sync_record, store=new_url))
         note(
             Text(
-                f"wherever {STORE_VARIABLE} is set or the old backend is remembered, set it to: {new_list}",
-                f"凡设置了 {STORE_VARIABLE} 或仍记录着旧状态后端的机器，请将其设置为：{new_list}",
+                f"on every machine that used the old state backend, set {STORE_VARIABLE} to: {new_list}",
+                f"请在用过旧状态后端的每台机器上将 {STORE_VARIABLE} 设置为：{new_list}",
             )
         )
         return BackendReport(state_dir.cloud, backend.addresses)
 
 
 def _fill_new_replicas(copy: WorkingCopy, new: StateHistory) -> None:
-    """Give each new replica the identity and the current version."""
+    """Write the backend's key object and the current state version to each new replica."""
     backend = new.backend
     keys = read_key_objects(backend, new.cloud, copy.sync_record, len(backend.addresses))
     if len(keys) < len(backend.addresses):
@@ -66,7 +66,7 @@ def _fill_new_replicas(copy: WorkingCopy, new: StateHistory) -> None:
     for address, key in keys.items():
         if key not in {None, new.key_object}:
             raise identity_changed_error(address)
-    _reinstate_replicas(new)
+    _remove_moved_markers(new)
     enrol_replicas(new, list_empty_replicas(keys))
     new.read_heads(backend.addresses, len(backend.addresses))
     probe_replicas(new)
@@ -88,14 +88,14 @@ def _retire_replicas(copy: WorkingCopy, new: StateHistory, retired: Sequence[str
         else:
             copy.note(
                 Text(
-                    f"{address} could not be marked as retired; make sure that nobody uses it again",
-                    f"无法将 {address} 标记为停用；请确保不再有人使用它",
+                    f"the old replica {address} could not be marked as retired; make sure that no operator uses it",
+                    f"无法将旧副本 {address} 标记为停用；请确保不再有人使用它",
                 )
             )
     # A new address may be another spelling of a retired one.
-    _reinstate_replicas(new)
+    _remove_moved_markers(new)
 
 
-def _reinstate_replicas(history: StateHistory) -> None:
+def _remove_moved_markers(history: StateHistory) -> None:
     for address in history.backend.addresses:
         history.backend.open(address).delete(MOVED_PREFIX + history.cloud)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from obstore.store import ClientConfig, RetryConfig
 
 CLOCK_OBJECT = "clock"
-"""The object that is written to read the backend's clock from its modification time."""
+"""The name of an empty S3 object that is written only to read the server's current time from its timestamp."""
 _REQUEST_TIMEOUT = timedelta(seconds=10)
 _RETRY: RetryConfig = {"max_retries": 2, "retry_timeout": _REQUEST_TIMEOUT}
 _MAX_RECONNECTS = 5
@@ -105,7 +105,7 @@ class BucketBackend:
 
 
 def _create_client(settings: BucketSettings) -> S3Store:
-    """Return a client. obstore reads AWS_* variables itself, so every setting that they could change is given."""
+    """Return an obstore S3 client. All settings are explicit, so that AWS_* environment variables cannot alter them."""
     options: ClientConfig = {
         "allow_http": settings.endpoint.startswith("http://"),
         "allow_invalid_certificates": False,

@@ -69,7 +69,7 @@ class PostgresBackend:
         self._execute("DELETE FROM govcloud_store WHERE name = %s", name)
 
     def _execute(self, sql: str, *params: str | bytes) -> list[Any]:
-        """Run a statement. Each is idempotent, so after a failover it is repeated once on a new connection."""
+        """Run an idempotent SQL statement and return its rows, retrying once on a new connection after a failover."""
         with self._lock:
             try:
                 if self._connection:

@@ -32,7 +32,7 @@ from stacks.store.version import NO_VERSION, StateVersion
 from stacks.store.working_copy import WorkingCopy, summarize_paths
 
 Confirm = Callable[[Text], None]
-"""Shows what is about to happen, and raises GateRefused unless the operator agrees."""
+"""A function that shows the planned action, and raises GateRefused unless the operator confirms it."""
 Side = Literal["local", "backend"]
 
 
@@ -55,7 +55,10 @@ class BackendReport:
 
 @dataclass(frozen=True)
 class MergedState:
-    """The local files merged with the replicas' heads. `parents` are the versions whose changes it contains."""
+    """The result of merging the local state files with each replica's newest version.
+
+    `parents` are the state versions whose changes the result contains.
+    """
 
     files: FileIndex
     parents: tuple[StateVersion, ...]
@@ -74,7 +77,9 @@ def require_backend_url(state_dir: StateDirectory) -> str:
 
 
 def sync_backend(state_dir: StateDirectory, prefer: Side | None, confirm: Confirm, note: Note) -> BackendReport:
-    """Merge the local state with the heads of all replicas, and store the result on them, including on empty ones.
+    """Merge the local state with the newest version on each replica, and write the result to all replicas.
+
+    Empty replicas are filled too.
 
     Raises GateRefused if both sides changed a file and `prefer` does not say which side wins.
     """
@@ -110,7 +115,7 @@ def sync_backend(state_dir: StateDirectory, prefer: Side | None, confirm: Confir
 
 
 def _merge_heads(copy: WorkingCopy, local: FileIndex, prefer: Side | None) -> MergedState:
-    """Merge each head into the local files, against the newest retained version that both sides descend from."""
+    """Three-way merge each replica's newest version into the local files, using their newest common ancestor."""
     heads = sorted(copy.history.heads.values(), key=lambda head: -head.number)
     parents = [copy.sync_record.shared, *(copy.find_base(head) for head in heads)]
     ancestors = sorted([*parents, *copy.history.list_versions()], key=lambda version: -version.last_change[1])
@@ -132,7 +137,10 @@ def _merge_heads(copy: WorkingCopy, local: FileIndex, prefer: Side | None) -> Me
 
 
 def _store_merged_state(copy: WorkingCopy, merged: MergedState, changes: dict[str, str | None]) -> Path | None:
-    """Save every file that loses, publish the merged state, and apply it locally. Return the backup folder, if any."""
+    """Back up the files that the merge overwrites, upload the merged state, and apply it locally.
+
+    Return the backup folder, or None if no file was backed up.
+    """
     history, backup, contents = copy.history, copy.name_backup_folder(), copy.download(changes)
     copy.folder.back_up(changes, backup / "local")
     for head in history.heads.values():
@@ -144,14 +152,17 @@ def _store_merged_state(copy: WorkingCopy, merged: MergedState, changes: dict[st
     version = StateVersion(number, merged.files, "", secrets.token_hex(8), copy.sync_record.machine_id)
     version = version.inherit_ancestry(merged.parents).mark_as_change()
     if not history.append_first(version, copy.load_content):
-        raise lease_held_error(history.find_competitor(version.turn), LEASE_TTL_S)
+        raise lease_held_error(history.find_competing_version(version.turn), LEASE_TTL_S)
     copy.folder.apply_changes(contents)
     copy.mark_synced(version)
     return backup if backup.exists() else None
 
 
 def adopt_backend(state_dir: StateDirectory, confirm: Confirm, note: Note) -> BackendReport:
-    """Replace the local state with the backend's, whatever its identity and history are. The backend is not changed."""
+    """Replace the local state with the state backend's, even if their histories are unrelated.
+
+    The backend is not changed.
+    """
     state_dir.make()
     with hold_cloud_lock(state_dir.lock, "govcloud state adopt"):
         record = SyncRecord(require_backend_url(state_dir), read_sync_record(state_dir.folder).seat)
@@ -205,13 +216,13 @@ def _conflict_error(paths: Sequence[str]) -> GateRefused:
     listed = summarize_paths(paths)
     return GateRefused(
         Text(
-            f"{len(paths)} file(s) differ and were changed on both sides: {listed}",
-            f"有 {len(paths)} 个文件在双方均有改动且内容不同：{listed}",
+            f"{len(paths)} state file(s) were changed differently on both sides of the merge: {listed}",
+            f"有 {len(paths)} 个状态文件在合并双方均有改动且内容不同：{listed}",
         ),
         code="backend-merge-conflict",
         fix=Text(
-            "add --prefer local or --prefer backend; the other side's files are saved. Then run `govcloud drift`",
-            "请加上 --prefer local 或 --prefer backend；另一方的文件会被保存。之后请执行 `govcloud drift`",
+            "add --prefer local or --prefer backend; the overwritten files are backed up. Then run `govcloud drift`",
+            "请加上 --prefer local 或 --prefer backend；被覆盖的文件会先备份。之后请执行 `govcloud drift`",
         ),
     )
 

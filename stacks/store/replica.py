@@ -1,4 +1,4 @@
-"""The versions and file contents of one cloud on one replica of the state backend."""
+"""Stores the numbered versions of one cloud's state, and their files, on one replica of the state backend."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ MAX_PARALLEL_TRANSFERS = 8
 VERSIONS_PREFIX, MOVED_PREFIX = "versions/", "moved/"
 _DIGITS = 12
 _MAX_READ_ATTEMPTS = 5
-_CHANGING = Text("its content changed during the request", "其内容在请求期间发生了变化")
+_CHANGING = Text("its state versions changed during the request", "其状态版本在请求期间发生了变化")
 
 LoadContent = Callable[[str], bytes]
-"""Returns the file content that has a given id."""
+"""A function that returns the bytes of a state file, given its content id (a keyed hash)."""
 
 
 class ReplicaHistory:
-    """One cloud's history on one replica. `head` is its newest version, as last read or written.
+    """The versions of one cloud's state on one replica. `head` is the newest version, as last read or written.
 
-    The head is only ever followed by a version that supersedes it, and a version is written after its file contents.
+    A new version is accepted only if it contains the head's changes. Its files are uploaded before the version itself.
     """
 
     def __init__(self, where: str, backend: StateBackend, cloud: str, key_object: bytes, cipher: BackendCipher) -> None:
@@ -37,7 +37,7 @@ class ReplicaHistory:
         self._stored: set[str] | None = None
 
     def read_head(self) -> StateVersion:
-        """Return the newest version. Raises BackendMismatch if the replica belongs elsewhere or was retired."""
+        """Return the newest state version. Raises BackendMismatch if the replica is empty, foreign or retired."""
         self._verify_identity()
         self._stored = None
         for _ in range(_MAX_READ_ATTEMPTS):
@@ -61,7 +61,7 @@ class ReplicaHistory:
             raise moved_error(self._where, self._cipher.decrypt(self._where, name, marker)[0].decode())
 
     def _infer_ancestry(self, head: StateVersion) -> StateVersion:
-        """Give a version in format 1 the retained versions before it as ancestors."""
+        """Add an ancestry to a version in the old format 1, which has none, from the replica's older versions."""
         if not is_format_1(head):
             return head
         older = [version for version in self.list_versions() if version.number < head.number]
@@ -71,7 +71,7 @@ class ReplicaHistory:
         return replace(head, horizon=(older[-1] if older else head).number - 1).inherit_ancestry(older)
 
     def list_versions(self) -> list[StateVersion]:
-        """Return the retained versions, newest first."""
+        """Return the state versions that this replica still stores, newest first."""
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:
             return [version for version in pool.map(self.read, reversed(self._list_numbers())) if version]
 
@@ -80,9 +80,9 @@ class ReplicaHistory:
         return None if encrypted is None else self._decode(number, encrypted)
 
     def append(self, version: StateVersion, load: LoadContent, may_follow: Callable[[StateVersion], bool]) -> bool:
-        """Make `version` the head. Return False, leaving the head as it is, if another writer got there first.
+        """Write `version` as the replica's newest state version. Return False if another writer wrote one first.
 
-        If the head is not the one last seen, `may_follow` decides whether the version may follow it.
+        If the newest version has changed since it was last read, `may_follow` decides whether to write anyway.
         """
         before = self._list_numbers()
         is_unchanged = max(before, default=0) == self.head.number and (
@@ -106,10 +106,10 @@ class ReplicaHistory:
         return True
 
     def _confirm_head(self, version: StateVersion, before: set[int]) -> bool:
-        """Return whether no other writer has added a version meanwhile.
+        """Return whether no other writer added a conflicting state version while `version` was being written.
 
-        Creating the name does not prove that: the number may have been free because this replica lagged behind, or
-        because that version was pruned.
+        A successful create-only write does not prove that: the version number may have been free only because this
+        replica lagged behind, or because that version was pruned.
         """
         after = set(self._list_numbers())
         if added := after - before - {version.number}:
@@ -140,7 +140,7 @@ class ReplicaHistory:
         return None if encrypted is None else self._cipher.decrypt(self._where, content_id, encrypted)[0]
 
     def measure_head_age(self) -> float:
-        """Return the seconds since the head was written, or 0 if it has just been deleted."""
+        """Return the seconds since the newest state version was written, or 0 if that version has just been deleted."""
         return self._backend.age(self._name(self.head.number)) or 0.0
 
     def delete_versions(self, numbers: Iterable[int]) -> None:
@@ -148,10 +148,11 @@ class ReplicaHistory:
             list(pool.map(self._backend.delete, map(self._name, numbers)))
 
     def prune(self, retained: int, obsolete: Collection[int], wanted: Iterable[str]) -> None:
-        """Delete the `obsolete` versions, all but the newest `retained` others, and the contents that none uses.
+        """Delete old state versions, and the files that no remaining version references.
 
-        The contents with the `wanted` ids are kept for the next version. The caller must hold the lease, because
-        another writer would count on the contents that it has listed.
+        The `obsolete` versions are deleted, and of the others only the newest `retained` are kept. Files whose content
+        ids are in `wanted` are kept for the next version. The caller must hold the lease, because another writer could
+        rely on files that are being deleted.
         """
         numbers = self._list_numbers()
         kept = [number for number in numbers if number not in obsolete or number == self.head.number][-retained:]
@@ -168,7 +169,7 @@ class ReplicaHistory:
             yield from version.files.values()
 
     def mark_moved(self, new_addresses: str) -> None:
-        """Retire this replica, leaving the new addresses for the other operators."""
+        """Mark this replica as retired, and store the backend's new addresses on it for other operators to find."""
         name = MOVED_PREFIX + self._cloud
         self._backend.create(name, self._cipher.encrypt(name, new_addresses.encode()))
 

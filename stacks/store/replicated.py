@@ -14,14 +14,14 @@ from stacks.store.backend import StateBackend, StoreSilent, backend_unavailable
 
 T = TypeVar("T")
 SLOW_REPLICA_GRACE_S = 1.0
-"""Seconds to wait for slower replicas after enough have responded."""
+"""Extra seconds to wait for slow replicas of the state backend once enough replicas have responded."""
 RETRY_REPLICA_AFTER_S = 30.0
-"""Seconds for which a failed replica is not queried again, unless a majority needs it."""
+"""Seconds for which writes skip a failed replica of the state backend, unless it is needed for a majority."""
 _TOO_SLOW = Text("it did not respond in time", "未及时响应")
 
 
 class ReplicatedBackend:
-    """A state backend of one or more replicas, each known by its address without credentials.
+    """A state backend with one or more replicas, each identified by its URL without credentials.
 
     `failures` holds the last error of each replica that is currently unusable.
     """
@@ -93,7 +93,7 @@ class ReplicatedBackend:
         self._retry_at[address] = time.monotonic() + RETRY_REPLICA_AFTER_S
 
     def list_writable(self) -> Sequence[str]:
-        """Return the replicas to try for a write: those that have not failed recently, or all if these are too few."""
+        """Return the replicas to write to: those that have not failed recently, or all if they are too few."""
         now = time.monotonic()
         unsafe = {address for address, error in self.failures.items() if error.code == "backend-locking-unsupported"}
         safe = [address for address in self.addresses if address not in unsafe]
@@ -101,7 +101,7 @@ class ReplicatedBackend:
         return ready if len(ready) >= self.quorum else safe
 
     def build_quorum_error(self, usable: int) -> GovcloudError:
-        """Return the error for too few usable replicas, preferring a failure that an operator has to correct."""
+        """Return the error for too few usable replicas, or a replica's own error if an operator must fix it."""
         errors = [self.failures[address] for address in self.addresses if address in self.failures]
         for error in errors:
             if error.code != StoreSilent.code or len(self.addresses) == 1:

@@ -27,7 +27,7 @@ _FIXES = {
     ),
 }
 _TRUST_CERTIFICATE = Text(
-    "name the file of the server's CA in AWS_CA_BUNDLE or ?ca=, and check the certificate's host names and dates",
+    "set AWS_CA_BUNDLE or ?ca= to the server's CA file, and check the certificate's host names and dates",
     "请在 AWS_CA_BUNDLE 或 ?ca= 中指定服务器的 CA 文件，并检查证书的主机名与有效期",
 )
 
@@ -46,13 +46,13 @@ class S3Failure:
 
 
 def parse_response(status: int, body: str) -> S3Failure:
-    """Return the code and message of an error response. The rest of the body may echo the request's credentials."""
+    """Extract the S3 error code and message from an error response, dropping the rest, which may echo credentials."""
     code, message = (re.search(f"<{tag}>([^<]*)<", body) for tag in ("Code", "Message"))
     return S3Failure(status, code[1] if code else "", unescape(message[1]) if message else "")
 
 
 def parse_library_error(error: Exception) -> S3Failure:
-    """Return the failure that obstore describes. Its message holds the request, the response, and a debug dump."""
+    """Extract the HTTP status, S3 error code and reason from the text of an exception of the obstore library."""
     summary, _, dump = str(error).partition("Debug source")
     if status := re.search(r"status code: (\d{3})", summary):
         return parse_response(int(status[1]), summary)
@@ -65,7 +65,7 @@ def parse_library_error(error: Exception) -> S3Failure:
 def convert_failure(
     where: str, settings: BucketSettings, failure: S3Failure, *, is_conditional: bool = False
 ) -> GovcloudError:
-    """Return the error for a failed request. `is_conditional` says that it had an If-None-Match header."""
+    """Return the user-facing error for a failed S3 request. `is_conditional` marks a request with If-None-Match."""
     parts = (f"HTTP {failure.status}" if failure.status else "", failure.code, failure.message)
     reason = f"{settings.url}: {': '.join(filter(None, parts))}"
     for secret in filter(None, (settings.credentials.secret, settings.credentials.token)):

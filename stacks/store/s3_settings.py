@@ -16,7 +16,7 @@ from govcloud.text import Text
 from stacks.store.backend import invalid_address
 
 CHECKSUM = "SHA256"
-"""The only value of `?checksum=`. Buckets with object lock reject uploads without a checksum."""
+"""The only supported value of the URL parameter `?checksum=`. Buckets with object lock require upload checksums."""
 _PARAMETERS = ("endpoint", "profile", "region", "addressing", "ca", "checksum")
 _NAME = re.compile(r"[\w.:-]+", re.ASCII)
 _ENDPOINT = re.compile(r"https?://(?:[\w-]+(?:\.[\w-]+)*\.?|\[[0-9a-fA-F:.]+\])(?::\d+)?(?:/[\w./~%-]*)?", re.ASCII)
@@ -44,7 +44,7 @@ class S3Credentials:
 
 @dataclass(frozen=True)
 class BucketSettings:
-    """Everything that a client needs to reach a bucket.
+    """The endpoint, credentials and TLS settings for connecting to the S3 bucket of a state backend.
 
     With virtual-host addressing, `endpoint` includes the bucket's name. `ca_certificates` are PEM certificates that are
     trusted in addition to the system's.
@@ -83,7 +83,7 @@ def parse_bucket_address(url: SplitResult) -> BucketAddress:
         what = Text("the bucket name or the prefix is not valid", "存储桶名称或前缀无效")
         raise invalid_address(where, what, Text("use s3://BUCKET/PREFIX", "请使用 s3://桶/前缀"))
     if parameters.get("addressing", "path") not in {"path", "virtual"}:
-        what = Text("the addressing style is not known", "未知的寻址方式")
+        what = Text("the S3 addressing style in the URL is not valid", "地址中的 S3 寻址方式无效")
         fix = Text("use addressing=path or addressing=virtual", "请使用 addressing=path 或 addressing=virtual")
         raise invalid_address(where, what, fix)
     if parameters.get("checksum", CHECKSUM) != CHECKSUM:
@@ -136,7 +136,7 @@ def resolve_bucket_settings(where: str, address: BucketAddress, environ: Mapping
 
 
 def _check_endpoint(where: str, endpoint: str) -> None:
-    """Raise InputInvalid for an endpoint that is not an HTTP URL, on which the client library would abort."""
+    """Raise InputInvalid if the S3 endpoint is not a valid HTTP(S) URL, which would crash the client library."""
     try:
         url = urlsplit(endpoint)
         is_valid = bool(_ENDPOINT.fullmatch(endpoint)) and url.port != 0

@@ -35,10 +35,13 @@ _BROKEN_BACKEND_CODES = frozenset(
 _MISSING_SETTINGS_CODES = frozenset(
     {"backend-credentials-missing", "backend-endpoint-missing", "backend-ca-unreadable"}
 )
-"""A machine at the DR site may have the settings for that site's replica only."""
+"""The error codes for missing S3 settings, which do not block a disaster recovery command.
+
+A machine at the DR site may have the settings for that site's replica only.
+"""
 
 PushState = Callable[[], None]
-"""Uploads the current contents of the state directory immediately."""
+"""A function that uploads the current contents of the state directory to the state backend immediately."""
 
 
 def backend_url(state_dir: StateDirectory) -> str:
@@ -72,7 +75,7 @@ def hold_shared_state(
 def hold_shared_state_for_recovery(
     state_dir: StateDirectory, command: str, note: Note, stop: Event
 ) -> Iterator[PushState]:
-    """Like `hold_shared_state`, but use the local state with a warning whatever is wrong with the backend.
+    """Hold the cloud's lease in the state backend or, if the backend is unusable, warn and use the local state.
 
     The backend may be at the lost site. Raises GateRefused only if another machine holds the lease.
     """
@@ -142,7 +145,7 @@ def try_pull_state(state_dir: StateDirectory, note: Note) -> None:
 
 
 def _call_with_timeout(call: Callable[[], Callable[[], None]]) -> Callable[[], None]:
-    """Return the result of a call. Raises StoreSilent if it does not finish in time."""
+    """Run a download from the state backend and return its result. Raises StoreSilent after PULL_TIMEOUT_S."""
     finished = BackgroundCalls({"pull": call}).take_next(PULL_TIMEOUT_S)
     if finished is None:
         raise backend_unavailable("", Text(f"timed out after {PULL_TIMEOUT_S:.0f} s", f"{PULL_TIMEOUT_S:.0f} 秒后超时"))
@@ -170,7 +173,10 @@ def _fetch_changes(state_dir: StateDirectory, url: str, note: Note) -> Callable[
 
 
 def open_working_copy(state_dir: StateDirectory, url: str, note: Note, *, for_writing: bool) -> WorkingCopy:
-    """Return the state directory with its history in the backend at `url`. Writing needs a majority of the replicas."""
+    """Open the local state directory together with its version history in the state backend at `url`.
+
+    With `for_writing`, a majority of the replicas must be usable.
+    """
     backend, record = open_state_backend(url, os.environ), replace(read_sync_record(state_dir.folder), store=url)
     history = open_history(backend, state_dir, record, note, backend.quorum if for_writing else 1)
     copy = WorkingCopy(history, state_dir.folder, record, note)
@@ -210,7 +216,7 @@ def _lock_unavailable_error(error: StoreSilent) -> GateRefused:
         code="backend-lock-unavailable",
         where=error.where,
         fix=Text(
-            f"retry when the backend is available, or make sure that nobody else is working"
+            f"retry when the backend is available, or make sure that no other operator is changing the cloud"
             f" and set {STORE_VARIABLE}={LOCAL_ONLY}",
             f"请待状态后端恢复后重试；或确认无人操作后设置 {STORE_VARIABLE}={LOCAL_ONLY}",
         ),

@@ -1,4 +1,4 @@
-"""A version of a cloud's shared state, and its ancestry."""
+"""One version of a cloud's shared state, with the ancestry that shows which earlier changes it contains."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 
 MAX_ANCESTORS = 1000
-"""How many of the commands that changed the state a version lists."""
+"""The maximum number of earlier state-changing commands that a state version lists in its ancestry."""
 _ANCESTRY_FIELDS = ("ancestry", "horizon", "unverified_until")
 
 
@@ -25,15 +25,18 @@ class StateVersion:
     turn: str = ""
     seat: str = ""
     ancestry: Mapping[str, int] = field(default_factory=dict)
-    """Maps each lease whose changes this version contains to the number of the last version in which it made one."""
+    """The changes that this version contains: for each lease id, the last version number in which it changed files."""
     horizon: int = 0
     """Changes up to this version number are too old to be listed in `ancestry`."""
     unverified_until: int = 0
-    """The number of the newest ancestor in format 1, whose own ancestry is only inferred from the order of versions."""
+    """The number of the newest ancestor stored in the old format 1, which records no ancestry.
+
+    The ancestry up to that version is only inferred from the order of the versions.
+    """
 
     @property
     def last_change(self) -> tuple[str, int]:
-        """The lease id and version number of the newest change to `files`. It identifies the content."""
+        """The lease id and version number of the newest change to `files`. Equal values mean equal files."""
         return max(self.ancestry.items(), key=lambda change: change[1], default=("", 0))
 
     def descends_from(self, other: StateVersion) -> bool:
@@ -42,7 +45,7 @@ class StateVersion:
         return self.ancestry.get(turn, 0) >= number
 
     def supersedes(self, other: StateVersion) -> bool:
-        """Return whether this version descends from `other`, or `other` is older than everything that it lists."""
+        """Return whether this version may replace `other`: it descends from it, or `other` is too old to be listed."""
         return self.descends_from(other) or other.last_change[1] <= self.horizon
 
     def inherit_ancestry(self, parents: Iterable[StateVersion]) -> StateVersion:
@@ -59,7 +62,7 @@ class StateVersion:
         )
 
     def mark_as_change(self) -> StateVersion:
-        """Return this version with itself as the newest entry of its ancestry."""
+        """Return this version with its own lease id and number in its ancestry, to record that it changed files."""
         return self.inherit_ancestry([StateVersion(ancestry={self.turn: self.number})])
 
 
@@ -67,21 +70,21 @@ NO_VERSION = StateVersion()
 
 
 def encode_version(version: StateVersion) -> tuple[bytes, bytes]:
-    """Return the two parts of a stored version: the fields of format 1, and those that format 2 added."""
+    """Serialize a state version as two JSON parts: the fields of the old format 1, and the added ancestry fields."""
     fields = asdict(version)
     added = {name: fields.pop(name) for name in _ANCESTRY_FIELDS}
     return json.dumps(fields).encode(), json.dumps(added).encode()
 
 
 def decode_version(parts: Sequence[bytes]) -> StateVersion:
-    """Return a stored version. One in format 1 has no second part, and lists only itself as its ancestry."""
+    """Parse a stored state version. In the old format 1 it has no ancestry part, and is its own only ancestor."""
     if len(parts) == 1:
         return upgrade_format_1(StateVersion(**json.loads(parts[0])))
     return StateVersion(**json.loads(parts[0]), **json.loads(parts[1]))
 
 
 def upgrade_format_1(version: StateVersion) -> StateVersion:
-    """Return a version that was stored without ancestry, with itself as its only known change."""
+    """Convert a state version from the old format 1, which has no ancestry, by making it its own only ancestor."""
     return replace(version.mark_as_change(), unverified_until=version.number) if version.number else version
 
 

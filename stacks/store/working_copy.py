@@ -1,4 +1,4 @@
-"""A cloud's local state directory, compared with its history in the state backend."""
+"""Syncs a cloud's local state directory with its version history in the state backend."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _MAX_LISTED_PATHS = 3
 class RemoteChanges:
     """State files downloaded from the backend, by path (None if deleted). `conflicts` also changed locally.
 
-    `is_unverified` says that the ancestry does not prove that the changes build on this machine's files.
+    `is_unverified` is set if the version history cannot prove that the changes are based on this machine's last sync.
     """
 
     changes: Mapping[str, bytes | None]
@@ -40,7 +40,7 @@ class WorkingCopy:
         self._contents: dict[str, bytes] = {}
 
     def verify_format_1_identity(self) -> None:
-        """Raise BackendMismatch if a sync record without an identity was written for another backend.
+        """Raise BackendMismatch if an old sync record (format 1, without a backend identity) is for another backend.
 
         Content ids are keyed hashes, so under another backend's key no local file has the id that the record lists.
         """
@@ -63,7 +63,7 @@ class WorkingCopy:
         return RemoteChanges(self.download(merged.remote_changes), merged.conflicts, is_unverified)
 
     def find_base(self, latest: StateVersion) -> StateVersion:
-        """Return the version last synced with the backend, counting an interrupted upload if `latest` contains it."""
+        """Return the base for a three-way merge: the last synced version, or an interrupted upload in `latest`."""
         shared, uploading = self.sync_record.shared, self.sync_record.next
         arrived = latest.ancestry.get(uploading.turn, 0)
         if uploading == shared or arrived <= shared.ancestry.get(uploading.turn, 0):
@@ -74,7 +74,7 @@ class WorkingCopy:
         return next(earlier_attempts, shared)
 
     def download(self, changes: Mapping[str, str | None]) -> dict[str, bytes | None]:
-        """Return the content for each path's content id, and None for a deletion."""
+        """Download state files, given as path -> content id, and return path -> bytes. None marks a deleted file."""
         self._contents |= self.history.download_all({name for name in changes.values() if name} - self._contents.keys())
         return {path: self._contents[name] if name else None for path, name in changes.items()}
 
@@ -87,7 +87,7 @@ class WorkingCopy:
         self.folder.apply_changes(changes.changes)
 
     def name_backup_folder(self) -> Path:
-        """Return a new path for files that are about to be replaced."""
+        """Return a new timestamped folder path for backups of the local state files that are about to be replaced."""
         return self.folder.root / "replaced" / f"{datetime.now(UTC):%Y%m%dT%H%M%S.%f}"
 
     def save_sync_record(self, sync_record: SyncRecord) -> None:
@@ -95,11 +95,11 @@ class WorkingCopy:
         sync_record.save(self.folder.root)
 
     def mark_synced(self, version: StateVersion) -> None:
-        """Record that the directory contains the changes of `version`, and the identity of the backend that has it."""
+        """Save in the local sync record that the state directory is in sync with `version` of this backend."""
         self.save_sync_record(replace(self.sync_record.synced_to(version), key=self.history.key_object.decode()))
 
     def scan_files(self) -> FileIndex:
-        """Return the content id of each local file. The contents stay in memory, for any replica that lacks them."""
+        """Return the content id (a keyed hash) of each local state file, and cache the files for uploading."""
         files = self.folder.files(self._remember_content)
         self._contents = {name: self._contents[name] for name in files.values()}
         return files
@@ -110,7 +110,7 @@ class WorkingCopy:
         return name
 
     def load_content(self, content_id: str) -> bytes:
-        """Return a file content from this machine, or else from a replica."""
+        """Return the bytes of a state file by content id, from the local cache or else from a replica."""
         data = self._contents.get(content_id)
         return self.history.download(content_id) if data is None else data
 
@@ -130,7 +130,7 @@ def _conflict_warning(paths: tuple[str, ...], backup_folder: Path) -> Text:
 
 
 _UNVERIFIED_WARNING = Text(
-    "this machine's last sync is older than the history that the state backend lists; using the remote state,"
-    " and saving the local files that it changes in the folder `replaced`",
-    "本机上次同步早于状态后端所记录的历史；以远端状态为准，被改动的本机文件将保存在 `replaced` 目录中",
+    "this machine's last sync is too old to verify against the state backend's history; using the remote state,"
+    " and backing up the overwritten local files in the folder `replaced`",
+    "本机上次同步过早，无法依据状态后端的历史校验；以远端状态为准，被覆盖的本机文件将备份在 `replaced` 目录中",
 )
