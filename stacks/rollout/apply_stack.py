@@ -96,7 +96,7 @@ class StackApplier:
 
 
 def destroyable_urns(stack: StackPlan, plan: PlanReport, options: RunOptions) -> frozenset[str]:
-    """Return the URNs that a stack may replace or delete: those the user allowed and those that hold no data."""
+    """Return the URNs of the resources that a stack may replace or delete: approved by the user, or without data."""
     named = {loss.change.urn for loss in plan.losses if loss.stack == stack.stack and not loss.required_option}
     return options.replace | options.delete | named
 

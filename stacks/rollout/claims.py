@@ -34,7 +34,7 @@ class ExistingObject:
 
 @dataclass(frozen=True)
 class SiteClaims:
-    """The project and network names that stacks need and that are already in use at one site.
+    """The existing projects and shared networks at one site that already use a name that a stack needs.
 
     `holders` maps a stack to the object using its name. `marked` counts the objects found that belong to this cloud.
     """
@@ -44,23 +44,23 @@ class SiteClaims:
 
 
 ReadClaims = Callable[[Mapping[str, str], Sequence[Shard]], Mapping[str, SiteClaims | GovcloudError]]
-"""Queries sites (name -> clouds.yaml entry) for existing objects that use the names of these stacks."""
+"""A function that queries sites (name -> clouds.yaml entry) for existing objects with these stacks' names."""
 
 
 def read_claims(sites: Mapping[str, str], shards: Sequence[Shard]) -> Mapping[str, SiteClaims | GovcloudError]:
-    """Query sites for objects that use these stacks' names: one call for projects and one for networks."""
+    """Query each site for existing projects and shared networks that already use the names these stacks need."""
 
-    def look(site: str, connection: Connection) -> SiteClaims:
+    def query_site(site: str, connection: Connection) -> SiteClaims:
         site_shards = [shard for shard in shards if shard.site == site]
         return match_claims(
             site_shards, [*_list_projects(connection, site_shards), *_list_networks(connection, site_shards)]
         )
 
-    return query_sites(sites, look, dict.fromkeys(sites, CLAIM_TIMEOUT_S))
+    return query_sites(sites, query_site, dict.fromkeys(sites, CLAIM_TIMEOUT_S))
 
 
 def match_claims(shards: Sequence[Shard], existing: Iterable[ExistingObject]) -> SiteClaims:
-    """Match the objects found at one site to the stacks whose names they use."""
+    """Match a site's existing projects and networks to the stacks that need their names, and check who owns each."""
     stack_by_key = {key: shard.stack for shard in shards for key in identifying_objects(shard)}
     holders: dict[str, ExistingObject] = {}
     marked = 0

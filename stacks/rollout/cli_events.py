@@ -24,7 +24,7 @@ REPORTED_OPS: Mapping[OpType, Op] = MappingProxyType(
 
 
 class CliEventCollector:
-    """Collects Pulumi CLI events into an `Outcome`. In a preview, it collects the planned changes."""
+    """Collects Pulumi CLI events into a `RunOutcome`. In a preview, it collects the planned changes."""
 
     def __init__(self, listen: ProgressListener, *, preview: bool = False) -> None:
         self.outcome = RunOutcome()

@@ -33,7 +33,7 @@ from topology.load import read
 
 BackendsFactory = Callable[[Workspace, RunOptions, Terminal], DeployBackends]
 DeployGate = Callable[[Workspace], None]
-"""Checks the sites before anything is created. Raises GateRefused if the cloud cannot be built there."""
+"""A function that checks the sites before anything is created, and raises GateRefused if deployment cannot work."""
 COUNTED_OPS = (Op.CREATE, Op.IMPORT, Op.UPDATE, Op.REPLACE, Op.DELETE)
 _OP_LABELS = {
     Op.CREATE: Text("create", "新建"),
@@ -47,7 +47,7 @@ _OP_LABELS = {
 def preview(
     source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
 ) -> PlanReport:
-    """Return what `deploy` would do; changes nothing at any site."""
+    """Return the plan of the changes that `deploy` would make, without changing anything at any site."""
     workspace = open_workspace(source, os.environ, options.sites)
     with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as stop:
         _warn_if_ledger_missing(workspace, terminal)
@@ -137,7 +137,7 @@ def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
 
 
 def select_jobs(plan: PlanReport, options: RunOptions) -> list[StackJob]:
-    """Return the stacks to run.
+    """Return the stacks that a deploy must run: those that are new, changed, unfinished or removed.
 
     If the outputs of a site's shared foundation stack may change, the site's unchanged department stacks run too.
     """
@@ -217,6 +217,6 @@ def build_run_report(
 
 
 def _is_noop_rerun(result: JobResult) -> bool:
-    """Return whether a department's stack changed nothing and ran only because the site's shared stack had run."""
+    """Return whether an unchanged stack was run again and changed nothing, as after its site's foundation stack ran."""
     done = result.plan.status is StackStatus.UNCHANGED and result.verdict is JobVerdict.DONE
     return bool(done and result.outcome and not result.outcome.changes)

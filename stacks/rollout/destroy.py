@@ -91,7 +91,7 @@ def _plan_stack_deletion(record: BuildRecord, backends: DeployBackends, trouble:
 
 
 def _refuse_test_failovers(workspace: Workspace, sites: Collection[str], backends: DeployBackends) -> None:
-    """Raise GateRefused while a test failover exists. Its port would stop the deletion of a network halfway."""
+    """Raise GateRefused if a test failover still has resources, because its port would block a network's deletion."""
     for name in workspace.entries(sorted(sites)):
         for run in backends.test_failovers(name):
             command = f"govcloud drill remove-test-failover {workspace.source}"
@@ -102,7 +102,7 @@ def _refuse_test_failovers(workspace: Workspace, sites: Collection[str], backend
                 ),
                 code="test-failover-in-progress",
                 where=run,
-                fix=Text(f"remove it first: {command}", f"请先清除：{command}"),
+                fix=Text(f"remove the test failover first: {command}", f"请先清除：{command}"),
             )
 
 

@@ -40,7 +40,7 @@ class DriftKind(StrEnum):
     MISSING = "missing"
     EXTRA = "extra"
     UNDEPLOYED = "undeployed"
-    """Declared in the topology but not deployed yet."""
+    """The resource is declared in the topology but not deployed yet."""
 
 
 @dataclass(frozen=True, order=True)
@@ -121,7 +121,7 @@ def drift(
 
 
 def find_drift(workspace: Workspace, options: RunOptions, backends: DeployBackends, stop: Event) -> DriftReport:
-    """Compare each deployed stack with its resources, and each site's contents with the topology."""
+    """Return the drift at each site: changed, missing, undeployed and undeclared resources."""
     records = known_stacks(workspace.home)
     unreachable = backends.check_sites(workspace.entries(workspace.sites))
     reachable = [site for site in workspace.sites if site not in unreachable]
@@ -132,7 +132,7 @@ def find_drift(workspace: Workspace, options: RunOptions, backends: DeployBacken
     inventories = backends.inventories(workspace.entries(reachable), workspace.cloud.name) if reachable else {}
     blocked = blocked_stacks(workspace, records, find_unrecorded(workspace, records, reachable, backends.claims))
 
-    def look(stack: StackPlan, stop_event: Event) -> RunOutcome:
+    def refresh_stack(stack: StackPlan, stop_event: Event) -> RunOutcome:
         engine, shard = backends.engines(records.get(stack.stack)), workspace.shard(stack.stack)
         refreshed = engine.preview(shard, EngineOptions(refresh=True, stop=stop_event))
         if stack.status is not StackStatus.UNCHANGED and refreshed.ok:
@@ -141,7 +141,7 @@ def find_drift(workspace: Workspace, options: RunOptions, backends: DeployBacken
             )
         return refreshed
 
-    results = run_jobs(jobs, look, options.parallel, stop, workspace.site_checker(backends.check_sites))
+    results = run_jobs(jobs, refresh_stack, options.parallel, stop, workspace.site_checker(backends.check_sites))
     managed = {site: managed_ids(site, records, backends) for site in reachable}
     items = [item for result in results for item in _stack_drift(result, pending.get(result.plan.stack, frozenset()))]
     items += [
@@ -198,7 +198,7 @@ def undeclared_drift(
 ) -> Iterator[DriftItem]:
     """Yield the resources that no stack manages but that are in a department's project or labelled as this cloud's.
 
-    Departments in `unseen` are skipped: without their local state, managed and unmanaged resources look alike.
+    Departments in `unseen` are skipped: without their local state, managed and unmanaged resources refresh_stack alike.
     """
     expected = {shard.department for shard in workspace.shards if shard.site == site}
     for name in sorted(set(inventory.summary.departments) - expected):

@@ -30,7 +30,7 @@ class ServerEffect(StrEnum):
     """The server is stopped, given another flavor, and started."""
     REPLACES = "replaces"
     READDRESSES = "readdresses"
-    """The server's port gets another IP address, which the guest learns only from DHCP."""
+    """The server's port gets a new IP address, which the guest picks up only at its next DHCP request."""
     OPENS = "opens"
     CLOSES = "closes"
     REFUSED = "refused"
@@ -56,7 +56,7 @@ def address_offset(old: ServerSize, new: ServerSize) -> int:
 
 @dataclass(frozen=True)
 class EffectRule:
-    """A rule that says what a changed property does to a server, such as a restart. The first matching rule applies.
+    """A rule that maps a changed property to its effect on a server, such as a restart. The first match applies.
 
     An empty `property` matches any change that forces a replacement. `fits` is called with the current and the desired
     sizes. `field` is the corresponding topology key.

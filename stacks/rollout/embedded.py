@@ -75,7 +75,7 @@ class EmbeddedEngine:
     def recover(
         self, shard: Shard, run: EngineOptions, recall: ValueRecoverer, accept: Callable[[Iterable[Resource]], None]
     ) -> RunOutcome:
-        """Rebuild a stack's state from the resources at its site, pass them to `accept`, then store the state.
+        """Rebuild a stack's lost state from the resources at its site, and store it unless `accept` raises an error.
 
         Any previous state is kept if the process is killed, if a resource matches several objects, or if nothing is
         found.

@@ -42,7 +42,7 @@ class Engine(Protocol):
     name: str
 
     def preview(self, shard: Shard, run: EngineOptions) -> RunOutcome:
-        """Return what `build` would do; changes nothing."""
+        """Return the changes that `build` would make to the stack, without making them."""
 
     def build(self, shard: Shard, run: EngineOptions) -> RunOutcome:
         """Create, update and delete resources until the stack matches its definition in `shard`."""

@@ -25,7 +25,7 @@ def lock_workspace(
 ) -> Iterator[Event]:
     """Lock the cloud for `command`, and archive the state of sites whose OpenStack was re-created.
 
-    Yields the event that Ctrl-C sets.
+    Yields an event that is set when the user presses Ctrl-C.
     """
     warn_unverified_tls(workspace, note)
     with lock_cloud(workspace.home, command, note, needed=needed) as (stop, _):
@@ -39,8 +39,8 @@ def lock_cloud(
 ) -> Iterator[tuple[Event, PushState]]:
     """Take the cloud's exclusive lock, both on this machine and in the shared state backend.
 
-    Yields the event that Ctrl-C sets and a function that uploads the local state immediately. Read-only commands pass
-    `needed=False` to run without the backend. Raises GateRefused if another command holds the lock.
+    Yields an event that is set on Ctrl-C, and a function that uploads the local state immediately. Read-only commands
+    pass `needed=False` to run without the backend. Raises GateRefused if another command holds the lock.
     """
     with hold_local_and_shared_locks(state_dir, command, note, partial(hold_shared_state, needed=needed)) as held:
         yield held

@@ -45,20 +45,20 @@ class DeployedSubnet:
 
 
 ReadSubnets = Callable[[Mapping[str, str]], Mapping[str, Sequence[ListedSubnet] | GovcloudError]]
-"""Lists all subnets of the sites (name -> clouds.yaml entry)."""
+"""A function that lists all Neutron subnets of the given sites (site name -> clouds.yaml entry)."""
 
 
 def read_subnets(sites: Mapping[str, str]) -> Mapping[str, Sequence[ListedSubnet] | GovcloudError]:
-    def look(_: str, connection: Connection) -> Sequence[ListedSubnet]:
+    def list_subnets(_: str, connection: Connection) -> Sequence[ListedSubnet]:
         fields = {"fields": ["name", "cidr", "description"]}
         listed = list_objects(connection, "network", "subnets", fields)
         return [ListedSubnet(raw["name"], raw["cidr"], read_mark(raw)) for raw in listed]
 
-    return query_sites(sites, look, dict.fromkeys(sites, SUBNET_TIMEOUT_S))
+    return query_sites(sites, list_subnets, dict.fromkeys(sites, SUBNET_TIMEOUT_S))
 
 
 def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSubnets) -> AddressLedger | None:
-    """Check the planned subnets of these stacks against the deployed ones.
+    """Verify that the planned subnets of these stacks match the subnets deployed in Neutron.
 
     If the file of assigned addresses (the ledger) is missing, return a ledger rebuilt from the deployed subnets.
 

@@ -15,13 +15,13 @@ from stacks.names import owner_mark
 ALWAYS_MARKED = frozenset(
     {"openstack:identity/project:Project", "openstack:identity/groupV3:GroupV3", "openstack:identity/user:User"}
 )
-"""The resource types that every govcloud version labels with their owner. An unlabelled one is someone else's."""
+"""The resource types that every govcloud version labels with their owner, so an unlabelled one is not govcloud's."""
 FLOATING_ADDRESS = "openstack:networking/floatingIp:FloatingIp"
-"""A floating IP has no name. Its description ends with its server's name; a legacy one holds only that name."""
+"""The Pulumi type of a floating IP, which has no name and is identified by the server name in its description."""
 
 
 class Ownership(StrEnum):
-    """Who owns an object, from the point of view of one stack."""
+    """Whether an OpenStack object belongs to a given stack, to another stack or cloud, or to no known owner."""
 
     OWN = "own"
     LEGACY = "older"

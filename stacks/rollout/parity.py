@@ -23,9 +23,9 @@ class ParityAspect(StrEnum):
 
 @dataclass(frozen=True)
 class DepartmentSummary:
-    """A department at one site; `access` holds (identity group, role) pairs.
+    """A department's quotas and role assignments at one site; `access` holds (Keystone group, role) pairs.
 
-    `quota` is keyed by the fields of stacks.inputs.Quota. A quota that the site does not report is omitted.
+    `quota` is keyed by the fields of `QuotaInput`. A quota that the site does not report is omitted.
     """
 
     quota: Mapping[str, int]

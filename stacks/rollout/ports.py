@@ -13,7 +13,7 @@ from stacks.rollout.effects import AffectedServers, EffectRule, ServerEffect, Se
 
 RULE = "openstack:networking/secGroupRule:SecGroupRule"
 RULE_NAME_PATTERN = re.compile(r"(?P<group>.+)-(?P<protocol>tcp|udp|icmp)-(?P<port>\d+|all)-(?P<source>any|[\d._]+)")
-"""Parses the name of a security group rule (see stacks/network.py); a plan has only the name of a deleted rule."""
+"""The format of a security group rule's name (see stacks/network.py). A plan has only the name of a deleted rule."""
 EFFECTS = {
     Op.CREATE: ("open", ServerEffect.OPENS, Text("opened: {} from {}", "开放 {}，来源 {}")),
     Op.DELETE: ("close", ServerEffect.CLOSES, Text("closed: {} from {}", "关闭 {}，来源 {}")),

@@ -42,9 +42,9 @@ if TYPE_CHECKING:
 
 EngineFactory = Callable[[BuildRecord | None], Engine]
 InventoryReader = Callable[[Mapping[str, str], str], "Mapping[str, SiteInventory | GovcloudError]"]
-"""Reads the OpenStack resources of one cloud from each site."""
+"""A function that lists the OpenStack resources of one cloud at each site."""
 RequestCounter = Callable[[], Mapping[str, int]]
-"""Returns the number of HTTP requests sent to each site so far."""
+"""A function that returns the number of HTTP requests sent to each site so far."""
 
 
 def _no_request_counts() -> Mapping[str, int]:
@@ -53,7 +53,7 @@ def _no_request_counts() -> Mapping[str, int]:
 
 @dataclass(frozen=True)
 class DeployBackends:
-    """The engines and site readers through which planning and building access OpenStack."""
+    """The Pulumi engines and OpenStack query functions that plan and deploy use. Tests replace them with fakes."""
 
     engines: EngineFactory
     check_sites: SitesCheck
@@ -61,7 +61,7 @@ class DeployBackends:
     claims: ReadClaims
     requests: RequestCounter = _no_request_counts
     test_failovers: Callable[[str], Sequence[str]] = lambda _site: ()
-    """Returns the test failovers that have resources at a site. Raises GovcloudError."""
+    """A function that returns the test failovers that still have resources at a site. It raises GovcloudError."""
 
 
 def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackends, stop: Event) -> PlanReport:
@@ -136,7 +136,7 @@ def _affected_servers(
     disks = cache(lambda stack: flavor_disk_sizes(read_resources(stack)))
     built = [plan for plan in stacks if plan.status not in {StackStatus.NEW, StackStatus.REMOVED}]
 
-    def judged() -> Iterator[StackChanges]:
+    def list_department_changes() -> Iterator[StackChanges]:
         for plan in built:
             if plan.kind == "foundation" or not any(
                 may_affect_server(change) or is_ingress_rule_change(change) for change in plan.changes
@@ -149,7 +149,7 @@ def _affected_servers(
             was = server_sizes(read_resources(plan.stack), disks(foundation.stack))
             yield StackChanges(plan.stack, plan.site, plan.changes, spec.sets, was, wanted)
 
-    departments = list(judged())
+    departments = list(list_department_changes())
     yield from find_affected_servers(departments, partial(predict_write_pause, workspace.cloud))
     yield from find_port_changes(departments, {plan.site: plan.changes for plan in built if plan.kind == "foundation"})
 

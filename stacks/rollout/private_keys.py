@@ -52,11 +52,11 @@ def _strip_key_comment(public: str) -> str:
 def make_key_restorer(keys: Sequence[PrivateKey]) -> ValueRecoverer:
     """Return a callback that restores each key pair's private key from `keys`.
 
-    If no key matches, the pair is replaced by the first key. Existing servers keep their authorized keys; only servers
-    created later use the new pair.
+    If no key matches, the pair is re-created from the first key. Existing servers keep their authorized keys; only
+    servers created later use the new pair.
     """
 
-    def recall(type_: str, outputs: Properties) -> RecoveredValues:
+    def restore_private_key(type_: str, outputs: Properties) -> RecoveredValues:
         if type_ != KEYPAIR or not keys:
             return RecoveredValues()
         public = _strip_key_comment(str(outputs.get("publicKey") or ""))
@@ -65,7 +65,7 @@ def make_key_restorer(keys: Sequence[PrivateKey]) -> ValueRecoverer:
                 return RecoveredValues({"privateKey": key.text})
         return RecoveredValues({"privateKey": keys[0].text}, {"publicKey": keys[0].public})
 
-    return recall
+    return restore_private_key
 
 
 def lacks_private_key(resources: Iterable[Mapping[str, Any]]) -> bool:

@@ -27,7 +27,7 @@ class SiteProgress:
     all_stacks: int = 0
 
     def rate(self, seconds: float) -> float:
-        """Return operations finished per second."""
+        """Return the average number of resource operations finished per second, over `seconds` of elapsed time."""
         return (self.done + self.failed) / seconds if seconds > 0 else 0.0
 
     def time_left(self, seconds: float) -> float | None:

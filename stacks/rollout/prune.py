@@ -1,4 +1,4 @@
-"""Removes what was added outside the topology: security rules, unused ports, role assignments, routes, addresses."""
+"""Removes resources added outside the topology: security group rules, unused ports, roles, routes, address pairs."""
 
 from __future__ import annotations
 
@@ -28,7 +28,9 @@ def prune(
     terminal: Terminal,
     confirm: Callable[[Text], None] | None,
 ) -> list[DriftItem]:
-    """List the undeclared resources, remove them, and return them. Without `confirm`, only list them.
+    """Show the resources that the topology does not declare, remove them after confirmation, and return them.
+
+    If `confirm` is None, nothing is removed.
 
     Raises GateRefused if the removal is not confirmed, or the site's error if a removal fails.
     """

@@ -132,7 +132,7 @@ class PulumiCliEngine:
             return automation.create_or_select_stack(stack, names.PROJECT, program, opts=options)
 
     def _cli_environment(self) -> dict[str, str]:
-        """Return extra environment variables for the CLI. This keeps the passphrase off the command line."""
+        """Return the Pulumi CLI's environment variables, which keep the passphrase off the command line."""
         return {
             "PULUMI_CONFIG_PASSPHRASE": load_or_create_passphrase(self._home, self._environ).text,
             "PULUMI_SKIP_UPDATE_CHECK": "true",

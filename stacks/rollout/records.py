@@ -15,7 +15,7 @@ from govcloud.files import write_atomically
 class BuildResult(StrEnum):
     DONE = "done"
     IN_PROGRESS = "acting"
-    """The build result that is recorded before a stack's first change. It remains if the process is killed."""
+    """The build has started but not finished. This result remains on record if the process is killed."""
     FAILED = "failed"
     UNKNOWN = "unknown"
 

@@ -43,13 +43,13 @@ if TYPE_CHECKING:
     from stacks.rollout.embedded import EmbeddedEngine
 
 ServerIdRecorder = Callable[[Mapping[str, str]], None]
-"""Called with a stack's service servers (name -> id) before its recovered state is stored."""
+"""A callback that receives the ids of a stack's service servers, by name, before its rebuilt state is stored."""
 _SERVER = "openstack:compute/instance:Instance"
 
 
 @dataclass(frozen=True)
 class RecoverInputs:
-    """The inputs of a state recovery other than the topology. `keys` are private keys that an operator still has."""
+    """The callbacks and SSH keys that `govcloud state recover` uses. `keys` are the operator's private keys."""
 
     remember: ServerIdRecorder
     keys: Sequence[PrivateKey] = ()
@@ -60,8 +60,8 @@ class RecoverInputs:
 def recover(source: Path, options: RunOptions, terminal: Terminal, inputs: RecoverInputs) -> RecoverReport:
     """Rebuild the state of every stack that is deployed at the selected sites and has no local state.
 
-    Only secrets that were lost with the state are changed at the sites: the passwords of the build accounts and, if
-    `keys` are given, the key pairs whose private keys are lost.
+    Only secrets that were lost with the state are changed at the sites: the passwords of the departments' deployment
+    accounts and, if `keys` are given, the key pairs whose private keys are lost.
 
     Raises:
         GateRefused: another command is running, the user did not confirm, or the topology or ledger does not match the
@@ -122,7 +122,8 @@ def _confirm_recovery(
     accounts = sum(1 for shard in lost if shard.department)
     question = Text(
         f"{workspace.cloud.name}: rebuild the state of {len(lost)} stacks from the deployed resources. The {accounts}"
-        " build accounts get new passwords, so machines with the old state can no longer deploy. Type yes to continue:",
+        " deployment accounts get new passwords, so machines with the old state can no longer deploy."
+        " Type yes to continue:",
         f"{workspace.cloud.name}：将依据现网重建 {len(lost)} 个堆栈的状态。{accounts} 个部署账号将更换口令："
         "仍持有旧状态的机器此后无法再部署。输入 yes 继续：",
     )
@@ -167,7 +168,7 @@ class _StateRebuilder:
         run = EngineOptions(listen=self._board.listener(stack.site), stop=stop)
         outcome = engine.recover(shard, run, self._recall, self._record_server_ids)
         if outcome.ok and any(change.op is Op.ADOPT for change in outcome.changes):
-            self._record(shard, outcome, engine.preview(shard, EngineOptions(stop=stop)))
+            self._write_build_record(shard, outcome, engine.preview(shard, EngineOptions(stop=stop)))
         self._board.stack_done(stack.site)
         return outcome
 
@@ -180,7 +181,7 @@ class _StateRebuilder:
             with self._lock:
                 self._given.remember({resource["inputs"]["name"]: resource["id"] for resource in of_services})
 
-    def _record(self, shard: Shard, outcome: RunOutcome, planned: RunOutcome) -> None:
+    def _write_build_record(self, shard: Shard, outcome: RunOutcome, planned: RunOutcome) -> None:
         """Write the build record of a stack whose state was rebuilt.
 
         If the stack differs from the topology, the hash of its inputs is left out, so that the next plan previews it.
@@ -209,7 +210,9 @@ def _summarize_stack(workspace: Workspace, record: BuildRecord, backends: Deploy
     resources = backends.engines(record).resources(record.stack)
     fix = f"govcloud state recover {workspace.source} --key FILE, with a private key that its servers accept"
     lost = (
-        [f"the private key of its servers was lost with the state; run {fix}"] if lacks_private_key(resources) else []
+        [f"the SSH private key of its servers was lost with the state; run {fix}"]
+        if lacks_private_key(resources)
+        else []
     )
     return summarize_stack(workspace.home, record, lost)
 

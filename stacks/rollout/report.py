@@ -17,7 +17,10 @@ from stacks.rollout.run import JobResult, JobVerdict
 
 @dataclass(frozen=True)
 class SiteTotals:
-    """The totals of a run at one site. `unchanged` stacks were skipped; `requests` includes planning requests."""
+    """The numbers of stacks, resource operations and API requests of a deploy or destroy at one site.
+
+    `unchanged` counts the stacks that did not need to run. `requests` includes those made while planning.
+    """
 
     site: str
     done: int
@@ -57,7 +60,7 @@ class RunReport:
 
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
-        """One error per unreachable site, one per other distinct failure, and one for an interruption."""
+        """The errors to show: one per unreachable site, one per other distinct failure, and one for an interruption."""
         errors = list(deduplicate_errors((result.plan.site, result.error) for result in self.ended if result.error))
         if self.interrupted:
             what = Text(

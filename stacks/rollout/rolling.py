@@ -19,14 +19,14 @@ from stacks.rollout.plan import PlanReport, StackPlan
 from stacks.rollout.run import JobResult, JobVerdict
 
 NextServerSelector = Callable[[str, Sequence[str], Event], str]
-"""Waits until a service is in sync and returns which of these servers may stop next, or "" if none is left.
+"""A function that waits until a service's replicas are in sync, then picks the next server to restart.
 
-Raises GovcloudError if a server does not come back, or if the service is unhealthy before the first restart. Returns
-soon after the event is set.
+It returns "" if no server is left, and returns early once the stop event is set. It raises GovcloudError if a restarted
+server does not come back, or if the service is unhealthy before the first restart.
 """
 StackRunner = Callable[[Sequence[StackPlan]], list[JobResult]]
 DeferredServers = dict[str, frozenset[str]]
-"""The servers of each stack whose resize is deferred."""
+"""The names of the servers whose resize is deferred to the rolling restart, by stack name."""
 RESUME_HINT = Text(
     "run `govcloud status`, fix the problems it reports, then run deploy again to resume",
     "请查看 `govcloud status` 并修复所列问题，然后重新执行 deploy，将从此处继续",
@@ -39,7 +39,7 @@ def select_first_server(_: str, servers: Sequence[str], __: Event) -> str:
 
 
 class RollingRestart:
-    """Restarts the affected servers of a plan in turn. `held` lists the servers that are still waiting."""
+    """Applies the changes that restart servers, one server at a time. `held` lists the servers not yet restarted."""
 
     def __init__(self, plan: PlanReport, turn: NextServerSelector, note: Callable[[Text], None]) -> None:
         self._turn, self._note = turn, note

@@ -29,11 +29,11 @@ class JobStage(IntEnum):
     """The stages in which the stacks of one site are built or destroyed, in order."""
 
     REMOVED = 0
-    """Stacks of departments removed from the topology. They are deleted before the site's shared stack changes."""
+    """The stage that deletes the stacks of removed departments. It runs before the site's foundation stack changes."""
     FOUNDATION = 1
     DEPARTMENTS = 2
     DESTROY_FOUNDATION = 3
-    """The stacks of a site's shared resources (foundations) that are being destroyed."""
+    """The last stage, which destroys the foundation stack (the site's shared resources)."""
 
 
 class JobVerdict(StrEnum):
@@ -41,7 +41,7 @@ class JobVerdict(StrEnum):
     FAILED = "failed"
     UNKNOWN = "unknown"
     SKIPPED = "skipped"
-    """Not attempted: the site is unreachable, its shared foundation stack failed, or the run was interrupted."""
+    """The stack was not run: its site is unreachable, its foundation stack failed, or the run was interrupted."""
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class JobResult:
 
 StackAction = Callable[[StackPlan, Event], RunOutcome]
 SiteCheck = Callable[[str], GovcloudError | None]
-"""Called after a failure. Returns the error that makes a site unusable, or None if the site is usable."""
+"""A function that checks a site after a stack has failed, and returns an error if the site is unusable."""
 
 
 def _assume_reachable(_: str) -> None:
@@ -93,7 +93,7 @@ class _SiteRun:
     """Builds or destroys the stacks of one site, one `JobStage` after another."""
 
     def __init__(self, action: StackAction, workers: int, stop: Event, check_site: SiteCheck) -> None:
-        self._act, self._workers, self._stop, self._alive = action, workers, stop, check_site
+        self._act, self._workers, self._stop, self._check_site = action, workers, stop, check_site
         self._blocked: GovcloudError | None = None
 
     def run(self, jobs: Sequence[StackJob]) -> list[JobResult]:
@@ -135,7 +135,7 @@ class _SiteRun:
         """After a failure, check that the site is still reachable. If it is not, its remaining stacks are skipped."""
         if result.verdict not in {JobVerdict.FAILED, JobVerdict.UNKNOWN} or self._blocked:
             return result
-        site_error = result.error if isinstance(result.error, SiteUnreachable) else self._alive(result.plan.site)
+        site_error = result.error if isinstance(result.error, SiteUnreachable) else self._check_site(result.plan.site)
         if site_error is None:
             return result
         self._blocked = site_error
@@ -200,7 +200,7 @@ def _internal_error(plan: StackPlan, error: Exception) -> GovcloudError:
 
 
 def _foundation_failed_error(result: JobResult) -> GovcloudError:
-    why = result.error.what if result.error else Text("it was not run", "未执行")
+    why = result.error.what if result.error else Text("the stack was not run", "未执行")
     what = Text(
         f"skipped because the site's foundation stack failed: {why.en}", f"已跳过，该数据中心的基础堆栈失败：{why.zh}"
     )

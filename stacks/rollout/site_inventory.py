@@ -60,13 +60,13 @@ class SiteInventory:
 def read_site_inventory(connection: Connection, cloud: str, workers: int, domain: str | None = None) -> SiteInventory:
     """Return this cloud's resources at a site. Exceptions of openstacksdk are passed on."""
     with ThreadPoolExecutor(workers, "world") as pool:
-        flavors = pool.submit(lambda: dict(_flavors(connection)))
+        flavors = pool.submit(lambda: dict(_list_flavors(connection)))
         images = pool.submit(lambda: frozenset(image.name for image in connection.image.images()))
-        access = pool.submit(_access, connection)
+        access = pool.submit(_read_group_roles, connection)
         projects = {p.id: p.name for p in connection.identity.projects(tags=f"govcloud,{cloud}")}
         groups = pool.submit(_group_names, connection, domain)
-        quotas = pool.submit(_network_quotas, connection)
-        others = list(pool.map(lambda id_: _other_quotas(connection, id_), projects))
+        quotas = pool.submit(_read_network_quotas, connection)
+        others = list(pool.map(lambda id_: _read_compute_and_volume_quotas(connection, id_), projects))
         listings = [pool.submit(list, read(connection, cloud, projects)) for read in _READERS]
         departments = {
             name: DepartmentSummary({**quotas.result().get(id_, {}), **other}, frozenset(access.result()[id_]))
@@ -77,16 +77,19 @@ def read_site_inventory(connection: Connection, cloud: str, workers: int, domain
 
 
 def _group_names(connection: Connection, domain: str | None) -> frozenset[str]:
-    """Return the groups of the cloud's domain. With per-domain backends, Keystone would list the administrator's."""
+    """Return the names of the Keystone groups in the cloud's domain.
+
+    The domain is passed explicitly: with per-domain backends, Keystone would list the administrator's domain.
+    """
     return frozenset(group.name for group in connection.identity.groups(domain_id=find_domain_id(connection, domain)))
 
 
-def _flavors(connection: Connection) -> Iterator[tuple[str, tuple[int, int, int]]]:
+def _list_flavors(connection: Connection) -> Iterator[tuple[str, tuple[int, int, int]]]:
     for flavor in connection.compute.flavors():
         yield flavor.name, (flavor.vcpus, flavor.ram // MIB_PER_GIB, flavor.disk)
 
 
-def _access(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
+def _read_group_roles(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
     """Return the Keystone role assignments as (group, role) pairs, by project id."""
     found: dict[str, set[tuple[str, str]]] = defaultdict(set)
     for assignment in connection.identity.role_assignments(include_names=True):
@@ -96,7 +99,7 @@ def _access(connection: Connection) -> Mapping[str, set[tuple[str, str]]]:
     return found
 
 
-def _network_quotas(connection: Connection) -> dict[str, dict[str, int]]:
+def _read_network_quotas(connection: Connection) -> dict[str, dict[str, int]]:
     """Return the Neutron quotas that differ from the site's default, by project id. Needs only one API call."""
     return {
         quota.project_id: {ours: getattr(quota, theirs) for theirs, ours in _NETWORK_QUOTA.items()}
@@ -104,7 +107,7 @@ def _network_quotas(connection: Connection) -> dict[str, dict[str, int]]:
     }
 
 
-def _other_quotas(connection: Connection, project: str) -> dict[str, int]:
+def _read_compute_and_volume_quotas(connection: Connection, project: str) -> dict[str, int]:
     compute = connection.compute.get_quota_set(project)
     found = {"cores": compute.cores, "ram_mb": compute.ram, "servers": compute.instances}
     if _has_volumes(connection):
@@ -118,7 +121,7 @@ def _has_volumes(connection: Connection) -> bool:
     return bool(connection.endpoint_for("block-storage"))
 
 
-def _volumes(connection: Connection) -> Iterable[Any]:
+def _list_volumes(connection: Connection) -> Iterable[Any]:
     return connection.block_storage.volumes(details=True, all_projects=True) if _has_volumes(connection) else ()
 
 
@@ -126,7 +129,7 @@ Reader = Callable[[Connection, str, Mapping[str, str]], Iterator[SiteResource]]
 
 
 def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Reader:
-    def things(connection: Connection, cloud: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+    def list_resources(connection: Connection, cloud: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
         user = cache(partial(_user_name, connection))
         for item in read(connection):
             mark = str(item.description or "")
@@ -136,7 +139,7 @@ def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Read
                 creation = f"{item.created_at or ''} {by}".strip()
                 yield SiteResource(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=creation)
 
-    return things
+    return list_resources
 
 
 def _user_name(connection: Connection, id_: str) -> str:
@@ -144,14 +147,14 @@ def _user_name(connection: Connection, id_: str) -> str:
     return str(answer.json()["user"]["name"]) if answer.ok else id_
 
 
-def _images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterator[SiteResource]:
+def _list_images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield only the Glance images labelled as this cloud's, because departments may upload their own."""
     for image in connection.image.images():
         if parse_owner(str((image.properties or {}).get(MARK) or "")).partition(".")[0] == cloud:
             yield SiteResource("image", image.id, image.name or "", "")
 
 
-def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+def _list_security_group_rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield the security group rules, except Neutron's default allow-all egress rules."""
     for rule in connection.network.security_group_rules():
         ports = dict.fromkeys(str(port) for port in (rule.port_range_min, rule.port_range_max) if port is not None)
@@ -163,7 +166,7 @@ def _rules(connection: Connection, _: str, projects: Mapping[str, str]) -> Itera
             yield SiteResource("rule", rule.id, name, project, rule.security_group_id, rule.created_at or "", remove)
 
 
-def _ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+def _list_ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield the departments' ports (not Neutron's own), their allowed address pairs, and disabled port security."""
     network = connection.network
     for port in network.ports():
@@ -183,7 +186,7 @@ def _ports(connection: Connection, _: str, projects: Mapping[str, str]) -> Itera
             yield SiteResource("disabled port security", f"{port.id}/security", name, project, port.id, remove=secure)
 
 
-def _routes(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+def _list_subnets_and_routes(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield the subnets, and the static routes of subnets and routers."""
     network = connection.network
     subnets = list(network.subnets())
@@ -212,7 +215,7 @@ def _remove_list_entry(
     update(id_, **{key: [one for one in get(id_)[key] if one != entry]})
 
 
-def _role_assignments(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
+def _list_role_assignments(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield the role assignments in the departments' projects, with ids in the format that stack states use."""
     for assignment in connection.identity.role_assignments(include_names=True):
         project = (assignment.scope or {}).get("project", {}).get("id")
@@ -233,22 +236,25 @@ _READERS = (
     _make_reader("network", lambda c: c.network.networks()),
     _make_reader("router", lambda c: c.network.routers()),
     _make_reader("floating address", lambda c: c.network.ips()),
-    _make_reader("volume", _volumes),
+    _make_reader("volume", _list_volumes),
     _make_reader("security group", lambda c: (g for g in c.network.security_groups() if g.name != "default")),
-    _images,
-    _rules,
-    _ports,
-    _routes,
-    _role_assignments,
+    _list_images,
+    _list_security_group_rules,
+    _list_ports,
+    _list_subnets_and_routes,
+    _list_role_assignments,
 )
 
 
 def read_site_inventories(
     sites: Mapping[str, str], cloud: str, workers: int, domains: Mapping[str, str | None] | None = None
 ) -> Mapping[str, SiteInventory | GovcloudError]:
-    """Return each site's inventory, or the error that prevented reading it. `domains` has the sites' `domain`."""
+    """Return the cloud's OpenStack resources at each site, or the error that prevented listing them.
 
-    def look(site: str, connection: Connection) -> SiteInventory:
+    `domains` maps each site to its Keystone domain.
+    """
+
+    def query_site(site: str, connection: Connection) -> SiteInventory:
         return read_site_inventory(connection, cloud, workers, (domains or {}).get(site))
 
-    return query_sites(sites, look, dict.fromkeys(sites, INVENTORY_TIMEOUT_S))
+    return query_sites(sites, query_site, dict.fromkeys(sites, INVENTORY_TIMEOUT_S))

@@ -58,7 +58,7 @@ def query_sites(
 
 
 def _timeout_error(site: str, seconds: float) -> SiteUnreachable:
-    what = Text(f"no response within {seconds:g} s", f"{seconds:g} 秒内没有响应")
+    what = Text(f"the site's API sent no response within {seconds:g} s", f"该中心的 API 在 {seconds:g} 秒内没有响应")
     fix = Text(
         f"if the site is always slow, increase sites.{site}.limits.api in the topology",
         f"如其一向较慢，请在拓扑中放宽 sites.{site}.limits.api",

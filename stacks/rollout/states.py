@@ -32,7 +32,7 @@ _NO_PASSPHRASE = SecretsCipher("")
 
 @dataclass(frozen=True)
 class StackSummary:
-    """The summary of one stack. `resources` counts its OpenStack objects; None if no local state is readable."""
+    """A summary of one stack's state. `resources` counts its OpenStack objects, or is None without readable state."""
 
     stack: str
     engine: str
@@ -69,7 +69,7 @@ class StatesReport:
 
 
 def list_states(source: Path | None) -> StatesReport:
-    """Return the stacks of a topology's cloud, or of every cloud that has state here."""
+    """Summarize the stacks of a topology's cloud or, without `source`, of every cloud with state on this machine."""
     return StatesReport(
         tuple(
             summarize_stack(state_dir, record)
@@ -80,7 +80,7 @@ def list_states(source: Path | None) -> StatesReport:
 
 
 def verify_states(source: Path | None) -> StatesReport:
-    """Return the stacks with their problems: unreadable state, unfinished work, dangling links, wrong passphrase."""
+    """Check each stack's state for unreadable files, unfinished operations, broken dependencies and bad secrets."""
     return StatesReport(
         tuple(
             _verify_stack(state_dir, record)
@@ -139,7 +139,7 @@ def _confirm(state_dir: StateDirectory, stack: str, terminal: Terminal, *, yes: 
 
 
 def _move_to_pulumi(state_dir: StateDirectory, stack: str, data: Any) -> None:
-    """Import the state into the Pulumi CLI and delete the embedded engine's state, so that a stack has only one."""
+    """Import a stack's state into the Pulumi CLI, and delete the embedded engine's state of that stack."""
     from stacks.rollout.embedded import remove_state  # noqa: PLC0415 - as above
     from stacks.rollout.pulumi_cli import create_pulumi_engine  # noqa: PLC0415 - the Pulumi SDK, only for its own stacks
 
@@ -168,7 +168,8 @@ def _parse_deployment(text: str, stack: str, where: str) -> Any:
         if not urn.startswith(f"urn:pulumi:{stack}::"):
             other = urn.removeprefix("urn:pulumi:").partition("::")[0]
             what = Text(
-                f"this is a deployment of stack '{other}', not of {stack}", f"这是堆栈“{other}”的部署，不是 {stack}"
+                f"the file holds the state of stack '{other}', not of {stack}",
+                f"该文件是堆栈“{other}”的状态，不是 {stack} 的",
             )
             raise InputInvalid(what, code="state-import-wrong-stack", where=where)
     return data

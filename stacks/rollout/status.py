@@ -34,7 +34,7 @@ SiteQueryRunner = Callable[
 
 @dataclass
 class SiteObservation:
-    """What a site reported before the timeout. None means unknown.
+    """The results of the status queries at one site. A field is None if its query failed or timed out.
 
     `services` maps each service type to whether its API responded. `seconds` is the duration of the login request.
     """
@@ -149,7 +149,7 @@ def workspace_status(workspace: Workspace, run_queries: SiteQueryRunner = query_
 def _local_status(
     workspace: Workspace, site: str, observation: SiteObservation, records: Mapping[str, BuildRecord]
 ) -> SiteStatus:
-    """Return a site's status from local build records. Other threads add what the site's APIs report."""
+    """Return a site's status from local build records. Other threads fill in `observation` from the site's APIs."""
     shards = [shard for shard in workspace.shards if shard.site == site]
     counts = Counter(
         stack_status(s, records.get(s.stack), workspace.program, dependency_hash(s, records)) for s in shards

@@ -1,4 +1,4 @@
-"""Finds the departments and applications that a plan deletes as a whole, as it does after an undeclared rename."""
+"""Finds departments and applications that a plan deletes entirely, as after a rename without `renamed_from`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _SERVER_TYPE = "openstack:compute/instance:Instance"
 def list_missing_names(
     cloud: Cloud, losses: Iterable[PlannedLoss], read_resources: Callable[[str], Sequence[Mapping[str, Any]]]
 ) -> tuple[str, ...]:
-    """Return the deployed departments and applications that the topology lacks, of the losses that are not allowed.
+    """Return the deployed departments and applications that the topology lacks and whose deletion is not approved.
 
     An application is given by its name within its department, which is what `renamed_from` takes.
     """

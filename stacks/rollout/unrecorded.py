@@ -19,7 +19,7 @@ MAX_LISTED_NAMES = 5
 
 @dataclass(frozen=True)
 class UnrecordedStacks:
-    """The stacks that have no local build record, and whether their project or network names exist at their sites."""
+    """The stacks that have no local build record, with each site's existing projects and networks of the same names."""
 
     shards: tuple[Shard, ...]
     answers: Mapping[str, SiteClaims | GovcloudError]
@@ -51,7 +51,10 @@ class UnrecordedStacks:
 def find_unrecorded(
     workspace: Workspace, records: Mapping[str, BuildRecord], sites: Collection[str], read: ReadClaims
 ) -> UnrecordedStacks:
-    """Query the sites about the stacks that have no local record. Makes no call if every stack has one."""
+    """Check at the sites whether the stacks without a local build record are already deployed or their names are taken.
+
+    No request is sent if every stack has a record.
+    """
     new = tuple(shard for shard in workspace.shards if shard.site in sites and shard.stack not in records)
     return UnrecordedStacks(
         new, read(workspace.entries(dict.fromkeys(shard.site for shard in new)), new) if new else {}
@@ -106,7 +109,7 @@ def missing_department_state_error(workspace: Workspace, departments: Mapping[st
 
 def _describe_deployed_cloud(cloud: str, new: UnrecordedStacks) -> Text:
     counts = {shard.site: new.count_marked(shard.site) for shard in new.deployed}
-    en = ", ".join(f"{site} ({count} objects marked)" for site, count in counts.items())
+    en = ", ".join(f"{site} ({count} objects labelled as its own)" for site, count in counts.items())
     zh = "、".join(f"{site}（已标记 {count} 个对象）" for site, count in counts.items())
     return Text(
         f"the cloud {cloud} is deployed at {en}, but this machine has no state for it",
@@ -117,19 +120,20 @@ def _describe_deployed_cloud(cloud: str, new: UnrecordedStacks) -> Text:
 def _describe_deployed_stacks(deployed: Sequence[Shard]) -> Text:
     listed = _abbreviate_names([shard.stack for shard in deployed])
     return Text(
-        f"already deployed, but this machine has no state for: {listed.en}", f"已经部署，但本机没有其状态：{listed.zh}"
+        f"these stacks are already deployed, but this machine has no state for them: {listed.en}",
+        f"以下堆栈已经部署，但本机没有其状态：{listed.zh}",
     )
 
 
 def _name_conflicts(conflicts: Sequence[tuple[Shard, ExistingObject]]) -> dict[str, GovcloudError]:
     """Return the error for each stack whose name another owner uses. Stacks share one error per site and owner."""
 
-    def alike(pair: tuple[Shard, ExistingObject]) -> tuple[str, str, str]:
+    def conflict_key(pair: tuple[Shard, ExistingObject]) -> tuple[str, str, str]:
         shard, holder = pair
         return shard.site, holder.type, parse_owner(holder.mark_text)
 
     found: dict[str, GovcloudError] = {}
-    for (site, type_, owner_name), group in groupby(sorted(conflicts, key=alike), key=alike):
+    for (site, type_, owner_name), group in groupby(sorted(conflicts, key=conflict_key), key=conflict_key):
         holders = {shard.stack: holder.name for shard, holder in group}
         where = site if len(holders) > 1 else next(iter(holders))
         found |= dict.fromkeys(holders, _name_conflict_error(where, type_, list(holders.values()), owner_name))

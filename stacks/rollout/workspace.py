@@ -22,7 +22,7 @@ from topology.load import read
 from topology.model import Cloud
 
 SitesCheck = Callable[[Mapping[str, str]], Mapping[str, GovcloudError]]
-"""Checks sites (name -> clouds.yaml entry) and returns the error of each one that is unusable."""
+"""A function that checks sites (name -> clouds.yaml entry) and returns the error of each unusable site."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +69,7 @@ class Workspace:
         return lambda site: check_sites(self.entries([site])).get(site)
 
     def entries(self, sites: Iterable[str]) -> dict[str, str]:
-        """Return the entry in clouds.yaml of each of these sites that the topology still has."""
+        """Return the name of each site's clouds.yaml entry, omitting sites that are no longer in the topology."""
         return {site: self.cloud.sites[site].openstack for site in sites if site in self.cloud.sites}
 
 
