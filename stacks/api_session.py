@@ -1,4 +1,4 @@
-"""The session for all logins and openstacksdk calls. Import it lazily, because keystoneauth loads slowly."""
+"""The keystoneauth session for all logins and openstacksdk calls. Import this module lazily: it loads slowly."""
 
 from __future__ import annotations
 
@@ -23,18 +23,19 @@ _rejected_logins: dict[str, Response] = {}
 
 
 def forget_rejected_logins() -> None:
-    """Allow credentials that Keystone has rejected to be sent again."""
+    """Clear the cache of rejected Keystone logins, so that the same credentials can be tried again."""
     _rejected_logins.clear()
 
 
 class ApiSession(Session):
-    """A session that keeps its token at the service's own address, retries a busy API and repeats no rejected login.
+    """A keystoneauth session that retries rate-limited requests and never sends its token to a redirect's host.
 
-    Keystone can lock an account after a few failed logins, which would block the other operators too.
+    Credentials that Keystone has rejected are not sent again: Keystone can lock an account after a few failed logins,
+    which would block the other operators too.
     """
 
     max_attempts = 4
-    """Few by default: status queries and fencing must soon give up on a site whose proxy answers only 503."""
+    """Attempts per request. The default is low, so that status and fencing give up soon on a site that returns 503."""
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
@@ -91,10 +92,10 @@ class ApiSession(Session):
 
 
 def _confine_redirect(response: Response, **_: Any) -> None:
-    """Point a redirect to another host, or from HTTPS to HTTP, back at the address that was requested.
+    """Rewrite a redirect that changes the host or downgrades HTTPS to HTTP, so that it keeps the requested origin.
 
-    keystoneauth repeats the token or password at the new location, and a service behind a proxy redirects to the
-    address that it sees itself.
+    keystoneauth would resend the token or password to the new location, and a service behind a proxy redirects to its
+    own internal address.
     """
     if not response.is_redirect:
         return

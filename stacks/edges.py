@@ -36,7 +36,7 @@ def external_networks(
     given = {zone: cloud.sites[site].external.get(zone, External()) for zone in vlans}
     edges_to_create = tuple(
         EdgeNetworkInput(
-            _net(cloud.name, addresses, site, zone, external),
+            _build_network_input(cloud.name, addresses, site, zone, external),
             external.physical_network,
             None if external.type == "flat" else external.segment or vlans[zone],
         )
@@ -54,7 +54,7 @@ def edge_network(cloud: Cloud, site: str, zone: str) -> str:
     return external.network or names.zone_network(cloud.name, zone)
 
 
-def _net(cloud: str, addresses: AddressPlan, site: str, zone: str, external: External) -> NetworkInput:
+def _build_network_input(cloud: str, addresses: AddressPlan, site: str, zone: str, external: External) -> NetworkInput:
     subnet = addresses.edge_subnet(site, zone)
     pool = edge_pool(subnet, external)
     name = names.zone_network(cloud, zone)

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 PROJECT_PLACEHOLDER = "%(project_id)s"
-"""Stands for the token's project in an endpoint override, as in keystoneauth."""
+"""The placeholder for the token's project id in an endpoint override URL, as in keystoneauth."""
 _PROJECT_IN_PATH = re.compile(r"(?<=\d/)([0-9a-f]{32}|[%$]\((project|tenant)_id\)s)$")
 
 
@@ -44,7 +44,7 @@ def add_version_path(service: str, url: str) -> str:
 
 
 def read_endpoint_overrides(region: Any) -> dict[str, str]:
-    """Return the overrides of an openstacksdk CloudRegion by service, with PROJECT_PLACEHOLDER for any project id."""
+    """Return a CloudRegion's endpoint override URLs by service, with any project id replaced by PROJECT_PLACEHOLDER."""
     named = {service: region.get_endpoint(service) for service in SERVICES}
     # For an entry without a project, openstacksdk reports `auth_url` as Keystone's override.
     if named["identity"] == region.auth.get("auth_url") and "identity_endpoint_override" not in region.config:

@@ -1,4 +1,4 @@
-"""Assigns fixed IP addresses to the servers of services such as PostgreSQL, and of routed applications."""
+"""Assigns fixed IP addresses to the servers of services such as PostgreSQL, and of applications with a DNS name."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from topology.model import Cloud
 def fixed_addresses(
     cloud: Cloud, addresses: AddressPlan, department: str, zone: str, site: str
 ) -> Mapping[tuple[str, int], str]:
-    """Return the fixed IP of each server of a department that has one, in one network zone at a site.
+    """Return the fixed IP addresses assigned to a department's servers in one network zone at a site.
 
     The keys are (service name, server number). A self-managed application is named by `name_address_owner`.
 

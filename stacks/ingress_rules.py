@@ -40,7 +40,10 @@ def service_ingress(cloud: Cloud, name: str) -> tuple[KindIngressRule, ...]:
 
 
 def application_ingress(cloud: Cloud, application: DeclaredApplication) -> tuple[KindIngressRule, ...]:
-    """Return the ingress rules of a self-managed application: its template's `openings`, plus those for its `port`."""
+    """Return the ingress rules for an application that its department installs itself (self-managed).
+
+    They allow the application's `port` and the ports under its template's `openings`.
+    """
     openings = cloud.templates[application.spec.template].openings
     return (*list_self_managed_ingress(cloud, application), *declared_ingress(openings))
 

@@ -32,7 +32,7 @@ def _error_location(site: str, error: GovcloudError) -> str:
 
 
 def _combine_errors(location: str, stacks: list[str], error: GovcloudError) -> GovcloudError:
-    """Return one error for a group of equal errors. `stacks` holds the site of each affected stack."""
+    """Merge identical errors of several stacks into one error. `stacks` holds the site of each affected stack."""
     if len(stacks) == len(set(stacks)) or isinstance(error, SiteUnreachable):
         return error
     what = Text(f"{error.what.en} ({len(stacks)} stacks)", f"{error.what.zh}（共 {len(stacks)} 个堆栈）")

@@ -14,14 +14,14 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
 Query = Mapping[str, Any]
-"""Query parameters. A list stands for a repeated parameter."""
+"""The query parameters of a listing request. A list value becomes a repeated parameter."""
 MAX_PAGES = 1000
 
 
 def list_all_pages(get_page: Callable[[Query], Any], key: str, query: Query | None = None) -> Iterator[Any]:
-    """Yield the objects under `key` from every page. `get_page` requests the listing's own URL with a query.
+    """Yield the objects under `key` from every page of an OpenStack listing. `get_page` fetches one page by query.
 
-    Raises OutsideFailed if the pages do not end, so that a partial list is never taken for the whole.
+    Raises OutsideFailed if pagination never ends, so that a partial list is never mistaken for a complete one.
     """
     current = dict(query or {})
     for _ in range(MAX_PAGES):
@@ -35,10 +35,13 @@ def list_all_pages(get_page: Callable[[Query], Any], key: str, query: Query | No
             break
         current = following
     raise OutsideFailed(
-        Text(f"the site's list of {key} does not end", f"该数据中心的 {key} 列表分页没有尽头"),
+        Text(
+            f"the site's API keeps returning a next page when listing {key}",
+            f"列出 {key} 时，该数据中心的 API 不断返回下一页",
+        ),
         code="site-listing-endless",
         fix=Text(
-            "check that the proxy in front of the API passes query parameters on",
+            "check that the proxy in front of the API forwards query parameters",
             "请检查 API 前端的代理是否转发查询参数",
         ),
     )

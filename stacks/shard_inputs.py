@@ -51,7 +51,7 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
         openstack=at.openstack,
         roles=duties.site_role_names(at),
         groups=duties.party_groups(cloud, "supervise") + duties.party_groups(cloud, "operate"),
-        flavors=_flavors(cloud),
+        flavors=_list_flavors(cloud),
         images=tuple(
             ImageInput(name, image.file, contents[name], image.disk_format, image.min_disk_gb, image.min_ram_mb)
             for name, image in sorted(cloud.images.items())
@@ -59,7 +59,8 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
         ),
         edges=edges,
         zones=tuple(
-            _net(zone, names.zone_network(cloud.name, zone), addresses.zone_subnet(zone, site)) for zone in tenants
+            _build_network_input(zone, names.zone_network(cloud.name, zone), addresses.zone_subnet(zone, site))
+            for zone in tenants
         ),
         base_group=SecurityGroup(base_group_name(cloud.name), ingress_rules.shared_ingress_rules(cloud, site)),
         provided_edges=provided,
@@ -71,7 +72,7 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
 def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> DepartmentInputs:
     """Return the inputs of one department's stack at one site.
 
-    They depend on other departments only through ingress rules, which admit the users of this department's servers.
+    Other departments affect these inputs only through the ingress rules that let them reach this department's servers.
 
     Raises InputInvalid if two servers would have the same name, a service has no free address, or a server needs a
     floating IP and there is no edge zone.
@@ -79,7 +80,7 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
     owner, at = cloud.departments[department], cloud.sites[site]
     edge = next((name for name, zone in cloud.zones.items() if zone.kind == "edge"), None)
     zones = department_zones(cloud, department)
-    services = _services(cloud, department)
+    services = _find_department_services(cloud, department)
     sets = (*_application_sets(cloud, addresses, department, site), *_service_sets(cloud, addresses, services, site))
     _require_unique_names(sets, f"{site}.{department}")
     _require_edge_zone(sets, edge, f"{site}.{department}")
@@ -89,14 +90,17 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
         openstack=at.openstack,
         foundation=names.stack_name(cloud.name, site, names.FOUNDATION),
         department=department,
-        quota=_quota(owner, sum(len(servers.servers) for servers in sets if servers.entered)),
-        access=_access(cloud, at),
+        quota=_build_quota(owner, sum(len(servers.servers) for servers in sets if servers.entered)),
+        access=_list_role_assignments(cloud, at),
         own_access=RoleAssignmentInput(f"{department}-use", duties.role_for_duty("use", at)),
         builder_role=duties.site_role_name(at, duties.BUILDER_ROLE),
         edge_zone=edge,
         edge_network=edge and edge_network(cloud, site, edge),
         availability_zone=at.availability_zone,
-        nets=tuple(_net(zone, f"{department}-{zone}", addresses.subnet(zone, site, department)) for zone in zones),
+        nets=tuple(
+            _build_network_input(zone, f"{department}-{zone}", addresses.subnet(zone, site, department))
+            for zone in zones
+        ),
         security_groups=tuple(_security_groups(cloud, addresses, site, department)),
         sets=sets,
         domain=at.domain,
@@ -107,7 +111,7 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
 def department_zones(cloud: Cloud, department: str) -> tuple[str, ...]:
     """Return the network zones that a department's applications and services use. They are the same at every site."""
     used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
-    used |= {service_zone(cloud, service) for service in _services(cloud, department).values()}
+    used |= {service_zone(cloud, service) for service in _find_department_services(cloud, department).values()}
     return tuple(zone for zone in cloud.zones if zone in used)
 
 
@@ -116,23 +120,23 @@ def service_zone(cloud: Cloud, service: Service) -> str:
     return service.zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
 
 
-def _services(cloud: Cloud, department: str) -> dict[str, Service]:
+def _find_department_services(cloud: Cloud, department: str) -> dict[str, Service]:
     return {name: service for name, service in cloud.services.items() if service.department == department}
 
 
-def _flavors(cloud: Cloud) -> tuple[FlavorInput, ...]:
+def _list_flavors(cloud: Cloud) -> tuple[FlavorInput, ...]:
     sizes: list[FlavorSize] = [t.flavor for t in cloud.templates.values()]
     sizes += [s.flavor for s in cloud.services.values()]
     named = {names.flavor_name(cloud.name, size): size for size in sizes}
     return tuple(FlavorInput(name, size.vcpus, size.ram_gb, size.disk_gb) for name, size in sorted(named.items()))
 
 
-def _net(zone: str, name: str, subnet: IPv4Network) -> NetworkInput:
+def _build_network_input(zone: str, name: str, subnet: IPv4Network) -> NetworkInput:
     usable = allocation_pool(subnet)
     return NetworkInput(zone, name, str(subnet), str(gateway_address(subnet)), str(usable.first), str(usable.last))
 
 
-def _quota(department: Department, operator_ips: int) -> QuotaInput:
+def _build_quota(department: Department, operator_ips: int) -> QuotaInput:
     """Return a department's quota, increased by the floating IPs that operators need for SSH access."""
     quota = department.quota
     return QuotaInput(
@@ -149,7 +153,7 @@ def _quota(department: Department, operator_ips: int) -> QuotaInput:
     )
 
 
-def _access(cloud: Cloud, site: Site) -> tuple[RoleAssignmentInput, ...]:
+def _list_role_assignments(cloud: Cloud, site: Site) -> tuple[RoleAssignmentInput, ...]:
     held: tuple[DutyName, ...] = ("supervise", "operate")
     return tuple(
         RoleAssignmentInput(group, duties.role_for_duty(duty, site))
@@ -164,7 +168,7 @@ def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department
         needs = ingress_rules.application_ingress(cloud, application)
         if rules := ingress_rules.resolve_ingress_rules(needs, cloud, addresses, location):
             yield SecurityGroup(application.name, rules)
-    for name, service in sorted(_services(cloud, department).items()):
+    for name, service in sorted(_find_department_services(cloud, department).items()):
         rules = ingress_rules.resolve_ingress_rules(
             ingress_rules.service_ingress(cloud, name),
             cloud,
@@ -172,7 +176,7 @@ def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department
             ServerLocation(site, department, service_zone(cloud, service)),
         )
         if rules:
-            yield SecurityGroup(_service_group(name), rules)
+            yield SecurityGroup(_service_group_name(name), rules)
 
 
 def base_group_name(cloud: str) -> str:
@@ -180,12 +184,15 @@ def base_group_name(cloud: str) -> str:
     return f"{cloud}.base"
 
 
-def _service_group(service: str) -> str:
+def _service_group_name(service: str) -> str:
     return f"service.{service}"
 
 
 def _list_self_managed(cloud: Cloud, department: str) -> list[DeclaredApplication]:
-    """Return a department's self-managed applications by name. A managed application is built as a service."""
+    """Return the applications that a department installs itself, sorted by name.
+
+    Applications that govcloud manages are omitted, because they are built as services.
+    """
     applications = sorted(cloud.departments[department].applications.items())
     return [DeclaredApplication(department, key, spec) for key, spec in applications if spec.program is None]
 
@@ -220,7 +227,7 @@ def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Serv
     for name, service in sorted(services.items()):
         count = service.placement.get(site, 0)
         zone = service_zone(cloud, service)
-        opened = (_service_group(name),) if ingress_rules.service_ingress(cloud, name) else ()
+        opened = (_service_group_name(name),) if ingress_rules.service_ingress(cloud, name) else ()
         planned = fixed_addresses(cloud, addresses, service.department, zone, site)
         hosts = [server_name(f"{name}-{site}", n) for n in range(1, count + 1)]
         application = find_application(cloud, name) if service.kind == MANAGED_APPLICATION else None

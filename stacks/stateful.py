@@ -7,6 +7,8 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class StatefulType:
+    """A resource type that may be deleted or replaced only with explicit permission; `reason` says what is lost."""
+
     type: str
     reason: str
 

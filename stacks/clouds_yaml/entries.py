@@ -13,34 +13,37 @@ from govcloud.text import Text
 from stacks.clouds_yaml.files import QUOTE_FIX, ConfigFile, KeyPath, find_config_file, read_config_file
 
 MISSING_ENTRY_CODE = "clouds-entry-unusable"
-"""The error code for an entry that does not exist or names no Keystone: this machine has no access to the site."""
+"""The error code for a clouds.yaml entry that is missing or has no `auth_url`, so its site cannot be reached."""
 INVALID_ENTRY_CODE = "clouds-entry-invalid"
 SECRET_KEYS = ("password", "application_credential_secret", "token")
 CONNECTION_KEYS = ("region_name", "interface", "endpoint_type", "auth_type", "cacert", "cert", "key", "profile")
-"""The settings beside `auth` that take one text value."""
+"""The keys of a clouds.yaml entry, outside `auth`, whose value is a single string."""
 _BOOLEANS = {
     **dict.fromkeys(("true", "yes", "on", "1"), True),
     **dict.fromkeys(("false", "no", "off", "0"), False),
 }
 _IGNORED_AUTH_KEYS = ("allow_reauth", "reauthenticate", "include_catalog")
-"""Options of other clients. govcloud always reads the catalog, and logs in again when its token expires."""
+"""The `auth` keys that only other OpenStack clients use, and that govcloud ignores.
+
+govcloud always reads the catalog, and logs in again when its token expires.
+"""
 _INTERFACES = ("public", "internal", "admin")
 
 
 @dataclass(frozen=True)
 class CloudEntry:
-    """An entry's settings, with the files that they came from: secure.yaml, which takes precedence, and clouds.yaml."""
+    """One entry of clouds.yaml: its merged settings and its source files. secure.yaml overrides clouds.yaml."""
 
     name: str
     settings: dict[str, Any] = field(repr=False)
     files: tuple[ConfigFile, ...]
 
     def has_key(self, *keys: str) -> bool:
-        """Return whether a file has this key in the entry, even with an empty value."""
+        """Return whether clouds.yaml or secure.yaml defines this key in the entry, even with an empty value."""
         return any(("clouds", self.name, *keys) in file.lines for file in self.files)
 
     def make_error(self, keys: KeyPath, what: Text, fix: Text, code: str = INVALID_ENTRY_CODE) -> InputInvalid:
-        """Return an error at the line of a key of the entry, or of the nearest enclosing key that exists."""
+        """Return an error about this entry, located at the line of `keys` or else of the nearest parent key."""
         path = ("clouds", self.name, *keys)
         enclosing = (
             f"{file.path}:{file.lines[path[:length]]}"
@@ -103,7 +106,7 @@ def _refuse_repeated_keys(entry: CloudEntry) -> None:
                     code=INVALID_ENTRY_CODE,
                     where=f"{file.path}:{line}",
                     fix=Text(
-                        "keep one; list all entries under one `clouds:` key, each with its own name",
+                        "keep only one definition; list all entries under one `clouds:` key, each with its own name",
                         "请只保留一处；所有条目应写在同一个 `clouds:` 键下，且名称各不相同",
                     ),
                 )
@@ -143,7 +146,7 @@ def _merge_settings(target: dict[str, Any], source: Mapping[str, Any]) -> None:
 def _not_a_mapping_error(entry: CloudEntry, keys: KeyPath) -> InputInvalid:
     return entry.make_error(
         keys,
-        Text("lines of the form `key: value` must follow here", "此处之后应为 `键: 值` 形式的若干行"),
+        Text("this key must be followed by `key: value` lines", "该键之后应为 `键: 值` 形式的若干行"),
         Text(
             "indent the settings under this key, without dashes and with a space after each colon",
             "请把各项设置缩进写在该键之下，行首不加短横线，冒号后加空格",
@@ -162,7 +165,7 @@ def _check_text_values(entry: CloudEntry) -> None:
     values |= {("auth", key): value for key, value in settings["auth"].items() if key != "auth_methods"}
     for keys, value in values.items():
         if not isinstance(value, str):
-            what = Text(f"`{keys[-1]}` must be one text value", f"`{keys[-1]}` 必须是单个文本值")
+            what = Text(f"`{keys[-1]}` must be a single string", f"`{keys[-1]}` 必须是单个文本值")
             raise entry.make_error(keys, what, QUOTE_FIX)
 
 

@@ -40,7 +40,7 @@ _SYNTAX_CAUSES = (
     ("quoted scalar", Text("a quoted value is malformed", "带引号的值格式有误"), QUOTE_FIX),
     ("cannot start any token|alias|anchor|tag|flow|block scalar|directive", _SPECIAL_VALUE, QUOTE_FIX),
 )
-"""A pattern of PyYAML's message, and the cause and fix to show instead of it."""
+"""Explanations of YAML syntax errors: a pattern for PyYAML's message, and the cause and fix to show instead."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,10 @@ class ConfigFile:
 
 
 def find_config_file(stem: str, variable: str = "") -> Path | None:
-    """Return the file that the environment `variable` names, else the first in the OpenStack client's search path."""
+    """Return the config file named by the environment `variable`, else the first `stem` file in the search path.
+
+    The search path is that of the OpenStack client.
+    """
     if named := os.environ.get(variable):
         return Path(named).expanduser()
     candidates = (folder / f"{stem}{suffix}" for folder in _search_folders() for suffix in (".yaml", ".yml", ".json"))
@@ -75,7 +78,10 @@ def _search_folders() -> Iterator[Path]:
 
 
 def read_config_file(path: Path) -> ConfigFile:
-    """Parse a file. Raises InputInvalid with the file, the line and a cause that quotes nothing from the file."""
+    """Parse clouds.yaml or secure.yaml.
+
+    Raises InputInvalid with the path, line and cause. The message never quotes the file, which contains passwords.
+    """
     try:
         text = _decode(path.read_bytes())
     except OSError as error:
@@ -111,7 +117,7 @@ def read_config_file(path: Path) -> ConfigFile:
 
 
 def _decode(content: bytes) -> str:
-    """Decode UTF-8, or what editors on Chinese Windows write: UTF-16 or GBK."""
+    """Decode a config file as UTF-8, UTF-16 or GBK; editors on Chinese Windows write the last two."""
     mark, encoding = detect_encoding(content)
     try:
         text = content[len(mark) :].decode(encoding)

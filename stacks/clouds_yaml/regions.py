@@ -33,17 +33,20 @@ _REQUIRED_KEYS: Mapping[str, tuple[tuple[str, ...], ...]] = {
         ("application_credential_secret",),
     ),
 }
-"""For each auth type without its `v3` prefix: groups of keys, of which one each must be set."""
+"""The required `auth` keys of each auth type (without its `v3` prefix). One key of each group must be set."""
 _OUTSIDE_AUTH = (*CONNECTION_KEYS, "verify", "insecure", "regions", "identity_api_version")
 
 
 def read_region_settings(name: str) -> CloudRegion:
-    """Return an entry's endpoint and TLS settings, without checking its credentials. Raises InputInvalid."""
+    """Return a clouds.yaml entry's endpoint and TLS settings, without checking credentials. Raises InputInvalid."""
     return _resolve_settings(read_entry(name), {})
 
 
 def load_region(name: str, **overrides: Any) -> CloudRegion:
-    """Return an entry's configuration, ready for a login. `overrides` replace its settings. Raises InputInvalid."""
+    """Return openstacksdk's validated configuration for a clouds.yaml entry. Raises InputInvalid.
+
+    `overrides` replace the entry's settings.
+    """
     entry = read_entry(name)
     _infer_auth_type(entry)
     config = _resolve_settings(entry, overrides).config
@@ -62,7 +65,10 @@ def _resolve_settings(entry: CloudEntry, overrides: Mapping[str, Any]) -> CloudR
 
 
 def _call_sdk(entry: CloudEntry, overrides: Mapping[str, Any], *, validate: bool) -> CloudRegion:
-    """Let openstacksdk apply profiles, regions and old key names. It gets the entry and reads no clouds.yaml itself."""
+    """Pass a parsed clouds.yaml entry to openstacksdk, which resolves profiles, regions and deprecated key names.
+
+    openstacksdk does not read clouds.yaml itself.
+    """
     from openstack.config import OpenStackConfig  # noqa: PLC0415 - the import takes a third of a second
 
     from stacks.api_session import ApiSession  # noqa: PLC0415 - imports keystoneauth
@@ -93,7 +99,7 @@ def _call_sdk(entry: CloudEntry, overrides: Mapping[str, Any], *, validate: bool
 
 
 def _infer_auth_type(entry: CloudEntry) -> None:
-    """Set the auth type of an entry that was written for Terraform or Pulumi, which infer it from the credentials."""
+    """Infer a missing `auth_type` from the credentials in a clouds.yaml entry, as Terraform and Pulumi do."""
     auth = entry.settings["auth"]
     if "password" in auth or {"auth_type", "auth_plugin"} & entry.settings.keys():
         return
@@ -104,7 +110,7 @@ def _infer_auth_type(entry: CloudEntry) -> None:
 
 
 def _check_auth_keys(entry: CloudEntry, config: Mapping[str, Any]) -> None:
-    """Raise InputInvalid if the auth type is unknown, or `auth` has a key too many or too few for it."""
+    """Raise InputInvalid if the auth type is unknown, or if `auth` has an unknown key or lacks a required one."""
     from keystoneauth1 import exceptions, loading  # noqa: PLC0415 - slow import
 
     auth_type = str(config["auth_type"])
@@ -127,10 +133,12 @@ def _check_auth_keys(entry: CloudEntry, config: Mapping[str, Any]) -> None:
 def _unknown_key_error(entry: CloudEntry, key: str, known: list[str], auth_type: str) -> InputInvalid:
     if key in _OUTSIDE_AUTH or key.endswith("_endpoint_override"):
         what = Text(f"`{key}` does not belong under `auth`", f"`{key}` 不应写在 `auth` 之下")
-        return entry.make_error(("auth", key), what, Text("indent it like `auth`", "请使其缩进与 `auth` 相同"))
+        return entry.make_error(
+            ("auth", key), what, Text("indent the key to the same level as `auth`", "请使其缩进与 `auth` 相同")
+        )
     # The key is not shown: in `{password: a,b: c}`, it is a part of the password.
     what = Text(
-        f"the key in this line is not a setting of the auth type {auth_type}",
+        f"the key on this line is not valid for the auth type {auth_type}",
         f"该行的键不是认证方式 {auth_type} 的设置项",
     )
     similar = get_close_matches(key, known, 1, 0.75)
@@ -166,9 +174,10 @@ def _check_certificate_files(entry: CloudEntry, config: Mapping[str, Any]) -> No
     paths = {key: Path(config[key]).expanduser().absolute() for key in ("cacert", "cert", "key") if config.get(key)}
     for key, path in paths.items():
         if not path.exists():
-            what = Text(f"the file of `{key}` does not exist: {path}", f"`{key}` 所指的文件不存在：{path}")
+            what = Text(f"the file named by `{key}` does not exist: {path}", f"`{key}` 所指的文件不存在：{path}")
             fix = Text(
-                "correct the path; a relative path starts at the current folder", "请更正路径；相对路径从当前目录算起"
+                "correct the path; a relative path is resolved from the current directory",
+                "请更正路径；相对路径从当前目录算起",
             )
             raise entry.make_error((key,), what, fix, code="api-certificate-file-missing")
     if "cacert" in paths and not paths["cacert"].is_dir():
@@ -185,7 +194,7 @@ def _check_certificate_files(entry: CloudEntry, config: Mapping[str, Any]) -> No
 
 
 def _add_default_domains(entry: CloudEntry, config: Mapping[str, Any]) -> None:
-    """Look for a user or project that is named without a domain in the default one, as the OpenStack client does."""
+    """Add the default Keystone domain for a user or project name that has no domain, as the OpenStack client does."""
     given = {key for key, value in (*config.items(), *config["auth"].items()) if value}
     if config["auth_type"] not in {"password", "v3password"} or given & {"default_domain_id", "default_domain_name"}:
         return

@@ -10,7 +10,7 @@ from stacks.rollout.sites import call_catching_errors, connect, http_error
 
 NOVA, NEUTRON, CINDER, KEYSTONE = "compute", "network", "block_storage", "identity"
 MIN_TIMEOUT_S = 60.0
-"""Creating and deleting take longer than the queries for which a site's `limits.api` is chosen."""
+"""The minimum request timeout. A site's `limits.api` is sized for queries, and creates and deletes take longer."""
 
 
 class SiteApi(Protocol):
@@ -20,13 +20,13 @@ class SiteApi(Protocol):
 
     @property
     def project_id(self) -> str:
-        """The project in which requests create resources."""
+        """The id of the OpenStack project in which the test failover's resources are created."""
 
     def has_volumes(self) -> bool:
         """Return whether the site has block storage, which is optional."""
 
     def send(self, service: str, method: str, path: str, body: Any = None, query: Query | None = None) -> Any:
-        """Return the JSON response. Deleting what does not exist succeeds. Raises GovcloudError."""
+        """Send an API request and return the JSON response. Raises GovcloudError, except for a 404 on DELETE."""
 
 
 class OpenStackSiteApi:

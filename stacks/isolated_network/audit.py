@@ -1,4 +1,4 @@
-"""Reads back from Neutron and Nova whether a test network really has no connection to anything else."""
+"""Verifies, by reading its settings back from Neutron, that a test failover's network is really isolated."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ def list_isolation_defects(api: SiteApi, spec: IsolatedNetworkSpec, built: Built
     ]
     # OVN adds a port for its metadata agent to every network. It has no address unless the subnet has DHCP.
     defects += [
-        Text(f"the network has the foreign port {port['id']}", f"网络中有外来端口 {port['id']}")
+        Text(
+            f"the network has a port that is not the test's own: {port['id']}",
+            f"网络中有不属于本测试的端口 {port['id']}",
+        )
         for port in list_matching("ports", network_id=built.network_id)
         if port["device_id"] not in servers and port["fixed_ips"]
     ]
@@ -40,9 +43,9 @@ def list_isolation_defects(api: SiteApi, spec: IsolatedNetworkSpec, built: Built
 def _list_port_defects(spec: IsolatedNetworkSpec, built: BuiltNetwork, port: Any, rules: list[Any]) -> Iterator[Text]:
     name, is_routed = port["name"] or port["id"], port["id"] == built.outer_port_id
     if port["network_id"] != built.network_id and not is_routed:
-        yield Text(f"the port {name} is in another network", f"端口 {name} 位于其他网络")
+        yield Text(f"the port {name} is outside the test network", f"端口 {name} 不在测试网络中")
     if not port["port_security_enabled"] or port["allowed_address_pairs"]:
-        yield Text(f"the port {name} may send from other addresses", f"端口 {name} 可以使用其他源地址")
+        yield Text(f"the port {name} can spoof its source address", f"端口 {name} 可以伪造源地址")
     for rule in rules:
         peer = ip_network(rule["remote_ip_prefix"] or "0.0.0.0/0", strict=False)
         is_inside = peer.version == 4 and peer.subnet_of(spec.cidr)

@@ -1,4 +1,4 @@
-"""Creates the network and the servers of a test failover. Each resource gets its owner mark in the creating request."""
+"""Creates the isolated network and the servers of a test failover, labelling each resource with its owner."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ from stacks.isolated_network.spec import MARK_KEY, AllowedTraffic, IsolatedNetwo
 
 POLL_INTERVAL_S = 1.0
 BUILD_TIMEOUT_S = 1800.0
-"""Nova and Cinder report no progress, and a hypervisor may have to download the image first."""
+"""The timeout for a test server or volume to become ready.
+
+It is long because Nova and Cinder report no progress, and a hypervisor may have to download the image first.
+"""
 DEADLINE_UNIT = "govcloud-test-deadline"
 # The timer also fires at each boot, so that a server that is started again after the deadline does not stay on.
 DEADLINE_UNIT_FILES = {
@@ -28,7 +31,7 @@ DEADLINE_UNIT_FILES = {
 
 @dataclass(frozen=True)
 class BuiltNetwork:
-    """The ids of a test's resources; those of servers and volumes are by server name.
+    """The ids and addresses of the resources created for a test failover. Server and volume ids are by server name.
 
     `outer_address` is the access server's address in the routed network. Operators connect to `login_address`.
     """
@@ -42,7 +45,7 @@ class BuiltNetwork:
 
 
 def create_network(api: SiteApi, spec: IsolatedNetworkSpec, lease: NetworkLease) -> str:
-    """Create the empty network, which shows other operators that a test is running, and return its id."""
+    """Create a test failover's empty network and return its id. Its description shows that a test is running."""
     fields = {"name": spec.run, "description": lease.format(spec.mark), "port_security_enabled": True}
     return str(api.send(NEUTRON, "POST", "/networks", {"network": fields})["network"]["id"])
 
@@ -67,13 +70,16 @@ def build_user_data(spec: IsolatedNetworkSpec) -> str:
 
 
 class NetworkBuilder:
-    """Fills the network of a test failover. Its methods raise GovcloudError, and leave the removal to the caller."""
+    """Creates the subnet, ports, volumes and servers in a test failover's network.
+
+    The methods raise GovcloudError. After a failure, the caller must remove the resources that were created.
+    """
 
     def __init__(self, api: SiteApi, spec: IsolatedNetworkSpec, network_id: str) -> None:
         self._api, self._spec, self._network_id = api, spec, network_id
 
     def build(self) -> BuiltNetwork:
-        """Create everything, and wait until Nova reports all servers as active."""
+        """Create the subnet, ports, volumes and servers, and wait until Nova reports all servers as active."""
         spec = self._spec
         # Without DHCP the network has no agent that would relay DNS queries or requests for metadata.
         closed = {"cidr": str(spec.cidr), "ip_version": 4, "gateway_ip": None, "enable_dhcp": False}

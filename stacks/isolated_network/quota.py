@@ -1,4 +1,4 @@
-"""Checks, before anything is created, that a test failover fits into the quota of the project that will hold it."""
+"""Checks that the project has enough free quota for a test failover, before any resource is created."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from stacks.isolated_network.spec import IsolatedNetworkSpec
 
 MIB_PER_GIB = 1024
 DEFAULT_EGRESS_RULES = 2
-"""Neutron gives a new security group these rules. They count until they are deleted."""
+"""The number of default rules in a new Neutron security group. They use quota until they are deleted."""
 
 
 def count_needed_quota(spec: IsolatedNetworkSpec) -> dict[str, int]:
-    """Return what the test needs, by the option of `openstack quota set` that raises the limit."""
+    """Return how much of each quota a test failover needs, keyed by the option name in `openstack quota set`."""
     servers, volumes = spec.servers, [server.volume_gb for server in spec.servers if server.volume_gb]
     rules = sum(len(server.traffic) for server in servers) + len(spec.outer_traffic)
     return {
@@ -34,7 +34,7 @@ def count_needed_quota(spec: IsolatedNetworkSpec) -> dict[str, int]:
 
 
 def require_quota(api: SiteApi, spec: IsolatedNetworkSpec) -> None:
-    """Raise GateRefused, naming every limit that is too low."""
+    """Raise GateRefused, naming each limit that is too low, if the project lacks the quota for a test failover."""
     needed = count_needed_quota(spec)
     short = {
         name: (needed[name], max(0, limit - used), used + needed[name])

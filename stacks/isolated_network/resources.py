@@ -1,4 +1,4 @@
-"""Finds the resources of a cloud's test failovers by their owner marks, and removes them. It needs no local state."""
+"""Finds and removes the OpenStack resources of test failovers by their owner labels, without any local state."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from stacks.isolated_network.spec import MARK_KEY, MARK_PREFIX
 
 POLL_INTERVAL_S = 1.0
 STALL_TIMEOUT_S = 180.0
-"""A removal is given up when no resource has disappeared for this long."""
+"""The seconds without any resource being deleted after which the removal of a test failover is abandoned."""
 MAX_FAILED_ROUNDS = 3
 MAX_LISTED_RESOURCES = 6
 REMOVAL_ORDER = {
@@ -28,12 +28,12 @@ REMOVAL_ORDER = {
     "subnet": (NEUTRON, "subnets"),
     "network": (NEUTRON, "networks"),
 }
-"""The service and the collection of each kind of resource. A kind can be in use by those before it."""
+"""The API service and collection of each kind of resource, in deletion order: dependent resources come first."""
 
 
 @dataclass(frozen=True)
 class IsolatedResource:
-    """A resource of the test failover `run`. `mark_details` are the words that follow the run in its mark."""
+    """An OpenStack resource of the test failover `run`. `mark_details` are the remaining words of its owner label."""
 
     kind: str
     id: str
@@ -41,14 +41,15 @@ class IsolatedResource:
     run: str
     mark_details: tuple[str, ...] = ()
     is_busy: bool = False
-    """Whether OpenStack is still deleting or detaching it."""
+    """Whether OpenStack is still creating, detaching or deleting the resource."""
 
 
 @dataclass(frozen=True)
 class NetworkLease:
-    """Until when a test's resources are wanted. It is stored in the description of the test network.
+    """The expiry time and the operator of a test failover's resources, stored in the test network's description.
 
-    A running controller keeps renewing it for a few minutes. A kept test has it until its deadline.
+    While the test runs, the controller keeps extending the lease by a few minutes. If the test environment is kept
+    afterwards, the lease lasts until the test's deadline.
     """
 
     state: Literal["running", "kept"]
@@ -60,7 +61,7 @@ class NetworkLease:
 
 
 def parse_lease(words: Sequence[str]) -> NetworkLease | None:
-    """Return the lease in the words that follow a network's owner mark, or None if they are no lease."""
+    """Parse the lease (expiry time) from the words after a test network's owner label; None if they are malformed."""
     try:
         state, until, *operator = words
         end = datetime.strptime(until, "%Y-%m-%dT%H:%M:%S%z")
@@ -77,7 +78,7 @@ def is_overdue_test_network(description: str, cloud: str) -> bool:
 
 
 def find_lease(resources: Sequence[IsolatedResource], run: str) -> NetworkLease | None:
-    """Return the lease of a run, or None if its network is gone or its description has no valid lease."""
+    """Return the lease (expiry time) of a test failover, or None if its network is gone or has no valid lease."""
     networks = (resource for resource in resources if (resource.kind, resource.run) == ("network", run))
     return next((parse_lease(network.mark_details) for network in networks), None)
 
@@ -85,7 +86,7 @@ def find_lease(resources: Sequence[IsolatedResource], run: str) -> NetworkLease 
 def list_isolated_resources(api: SiteApi, cloud: str, kinds: Sequence[str] = ()) -> list[IsolatedResource]:
     """Return the resources of all test failovers of a cloud, in the order of their removal.
 
-    The departments' projects are left out, because their members can write any mark.
+    Resources in the departments' projects are ignored, because their members could forge the owner label.
     """
     projects = list_collection(api, KEYSTONE, "/projects", "projects", {"tags": f"govcloud,{cloud}"})
     foreign = {project["id"] for project in projects} - {api.project_id}
@@ -100,7 +101,7 @@ def list_isolated_resources(api: SiteApi, cloud: str, kinds: Sequence[str] = ())
 
 
 def _list_kind(api: SiteApi, kind: str) -> Iterator[tuple[Any, str | None, str, bool]]:
-    """Yield each candidate of a kind, with its mark, its project, and whether it is busy."""
+    """Yield the objects of one resource kind, each with its owner label, its project id and whether it is busy."""
     service, collection = REMOVAL_ORDER[kind]
     if service == NOVA:
         for row in list_collection(api, NOVA, "/servers/detail", "servers", {"all_tenants": 1, "name": "^test-"}):
@@ -117,9 +118,9 @@ def _list_kind(api: SiteApi, kind: str) -> Iterator[tuple[Any, str | None, str, 
 
 
 def remove_isolated_resources(api: SiteApi, cloud: str, run: str, note: Callable[[Text], None]) -> int:
-    """Delete all resources of a run, confirm by listing them again that none is left, and return their number.
+    """Delete all resources of one test failover, verify that none is left, and return how many there were.
 
-    A resource that cannot be deleted does not keep the others, so that as few copies of data remain as possible.
+    If one resource cannot be deleted, the others are still deleted, so that as few copies of data as possible remain.
     Raises OutsideFailed if any remain, and another GovcloudError if they cannot be listed.
     """
 
@@ -128,7 +129,7 @@ def remove_isolated_resources(api: SiteApi, cloud: str, run: str, note: Callable
 
     found, failures = list_remaining(), []
     for kind in dict.fromkeys(resource.kind for resource in found):
-        note(Text(f"removing: {kind}", f"正在删除：{kind}"))
+        note(Text(f"removing the test's {kind}s", f"正在删除测试资源：{kind}"))
         if failure := _remove_kind(api, partial(list_remaining, kind)):
             failures.append(failure)
     if remaining := list_remaining():
@@ -168,7 +169,11 @@ def _build_incomplete_error(
     site: str, run: str, remaining: Sequence[IsolatedResource], failures: Sequence[GovcloudError]
 ) -> OutsideFailed:
     listed = ", ".join(f"{resource.kind} {resource.name}" for resource in remaining[:MAX_LISTED_RESOURCES])
-    cause = failures[0].what if failures else Text("they appeared during the removal", "这些资源在清除期间出现")
+    cause = (
+        failures[0].what
+        if failures
+        else Text("they were created while the removal was running", "这些资源在清除期间出现")
+    )
     return OutsideFailed(
         Text(
             f"{len(remaining)} resource(s) of {run} were not removed ({listed}): {cause.en}",

@@ -1,4 +1,4 @@
-"""Describes the network and the servers of a test failover, and the owner mark that all its resources carry."""
+"""Describes the isolated network and the servers of a test failover, and the owner label on all its resources."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from ipaddress import IPv4Network
 from typing import Literal
 
 MARK_PREFIX = "govcloud-test-failover"
-"""This differs from the mark of a stack, so that no deployment adopts, changes or deletes a test's resources."""
+"""The first word of the owner label on a test failover's resources.
+
+It differs from that of a stack's label, so that no deployment adopts, changes or deletes a test's resources.
+"""
 MARK_KEY = "govcloud_test_failover"
-"""The metadata key under which a server has its mark. Other resources have it in their description."""
+"""The Nova metadata key for a test server's owner label. Other resources have the label in their description."""
 SSH_PORT = 22
 
 
@@ -29,7 +32,7 @@ class AllowedTraffic:
 
 @dataclass(frozen=True)
 class IsolatedServerSpec:
-    """A server in the test network. `service` is what it is a copy of; `volume_gb` is 0 for no volume."""
+    """A server to create in a test failover's network, as a copy of `service`. `volume_gb` is 0 for no volume."""
 
     name: str
     service: str
@@ -44,7 +47,9 @@ class IsolatedServerSpec:
 
 @dataclass(frozen=True)
 class AccessPortSpec:
-    """The access server's second port, in a routed network. It accepts SSH from `sources` and can open nothing.
+    """The port through which operators reach a test failover's access server (jump host) from a routed network.
+
+    The port accepts SSH from `sources` and allows no outgoing connections.
 
     If `router_id` is set, the port gets a floating IP from that router's external network.
     """
@@ -56,7 +61,7 @@ class AccessPortSpec:
 
 @dataclass(frozen=True)
 class IsolatedNetworkSpec:
-    """All resources of one test failover. The servers power themselves off at `deadline`."""
+    """The network and servers to create for one test failover. The servers power themselves off at `deadline`."""
 
     cloud: str
     run: str
@@ -80,5 +85,5 @@ class IsolatedNetworkSpec:
 
     @property
     def outer_traffic(self) -> tuple[AllowedTraffic, ...]:
-        """The rules of the access server's routed port."""
+        """The security group rules of the port through which operators reach the test's access server (jump host)."""
         return tuple(AllowedTraffic("ingress", source, SSH_PORT) for source in self.access_port.sources)
