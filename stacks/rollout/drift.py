@@ -198,7 +198,7 @@ def undeclared_drift(
 ) -> Iterator[DriftItem]:
     """Yield the resources that no stack manages but that are in a department's project or labelled as this cloud's.
 
-    Departments in `unseen` are skipped: without their local state, managed and unmanaged resources refresh_stack alike.
+    Departments in `unseen` are skipped: without their local state, managed and unmanaged resources look alike.
     """
     expected = {shard.department for shard in workspace.shards if shard.site == site}
     for name in sorted(set(inventory.summary.departments) - expected):
