@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import subprocess
 from pathlib import Path
@@ -105,3 +106,19 @@ def test_clear_after_a_killed_run_leaves_nothing(monkeypatch: pytest.MonkeyPatch
 
     assert stopped == ["stop"]
     assert not (tmp_path / "db").exists()
+
+
+def test_restore_subcommand_passes_its_arguments_on(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """The command line that restore.yml builds reaches the restore with the stanza, repository and folder."""
+    calls: list[tuple[object, ...]] = []
+
+    def restore(*arguments: object) -> dict[str, object]:
+        calls.append(arguments)
+        return {"differences": []}
+
+    monkeypatch.setattr(restore_check, "restore", restore)
+    monkeypatch.setattr("sys.argv", ["restore_check.py", "restore", "db", str(tmp_path / "repository"), str(tmp_path)])
+    monkeypatch.setattr("sys.stdin", io.StringIO("{}"))
+
+    assert restore_check.main() == 0
+    assert calls == [("db", tmp_path / "repository", tmp_path, {})]

@@ -251,7 +251,7 @@ def main() -> int:
     verbs.add_parser("mark")
     second = verbs.add_parser("restore", help="the marked points are read from standard input")
     second.add_argument("stanza")
-    second.add_argument("home", type=Path, help="the repository")
+    second.add_argument("repository", type=Path, help="the path of the pgBackRest repository")
     second.add_argument("folder", type=Path, help="a directory with enough space for the restored cluster")
     args = parser.parse_args()
     try:
