@@ -28,7 +28,10 @@ STILL_WRONG_MESSAGE = (
 
 
 class ActionModule(ActionBase):
-    """Fails if the host's clock is more than `limit` seconds off, unless it can be set from one of `servers`."""
+    """The `govcloud_clock` action: checks that a host's clock is within `limit` seconds of the controller's.
+
+    A new host's wrong clock is set from one of the time `servers`. If the clock cannot be set, the task fails.
+    """
 
     def run(self, tmp: Any = None, task_vars: Any = None) -> dict[str, Any]:
         result: dict[str, Any] = super().run(tmp, task_vars)
@@ -36,7 +39,7 @@ class ActionModule(ActionBase):
         return result | self.correct_clock(arguments["limit"], arguments["servers"], dry=self._task.check_mode)
 
     def correct_clock(self, limit: float, servers: list[str], *, dry: bool) -> dict[str, Any]:
-        """Measure the clock, synchronise it if it is wrong, and return the task's result."""
+        """Measure the host's clock offset, set the clock if it exceeds `limit`, and return the Ansible task result."""
         offset = self._measure_offset(limit)
         if abs(offset) < limit:
             return {"changed": False}
@@ -49,7 +52,7 @@ class ActionModule(ActionBase):
         return {"changed": True, "msg": f"the clock was {offset:+.0f} s off and was set from {outcome['server']}"}
 
     def _measure_offset(self, limit: float) -> float:
-        """Return the smallest offset of the host's clock that agrees with the measurements.
+        """Return a lower bound for how far the host's clock is off the controller's, in signed seconds.
 
         The host reads its clock at an unknown moment of the call, so a slow host widens the range of possible offsets
         but never looks wrong. The first call includes the SSH login, so it is repeated if its range is too wide.

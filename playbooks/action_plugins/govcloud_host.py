@@ -17,7 +17,9 @@ ROLLOUT_STOPPED_MESSAGE = (
 
 
 class ActionModule(ActionBase):
-    """The `govcloud_host` action. It is not a module, because a module's startup takes seven times the CPU on a host.
+    """The `govcloud_host` action: brings a host's packages, directories, files and systemd units to a desired state.
+
+    It is an action plugin, because the startup of an Ansible module takes seven times the CPU on a host.
 
     The result's `changes` lists what was changed. The desired state may contain secrets: it is sent through stdin and
     never appears in a result, so tasks do not need `no_log`, which would hide why they failed.

@@ -16,7 +16,7 @@ JOB_TOOL = Path(__file__).parent.parent / "files" / "govcloud_job.py"
 JOBS = "/run/govcloud-jobs"
 STALL_SECONDS = 600
 REMINDER_SECONDS = 60
-"""How often a detached job's status is printed even without progress, so that govcloud sees that Ansible is alive."""
+"""Seconds between status lines of a background job without new progress; they show that Ansible is still running."""
 ARGUMENTS = {
     "argv": {"type": "list", "elements": "str", "required": True},
     "job": {"type": "str"},
@@ -25,7 +25,9 @@ ARGUMENTS = {
 
 
 class ActionModule(ActionBase):
-    """Like `ansible.builtin.command` with `argv`, but without that module's startup, which takes seven times the CPU.
+    """The `govcloud_run` action: runs a command on a host, like `ansible.builtin.command` with `argv`.
+
+    It avoids that module's startup, which takes seven times the CPU.
 
     With `job`, the command runs detached under that name until it ends or prints no new `progress: TEXT` line for
     `stall` seconds. If the job is already running the same command, the task takes its result; if it is running
@@ -56,7 +58,7 @@ class ActionModule(ActionBase):
         return result | fields
 
     def _follow_job(self, arguments: dict[str, Any], task_vars: Any) -> dict[str, Any]:
-        """Start or attach to the job, display its progress, and return its final state."""
+        """Start or reattach to a background job on the host, print its progress, and return its final state."""
         job, stall = arguments["job"], arguments["stall"]
         if not re.fullmatch(r"[a-z0-9-]+", job):
             raise AnsibleActionFail(f"the job name {job!r} may only have lower-case letters, digits and hyphens")
@@ -71,7 +73,9 @@ class ActionModule(ActionBase):
             if not state["running"] and (state["ours"] or request["run"]):
                 raise AnsibleActionFail(f"job {job} ended without a result: it was killed, or the host restarted")
             if state["running"] and state["idle"] > 2 * stall + REMINDER_SECONDS:
-                raise AnsibleActionFail(f"job {job} makes no progress and does not end: see process {state.get('pid')}")
+                raise AnsibleActionFail(
+                    f"job {job} is stalled and does not end: check PID {state.get('pid')} on the host"
+                )
             if state["ours"]:
                 request["run"] = state["run"]
             text = state.get("progress") or "running"

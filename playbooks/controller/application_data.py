@@ -1,7 +1,7 @@
-"""Records which databases and S3 accounts were deployed, and refuses a topology that drops one unnoticed.
+"""Records the deployed databases and S3 accounts, and refuses to deploy a topology that drops one without consent.
 
-An application that is renamed without `renamed_from` derives new storage names and would start with no data, so the
-operator must say what is meant.
+An application that is renamed without `renamed_from` gets new storage names and would start with no data. The operator
+must therefore either declare the rename or pass `--retire-data`.
 """
 
 from __future__ import annotations
@@ -20,18 +20,21 @@ from topology.derived.applications import list_applications
 from topology.model import Cloud
 
 APPLICATION_DATA_FILE = "application-data.json"
-"""The name of the record in the cloud's state directory."""
+"""The file in the cloud's state directory that lists the deployed databases and S3 accounts."""
 KIND_NAMES = {"database": Text("database", "数据库"), "account": Text("S3 account", "S3 账户")}
 OUTCOME_DESCRIPTIONS = {
     "refused": Text("no longer declared: needs --retire-data", "不再声明：需要 --retire-data"),
-    "retired": Text("retired: the data is kept, but nobody can log in", "停用：数据保留，但无法再登录"),
-    "adopted": Text("used with the data that it already holds", "连同其已有数据继续使用"),
+    "retired": Text("retired: the data is kept, but its login is disabled", "停用：数据保留，但无法再登录"),
+    "adopted": Text("reused, with its existing data", "连同其已有数据继续使用"),
 }
 
 
 @dataclass(frozen=True)
 class StoredData:
-    """A database, or the S3 account of a bucket or folder, and the need that uses it or last used it."""
+    """A deployed database or S3 account of an application.
+
+    `need` is the entry of the application's `needs` that uses this database or account, or that last used it.
+    """
 
     kind: str
     service: str
@@ -47,7 +50,7 @@ class StoredData:
 
 @dataclass(frozen=True)
 class DataChange:
-    """What a deployment does with existing data. `outcome` is a key of OUTCOME_DESCRIPTIONS."""
+    """The effect of a deployment on one existing database or S3 account; `outcome` is refused, retired or adopted."""
 
     data: StoredData
     outcome: str
@@ -59,14 +62,17 @@ class DataChange:
 
 @dataclass(frozen=True)
 class DataPlan:
-    """The changes to existing data, and the record as it will be after the deployment."""
+    """The planned changes to the applications' existing databases and S3 accounts.
+
+    `record` lists all databases and S3 accounts that will exist after the deployment.
+    """
 
     changes: tuple[DataChange, ...] = ()
     record: tuple[StoredData, ...] = ()
 
     @property
     def refusal(self) -> GateRefused | None:
-        """The error for the data that the topology drops and the operator has not named, if there is any."""
+        """The error to raise if the topology drops a database or S3 account without `--retire-data`; otherwise None."""
         dropped = [change.data for change in self.changes if change.outcome == "refused"]
         declared = {data.name: data.service for data in self.record if not data.is_retired}
         return _build_refusal(dropped, declared) if dropped else None
@@ -76,7 +82,7 @@ class DataPlan:
             raise refusal
 
     def save(self, home: StateDirectory) -> None:
-        """Write the record. The caller must hold the cloud's lock."""
+        """Write the list of databases and S3 accounts to the state directory. The caller must hold the cloud's lock."""
         path = home.folder / APPLICATION_DATA_FILE
         if self.record != read_data_record(home):
             write_atomically(path, json.dumps([asdict(data) for data in self.record], indent=1))
@@ -90,7 +96,7 @@ def list_declared_data(cloud: Cloud) -> Iterator[StoredData]:
 
 
 def read_data_record(home: StateDirectory) -> tuple[StoredData, ...]:
-    """Return the data that earlier deployments created. Raises InputInvalid if the record is damaged."""
+    """Return the databases and S3 accounts that earlier deployments created. Raises InputInvalid for a corrupt file."""
     path = home.folder / APPLICATION_DATA_FILE
     try:
         return tuple(StoredData(**row) for row in json.loads(path.read_text(encoding="utf-8")))
@@ -98,7 +104,7 @@ def read_data_record(home: StateDirectory) -> tuple[StoredData, ...]:
         return ()
     except (ValueError, TypeError) as error:
         raise InputInvalid(
-            Text("the record of the applications' data is damaged", "应用数据的记录已损坏"),
+            Text("the list of deployed databases and S3 accounts is corrupt", "已部署的数据库和 S3 账户清单已损坏"),
             code="application-data-record-corrupt",
             where=str(path),
             fix=Text(
@@ -110,14 +116,19 @@ def read_data_record(home: StateDirectory) -> tuple[StoredData, ...]:
 
 
 def forget_destroyed_data(home: StateDirectory) -> None:
-    """Delete the record of a cloud that has no stacks any more. The caller must hold the cloud's lock."""
+    """Delete the list of deployed databases and S3 accounts if all of the cloud's stacks have been destroyed.
+
+    The caller must hold the cloud's lock.
+    """
     path = home.folder / APPLICATION_DATA_FILE
     if path.exists() and not known_stacks(home):
         path.unlink()
 
 
 def plan_data_changes(cloud: Cloud, home: StateDirectory, retire: Collection[str] = ()) -> DataPlan:
-    """Compare the declared data with the record. `retire` has the names that the operator allows to be dropped.
+    """Compare the databases and S3 accounts in the topology with the deployed ones, and return the planned changes.
+
+    `retire` holds the names that the operator passed to `--retire-data`.
 
     Data of a service that is no longer declared is left out: deleting that service's servers needs its own consent.
     Raises WrongUsage if a name in `retire` is not that of dropped data.
@@ -149,8 +160,8 @@ def _build_unknown_name_error(name: str, undeclared: list[str]) -> WrongUsage:
         code="retire-data-unknown",
         where="--retire-data",
         fix=Text(
-            f"remove the need from the topology first; the names that can be retired are: {listed}",
-            f"请先从拓扑中移除该需求；可停用的名称：{listed}",
+            f"first remove it from the application's `needs`; the names that can be retired are: {listed}",
+            f"请先将其从应用的 `needs` 中移除；可停用的名称：{listed}",
         ),
     )
 
@@ -179,7 +190,7 @@ def _build_refusal(dropped: list[StoredData], declared: dict[str, str]) -> GateR
         code="application-data-undeclared",
         where=first.application,
         fix=Text(
-            f"{keep.en}. To stop using the data, which is kept, deploy with {options}",
+            f"{keep.en}. To stop using the data without deleting it, deploy with {options}",
             f"{keep.zh}。如需停用（数据仍保留），请在部署时加上 {options}",
         ),
     )

@@ -61,7 +61,7 @@ class ConfigureTerminal(Protocol):
 
 @dataclass(frozen=True)
 class ConfigureBackends:
-    """The functions through which host configuration reaches hosts and runs Ansible; tests replace them with fakes."""
+    """The SSH and Ansible functions that host configuration calls; tests replace them with fakes."""
 
     host_access: HostAccessBackends = field(default_factory=HostAccessBackends)
     execute: PlayExecutor = run_plays

@@ -15,7 +15,7 @@ from govcloud.files import write_atomically
 from inventories.loading import LoadedInventory
 
 CONFIGURED_HOSTS_FILE = "configured.json"
-"""The name of the record file in the cloud's state directory."""
+"""The file in the cloud's state directory that records each host's last configuration run."""
 DIGEST_PARTS = ("settings", "secrets", "bundle")
 """The three inputs of a host's configuration: Ansible settings, secrets and package bundle; each has its own hash."""
 
@@ -25,7 +25,7 @@ class HostConfigStatus(StrEnum):
 
     DONE = "done"
     IN_PROGRESS = "acting"
-    """Written before a host is changed. It remains if the process is killed."""
+    """Ansible has started on the host and not finished; this status remains if the deployment is killed."""
     FAILED = "failed"
 
 

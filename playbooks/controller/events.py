@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import Any, get_args
 
 MAX_TASK_REASON_LENGTH = 2000
-NO_LOG_REASON = "the task handles a secret: its result is hidden"
+NO_LOG_REASON = "the task's output is hidden because it may contain a secret (no_log)"
 _PROGRESS = re.compile(r"progress on (\S+): (.*)")
 """Matches the progress line that the action `govcloud_run` prints for a job."""
 

@@ -10,7 +10,7 @@ from govcloud.text import Text
 
 MAX_REASON_LENGTH = 300
 MAX_APPLICATION_REASON_LENGTH = 1600
-"""The failure of a department's program ends with its last lines of output, which show the cause."""
+"""The length limit of an application's failure message; it is higher, to fit the program's last output lines."""
 _APPLICATION_FAILURE = re.compile(r"\[application-[a-z]+\] ")
 
 
@@ -30,7 +30,7 @@ _APPLICATION_FIXES = {
         "请用 `govcloud app secret` 设置该密钥后重新部署",
     ),
     "files": Text(
-        "deploy from a machine that has the folder that `program.files` names; the program was not changed",
+        "deploy from a machine that has the folder named in `program.files`; the installed program is unchanged",
         "请在具有 `program.files` 所指文件夹的机器上部署；程序未被改动",
     ),
     "template": Text(
@@ -46,7 +46,7 @@ _APPLICATION_FIXES = {
         "请核对 `program.packages` 和 `program.debconf`，更新软件包（`govcloud bundle PATH`）后重新部署",
     ),
     "hook": Text(
-        "correct the hook or raise its `timeout`, then deploy again, which runs it again",
+        "correct the application's hook or raise its `timeout`, then deploy again to rerun the hook",
         "请修正该钩子或调大其 `timeout` 后重新部署，届时将再次执行",
     ),
     "start": Text(
@@ -59,17 +59,17 @@ _APPLICATION_FIXES = {
         "该主机仍为原版本：请查看备用实例上的 `journalctl -u UNIT`，修正程序后重新部署",
     ),
     "lease": Text(
-        "list the earlier database first again, or run `systemctl stop govcloud-application` on all the "
-        "application's hosts, which stops it, and deploy again",
-        "请将原数据库重新列在首位；或在该应用的所有主机上执行 `systemctl stop govcloud-application`"
+        "put the database that holds the lease first in `needs` again, or run "
+        "`systemctl stop govcloud-application` on all the application's hosts (this stops it) and deploy again",
+        "请将保存租约的数据库重新列在 `needs` 首位；或在该应用的所有主机上执行 `systemctl stop govcloud-application`"
         "（应用将停止）后重新部署",
     ),
     "stopped": Text(
-        "fix the failure on the host that is named, then deploy again",
+        "fix the failure on the host named in the error, then deploy again",
         "请先处理所指主机上的故障，然后重新部署",
     ),
     "needs": Text(
-        "check with `govcloud status PATH` that what the application needs is running, then deploy again",
+        "check with `govcloud status PATH` that the application's dependencies are running, then deploy again",
         "请用 `govcloud status PATH` 确认该应用所依赖的服务正在运行，然后重新部署",
     ),
     "mount": Text(
@@ -77,8 +77,8 @@ _APPLICATION_FIXES = {
         "请用 `govcloud status PATH` 确认对象存储正在运行，并确认该主机有 /dev/fuse",
     ),
     "folder": Text(
-        "no file was lost: do on the host what the message says, then deploy again",
-        "没有文件丢失：请按提示在该主机上处理后重新部署",
+        "no file was lost: correct the application's folder as the error describes, then deploy again",
+        "没有文件丢失：请按错误提示处理该应用的文件夹后重新部署",
     ),
 }
 FAILURE_HINTS = (

@@ -22,7 +22,7 @@ One scan is not enough, because /proc shows no environment or arguments for a pr
 
 
 def clear_leftovers(folder: Path) -> None:
-    """Kill the processes and remove the files of every run under a cloud's runtime folder.
+    """Kill the processes and delete the files that earlier Ansible runs left in a cloud's runtime folder.
 
     The caller must hold the cloud's lock, which guarantees that none of these runs is still in use.
     """

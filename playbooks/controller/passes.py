@@ -25,7 +25,10 @@ PlayExecutor = Callable[[AnsibleRun, Path, Callable[[AnsibleEvent], None], Event
 
 @dataclass
 class PlaySequence:
-    """Runs a sequence of plays. `on_host_done` is called for each completed host; `folder` is the runtime folder."""
+    """Runs a list of Ansible plays on a set of hosts, and tracks which hosts have completed all of them.
+
+    `on_host_done` is called for each such host. `folder` is the cloud's runtime folder.
+    """
 
     plays: Sequence[Play]
     inventory: dict[str, Any]

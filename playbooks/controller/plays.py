@@ -19,7 +19,7 @@ SHARED_FILES_DIR = "files"
 _IMPORT = ("ansible.builtin.import_playbook", "import_playbook")
 _PLAIN = re.compile(r"^[a-z0-9_]+$")
 _OUTSIDE_PATH = re.compile(r"role_path ~ '/(\.\./[^']+)'")
-"""How a role's variables refer to a file or folder outside the role."""
+"""Matches a path in an Ansible role's variables that points outside the role's directory."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class Play:
 
     @property
     def source(self) -> Path | str:
-        """The value passed to the runner for this play: its playbook's path, or the inline play."""
+        """The play as `run_plays` takes it: the path of its playbook, or its JSON if it is defined in site.yml."""
         return self.inline or self.file
 
     def targets(self, host_groups: Sequence[str]) -> bool:
@@ -76,7 +76,7 @@ def _parse_play(file: Path, entry: Mapping[str, Any], inline: str = "") -> Play:
 
 
 def _list_outside_paths(role: Path) -> list[Path]:
-    """Return the files and folders outside a role that it installs, because a change of them must run its play."""
+    """Return the paths outside an Ansible role's directory that the role installs; they count in the play's hash."""
     variables = role / "vars" / "main.yml"
     text = variables.read_text(encoding="utf-8") if variables.exists() else ""
     return [role / path for path in _OUTSIDE_PATH.findall(text)]

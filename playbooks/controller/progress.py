@@ -50,7 +50,7 @@ class HostTaskCounts:
 
 
 class PlayBoard:
-    """The progress of all plays and hosts. One thread updates it while others read it."""
+    """The live progress of an Ansible run, per play and per host. One thread updates it while others read it."""
 
     def __init__(self, plays: Sequence[tuple[str, int]], hosts: Sequence[str]) -> None:
         """`plays` gives the name of each play and the number of hosts that it targets."""

@@ -31,7 +31,7 @@ Tasks that take longer use the `govcloud_run` action, which reports progress whi
 """
 STOP_TIMEOUT_S = 20.0
 _INHERITED_VARIABLES = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK", "USER", "KRB5CCNAME", "XDG_RUNTIME_DIR")
-"""The only variables that the child inherits, because ansible-runner writes its whole environment to a file."""
+"""The environment variables passed on to Ansible; few, because ansible-runner writes its environment to a file."""
 _POLL_INTERVAL_S = 0.2
 
 
@@ -65,7 +65,7 @@ def run_plays(run: AnsibleRun, folder: Path, on_event: Callable[[AnsibleEvent], 
 
 
 def child_environment(run_folder: Path, parent_environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the complete environment of the child process."""
+    """Return all environment variables for the child process that runs Ansible."""
     inherited = {name: parent_environment[name] for name in _INHERITED_VARIABLES if name in parent_environment}
     path = os.pathsep.join(
         (str(Path(sys.executable).parent), "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin")

@@ -44,7 +44,9 @@ class ConfigureOptions:
 
 @dataclass(frozen=True)
 class HostSelection:
-    """The selected hosts: `changed` are configured, `unchanged` are skipped, and `missing` have no server yet.
+    """The hosts of a configuration run, grouped by what happens to them.
+
+    Hosts in `changed` are configured, hosts in `unchanged` are skipped, and hosts in `missing` have no server yet.
 
     `digests` maps each host to the hash of its inputs.
     """

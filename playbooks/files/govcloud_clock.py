@@ -1,4 +1,4 @@
-"""Sets the clock of a new host from a time server. No package is installed yet, so it speaks SNTP itself."""
+"""Sets the clock of a new host from a time server, with its own SNTP client because chrony is not installed yet."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ STATEFUL_PROGRAMS = frozenset({"postgres", "etcd", "patroni"})
 def find_obstacle() -> str:
     """Return why this host's clock must not be stepped; empty if it may be."""
     if CONTAINER_MARKER.exists():
-        return "it is a container, which shares the clock of its machine"
+        return "the host is a container, which shares the clock of its machine"
     if running := sorted(STATEFUL_PROGRAMS & list_program_names()):
-        return f"it runs {' and '.join(running)}"
+        return f"the host runs {' and '.join(running)}"
     if CHRONY_SETTINGS.exists():
-        return "it is already configured, so services may depend on its clock"
+        return "the host is already configured, so services may depend on its clock"
     return ""
 
 
@@ -79,10 +79,10 @@ def synchronise_clock(servers: list[str]) -> dict[str, str]:
             try:
                 time.clock_settime(time.CLOCK_REALTIME, time.time() + offset)
             except PermissionError:
-                return {"obstacle": "it may not set its clock"}
+                return {"obstacle": "the host is not permitted to set its clock"}
             return {"server": server}
     silent = f"no time server answered ({', '.join(servers)})"
-    return {"obstacle": f"{silent if servers else 'it has no time server'}; see sites.*.time_servers"}
+    return {"obstacle": f"{silent if servers else 'the host has no time server'}; see sites.*.time_servers"}
 
 
 def main(servers: list[str]) -> None:

@@ -195,7 +195,7 @@ def ensure_units(units: dict[str, list[str]], *, dry: bool) -> list[str]:
 
 
 def retire_units(units: list[str], *, dry: bool) -> list[str]:
-    """Stop and disable those of `units` that an earlier run of this script started, and return the actions taken."""
+    """Stop and disable the systemd `units` that an earlier run of this script started; return the actions taken."""
     served = [unit for unit in units if (RUNS_WITH / unit).exists()]
     for unit in () if dry else served:
         run_checked(["systemctl", "disable", "--now", unit])

@@ -24,13 +24,17 @@ MAX_PROGRESS_CHARS = 200
 POLL_SECONDS = 5.0
 TICK_SECONDS = 0.05
 STOP_SECONDS = 300.0
-"""The most time a stalled command gets to clean up, for example to start the services that it stopped."""
+"""The longest wait between SIGTERM and SIGKILL, in which a stalled command can restart the services that it stopped."""
 STALLED, NOT_STARTED = 124, 127
 
 
 @dataclass(frozen=True)
 class JobRequest:
-    """A command to run in the job directory `folder`; `run` is the id of the run that the caller follows, if any."""
+    """A request to run a command as a background job on this host.
+
+    `folder` holds the job's state and locks. `stall` is the number of seconds allowed without progress. `run` is the id
+    of the execution that the caller is already polling, if any.
+    """
 
     folder: Path
     argv: list[str]
@@ -39,7 +43,7 @@ class JobRequest:
 
 
 def poll_job(request: JobRequest) -> dict[str, Any]:
-    """Start the command unless the job is running, wait a few seconds for its end, and return the job's state.
+    """Start the background job unless it is running, wait up to five seconds for it to finish, and return its state.
 
     In the state, `started` says that this call started the command and `ours` that the job runs the requested one.
     """
@@ -76,7 +80,7 @@ def is_running(folder: Path) -> bool:
 
 
 def start_supervisor(request: JobRequest, starting: IO[str], running: IO[str]) -> None:
-    """Fork a process that outlives the SSH session, keeps the lock `running`, and supervises the command."""
+    """Fork the process that supervises the job's command; it outlives the SSH session and holds the lock `running`."""
     supervisor = JobSupervisor(request)
     supervisor.save(run=os.urandom(8).hex(), argv=request.argv, progress="", progressed=time.monotonic())
     if os.fork():
@@ -128,7 +132,7 @@ class JobSupervisor:
         self.save(rc=STALLED if stalled else child.returncode, stalled=stalled, **output)
 
     def _watch(self, child: subprocess.Popen[bytes]) -> bool:
-        """Collect output until the command has ended; return whether it was ended for lack of progress."""
+        """Collect the command's output until it exits; return whether it was stopped for lack of progress."""
         streams, stall = selectors.DefaultSelector(), self._request.stall
         for name in self._output:
             streams.register(getattr(child, name), selectors.EVENT_READ, name)

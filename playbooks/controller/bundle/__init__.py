@@ -1,1 +1,1 @@
-"""Builds the offline package bundle for hosts without internet access, on a machine that has it."""
+"""Builds the offline package bundle, from which hosts without internet access install their software."""

@@ -118,7 +118,7 @@ class Apt:
         return sorted({"apt", *(stanza.name for stanza in parse_stanzas("\n\n".join(always)))})
 
     def simulate_install(self, role: str, packages: Iterable[str]) -> list[tuple[str, str]]:
-        """Return what installing `packages` would add, as (name, version).
+        """Return (name, version) of each package that apt would install for an Ansible role's `packages`.
 
         Raises:
             OutsideFailed: a package is unknown or its dependencies cannot be met.
@@ -129,7 +129,7 @@ class Apt:
             raise _resolution_error(role, str(error)) from error
 
     def resolve_packages(self, packages: Iterable[str]) -> list[tuple[str, str]]:
-        """Return what installing `packages` would add, as (name, version). Raises UnresolvablePackages."""
+        """Return (name, version) of each package that apt would install for `packages`. Raises UnresolvablePackages."""
         # --simulate would also work out the order of installation, which takes about three times as long.
         simulated = self._apt("apt-get", "-q", "--yes", "--print-uris", "install", *packages)
         if simulated.returncode:
@@ -138,7 +138,7 @@ class Apt:
         return sorted((name, unquote(version)) for name, version in _DOWNLOADS.findall(simulated.stdout))
 
     def stanzas(self, wanted: Iterable[tuple[str, str]]) -> list[Stanza]:
-        """Return the index entries of packages given as (name, version)."""
+        """Return the Debian package index entries (stanzas) of the packages given as (name, version)."""
         names = [f"{name}={version}" for name, version in sorted(set(wanted))]
         return list(parse_stanzas(self._apt("apt-cache", "show", *names).stdout)) if names else []
 

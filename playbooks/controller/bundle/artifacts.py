@@ -1,4 +1,4 @@
-"""Fetches the artifacts of managed applications into the offline bundle, where each is named after its checksum."""
+"""Downloads the applications' artifacts, such as release archives, into the offline bundle, named by SHA-256."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ STALL_TIMEOUT_S = 60
 
 @dataclass(frozen=True)
 class BundleArtifact:
-    """An artifact of one application. `key` is its path in the topology, and `folder` holds the topology."""
+    """A file or archive that an application's program needs and that the offline bundle must contain.
+
+    `key` is the artifact's key path in the topology, and `folder` is the directory of the topology file.
+    """
 
     application: str
     key: str
@@ -36,7 +39,7 @@ class BundleArtifact:
 
     @property
     def source(self) -> str:
-        """The file or URL for messages, without the credentials and query that a URL may hold."""
+        """The artifact's file path or URL for use in messages; a URL's credentials and query string are removed."""
         if not self.spec.url:
             return self.spec.file or ""
         scheme, _, rest = self.spec.url.partition("?")[0].partition("://")
@@ -101,12 +104,12 @@ def _download_chunks(artifact: BundleArtifact, url: str) -> Generator[bytes]:
 
 
 def _read_chunks(artifact: BundleArtifact) -> Generator[bytes]:
-    """Yield the content of a file in the topology's folder. A link could lead to any file, and is refused."""
+    """Yield the content of a local artifact file. Symbolic links are refused, because they could point to any file."""
     path = artifact.folder
     for part in PurePosixPath(artifact.spec.file or "").parts:
         path /= part
         if part in {"..", "/"} or path.is_symlink():
-            raise _build_file_error(artifact, Text("leads through a symbolic link", "的路径中有符号链接"))
+            raise _build_file_error(artifact, Text("has a symbolic link in its path", "的路径中有符号链接"))
     if not path.is_file():
         raise _build_file_error(artifact, Text("is missing or is not a regular file", "不存在或不是普通文件"))
     try:

@@ -31,7 +31,7 @@ from playbooks.controller.bundle.wheels import Pip, find_reusable_wheels, wheel_
 BATCH_BYTES = 12_000_000
 TOOLS = "tools"  # holds the apt and pip state during the build; never part of the bundle
 InstalledPackage = tuple[str, str, str]
-"""The release of a host, and the name and version of a package on it."""
+"""A package installed on a host: (Debian release, package name, version)."""
 ProgressCallback = Callable[[Text], None]
 
 
@@ -145,7 +145,7 @@ class _BundleBuilder:
             (self.stage / name).mkdir(parents=True, exist_ok=True)
         by_role, stanzas = self._resolve_packages()
         fetched = self._fetch_artifacts() + self._download_debs(stanzas) + self._download_wheels()
-        stanzas += self._superseded(stanzas)
+        stanzas += self._list_rollback_versions(stanzas)
         for name, data in index_files(stanzas, self.recipe.suite, self.recipe.architecture).items():
             (self.stage / name).write_bytes(data)
         note = {"made_from": self.recipe.fingerprint, "suite": self.recipe.suite, "debian": by_role}
@@ -169,7 +169,10 @@ class _BundleBuilder:
         return {role: [f"{n}={v}" for n, v in plan] for role, plan in plans.items()}, list(stanzas.values())
 
     def _resolve_programs(self, apt: Apt) -> Iterator[tuple[str, str]]:
-        """Yield (name, version) of the programs' packages. Each program has its own hosts, so programs may conflict."""
+        """Yield (name, version) of the Debian packages that the applications' programs need.
+
+        Each program is resolved separately: it has its own hosts, so its packages may conflict with another program's.
+        """
         roles = (name for role in HOST_ROLES for name in self.recipe.debian.get(role, ()))
         platform = sorted({*self.recipe.base, *roles})
         for program in {program.names: program for program in self.recipe.programs}.values():
@@ -189,7 +192,7 @@ class _BundleBuilder:
                 return []
             return self._resolve_other_packages(names[::2]) + self._resolve_other_packages(names[1::2])
 
-    def _superseded(self, stanzas: list[Stanza]) -> list[Stanza]:
+    def _list_rollback_versions(self, stanzas: list[Stanza]) -> list[Stanza]:
         """Return the older package versions that the bundle keeps for rollback.
 
         These are the versions still installed on hosts, and the version before each package's newest one.
@@ -205,7 +208,7 @@ class _BundleBuilder:
         return Apt(self.stage / TOOLS / "apt", self.recipe.suite, self.recipe.architecture, self.etc)
 
     def _fetch_artifacts(self) -> int:
-        """Stage the programs' artifacts; return how many were in no local bundle."""
+        """Put the applications' artifacts into the staging folder; return how many had to be downloaded or copied."""
         fetched = 0
         for artifact in self.recipe.artifacts:
             (self.stage / ARTIFACTS_FOLDER).mkdir(exist_ok=True)
@@ -233,7 +236,7 @@ class _BundleBuilder:
         return len(missing)
 
     def _download_wheels(self) -> int:
-        """Fetch the wheels of all roles, write each role's requirements; return how many were fetched."""
+        """Download the Python wheels and write each role's requirements file; return the number of new wheels."""
         folder, pip = self.stage / "wheels", Pip(self.stage / TOOLS / "pip", self.recipe.python_version)
         locked = dict(self.recipe.locks)
         build = locked.pop("build")
@@ -243,7 +246,7 @@ class _BundleBuilder:
         missing = self._link_wheels(wanted)
         before = {path.name for path in folder.iterdir()}
         if missing:
-            self.listen(Text(f"{len(missing)} Python packages", f"{len(missing)} 个 Python 软件包"))
+            self.listen(Text(f"fetching {len(missing)} Python packages", f"正在获取 {len(missing)} 个 Python 软件包"))
             pip.prepare(build)
         if ready := [pin for pin in missing if pin.name not in self.recipe.build]:
             pip.download(ready, folder)
@@ -256,7 +259,7 @@ class _BundleBuilder:
         return len({path.name for path in folder.iterdir()} - before)
 
     def _link_wheels(self, wanted: dict[str, Pin]) -> list[Pin]:
-        """Hard-link the wheels that other local bundles have for this release; return the pins that remain."""
+        """Hard-link the wanted wheels from other local bundles; return the pins of the wheels still missing."""
         missing = dict(wanted)
         for note in (*self.cache.glob("bundle-*/bundle.json"), *self.cache.glob("bundle-*/*/bundle.json")):
             if missing and note.parent != self.stage:

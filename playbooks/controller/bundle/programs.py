@@ -12,12 +12,12 @@ from topology.derived.applications import list_applications
 from topology.model import Cloud
 
 HOST_ROLES = ("base", "disk", "haproxy", "application", "telemetry")
-"""The roles whose packages share a host with a program."""
+"""The Ansible roles that also run on an application's host; their packages must not conflict with the application's."""
 
 
 @dataclass(frozen=True)
 class ProgramPackages:
-    """The Debian packages that one application lists. `key` is the list's path in the topology."""
+    """The Debian packages in one application's `program.packages`; `key` is that list's key path in the topology."""
 
     application: str
     key: str
@@ -35,7 +35,9 @@ def list_program_packages(cloud: Cloud, suite: str) -> tuple[ProgramPackages, ..
 
 
 def resolve_program(apt: Apt, program: ProgramPackages, platform: Iterable[str]) -> list[tuple[str, str]]:
-    """Return (name, version) of what apt installs for a program on a host that must keep the packages `platform`.
+    """Return (name, version) of each package that apt would install for an application's program.
+
+    `platform` lists govcloud's own packages on the host, which must stay installed.
 
     Raises:
         InputInvalid: a package does not exist, or cannot be installed together with the others.
@@ -61,7 +63,7 @@ def resolve_program(apt: Apt, program: ProgramPackages, platform: Iterable[str])
             f"应用 {program.application}：apt 无法安装其软件包：{detail}",
         )
         fix = Text(
-            "remove the package that conflicts with another of the list or with the host's own packages",
-            "请删除与列表中其他软件包或主机自带软件包冲突的那一项",
+            "remove the entry of `program.packages` that conflicts with another entry or with the host's base packages",
+            "请删除 `program.packages` 中与其他项或主机基础软件包冲突的那一项",
         )
         raise InputInvalid(what, code="program-packages-conflict", where=program.key, fix=fix) from error

@@ -30,7 +30,7 @@ _ERROR = re.compile(r"^ *ERROR: (.+)$", re.MULTILINE)
 
 @dataclass(frozen=True)
 class Pip:
-    """A pip in a private virtual environment at `root`. It uses this machine's pip configuration."""
+    """Downloads and builds wheels with a private pip, installed at `root`, that uses this machine's pip settings."""
 
     root: Path
     python_version: str
@@ -83,7 +83,7 @@ def wheel_pins(folder: Path) -> dict[str, Pin]:
 def find_reusable_wheels(
     bundle: Path, suite: str, wanted: Mapping[str, Pin], built: Collection[str]
 ) -> list[tuple[str, Path]]:
-    """Return (package, file) for the intact wheels of `wanted` in one release's folder of another bundle.
+    """Return (package, file) for each wanted wheel that an existing bundle has with the right version and hash.
 
     The lock file has no hash of a wheel that is `built` from source, so the bundle's own requirements supply it.
     """
