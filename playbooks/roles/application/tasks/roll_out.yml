@@ -1,5 +1,5 @@
 ---
-- name: Name this deployment, in which a failed migration is not tried again  # noqa: run-once[task]
+- name: Generate a deployment id, so that other hosts do not retry a failed migration  # noqa: run-once[task]
   ansible.builtin.set_fact:
     application_deployment: "{{ now(utc=true).strftime('%Y%m%dT%H%M%S.%f') }}"
   run_once: true
@@ -9,7 +9,7 @@
     argv: ["{{ application_command }}", prepare, "{{ application_deployment }}"]
   register: application_prepared
   changed_when: application_prepared is not failed and (application_prepared.stdout | from_json).changed
-- name: Plan the order of the updates  # noqa: run-once[task]
+- name: Plan the host order of each application's rolling update  # noqa: run-once[task]
   ansible.builtin.set_fact:
     # Each application that has an update, with its hosts in order. New hosts come first, and are only waited for.
     application_queues: >-

@@ -1,8 +1,8 @@
 ---
-- name: Update the instance whose turn it is
+- name: Update the next instance in the rolling update
   when: application_queues.get(application_name, [])[application_turn:][:1] == [inventory_hostname]
   block:
-    - name: Stop after the first failure
+    - name: Stop the rolling update if another host has failed
       ansible.builtin.fail:
         msg: "[application-stopped] This host was not changed, because {{ application_failed_hosts | first }} failed."
       when:

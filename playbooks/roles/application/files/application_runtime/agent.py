@@ -1,4 +1,4 @@
-"""The agent `govcloud-application.service`: supervises the program, and answers health checks."""
+"""The application agent (`govcloud-application.service`): supervises the program and answers health checks."""
 
 from __future__ import annotations
 
@@ -31,12 +31,15 @@ BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
 def run_agent(settings: Settings, paths: HostPaths) -> None:
-    """Supervise the program until SIGTERM. A single instance is then stopped, and its lease released."""
+    """Supervise the application's program on this host until SIGTERM.
+
+    For a single-instance application (`run: one`), the agent then stops the program and releases the lease.
+    """
     take_agent_lock(paths)
     stop, signals = threading.Event(), set[int]()
     signal.signal(signal.SIGTERM, lambda number, _: signals.add(number))
     coordinator = _create_coordinator(settings)
-    supervisor = Supervisor(settings, _connect_host(settings, paths, coordinator, stop))
+    supervisor = Supervisor(settings, _build_supervised_host(settings, paths, coordinator, stop))
     version, jobs = settings.version, list(settings.program.jobs)
 
     def describe() -> Health:
@@ -74,9 +77,10 @@ def _create_coordinator(settings: Settings) -> Coordinator | None:
     return Coordinator(store, policy if settings.is_single_instance else None, read_boot_clock)
 
 
-def _connect_host(
+def _build_supervised_host(
     settings: Settings, paths: HostPaths, coordinator: Coordinator | None, stop: threading.Event
 ) -> SupervisedHost:
+    """Start the background checks, and return the supervisor's interfaces to systemd, HAProxy and the lease."""
     proxy = ProxyControl(paths.proxy_socket)
     readiness = BackgroundCheck(partial(find_readiness_problem, settings.instance))
     needs = BackgroundCheck(partial(find_missing_need, settings, proxy))
@@ -107,7 +111,7 @@ def _start_thread(run: Callable[[], None]) -> threading.Thread:
 
 
 def read_hold(paths: HostPaths) -> Hold | None:
-    """Return whether the installer holds the program stopped, and whether it is still at work."""
+    """Return why the program must stay stopped (an update is running, or has failed), or None if it may run."""
     if not paths.hold.exists():
         return None
     with paths.installer_lock.open("a") as lock:

@@ -26,7 +26,7 @@ class ArchiveRefused(Exception):
 
 @dataclass(frozen=True)
 class ArchiveEntry:
-    """A file (with `content`), a symbolic link (with `link`) or a folder (with neither)."""
+    """One member of a tar or zip archive: a file (has `content`), a symbolic link (has `link`) or a directory."""
 
     name: str
     mode: int = 0
@@ -36,7 +36,10 @@ class ArchiveEntry:
 
 
 def unpack_archive(archive: Path, folder: Path) -> Path:
-    """Unpack into a new folder, and return that folder or, if the archive has a single top folder, that one."""
+    """Unpack a tar or zip archive into the new directory `folder`, and return the root of its content.
+
+    The root is the archive's top-level directory if that is its only top-level entry, and `folder` otherwise.
+    """
     folder.mkdir(parents=True)
     links: dict[Path, str] = {}
     try:
@@ -53,7 +56,7 @@ def unpack_archive(archive: Path, folder: Path) -> Path:
         # Links are made last, so that nothing is ever written through one.
         for path, target in links.items():
             if path == folder or any(parent in links for parent in path.parents):
-                raise ArchiveRefused(f"its entry {str(path.relative_to(folder))!r} lies behind a link")
+                raise ArchiveRefused(f"its entry {str(path.relative_to(folder))!r} has a symbolic link in its path")
             path.parent.mkdir(parents=True, exist_ok=True)
             path.symlink_to(target)
     except (*_READ_ERRORS, FileExistsError, IsADirectoryError, NotADirectoryError) as error:
@@ -66,7 +69,7 @@ def _find_top_folder(folder: Path, links: dict[Path, str]) -> Path:
     top = entries[0] if len(entries) == 1 and entries[0].is_dir() and not entries[0].is_symlink() else folder
     for path, target in links.items():
         if target.startswith("/") or not Path(os.path.realpath(path)).is_relative_to(top.resolve()):
-            raise ArchiveRefused(f"its link {str(path.relative_to(folder))!r} leads outside the folder")
+            raise ArchiveRefused(f"its link {str(path.relative_to(folder))!r} points outside the folder")
     return top
 
 

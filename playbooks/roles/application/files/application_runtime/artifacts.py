@@ -1,4 +1,4 @@
-"""Downloads and verifies the program's artifacts in a staging folder, and later moves them to their places."""
+"""Downloads and verifies an application's artifacts in a staging directory, then moves them to their target paths."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ EXECUTABLE_MARKS = (b"#!", b"\x7fELF")
 
 
 class ArtifactInstaller:
-    """Brings a host's artifacts to those of the settings.
+    """Installs, replaces and removes an application's artifacts (downloaded files and archives) on this host.
 
-    The record maps each place that belongs to an artifact to a digest of its content, which is empty while the place
-    is being changed.
+    The install record maps each target path to a digest of its artifact. The digest is empty while that path is being
+    changed.
     """
 
     def __init__(self, paths: HostPaths, record: InstallRecord, settings: Settings) -> None:
@@ -37,7 +37,10 @@ class ArtifactInstaller:
         self._staging = paths.state / "staged"
 
     def list_outdated(self) -> list[Artifact]:
-        """Return the artifacts to install, outer ones first. Replacing a folder also replaces those inside it."""
+        """Return the artifacts that are missing or changed on this host, sorted by target path.
+
+        An artifact inside a directory that will be replaced is included too.
+        """
         installed, artifacts = self._record.get("artifacts", {}), self._settings.program.artifacts
         changed = self._list_removed() + [
             one.to
@@ -48,7 +51,7 @@ class ArtifactInstaller:
         return sorted(outdated, key=lambda artifact: artifact.to)
 
     def stage(self) -> None:
-        """Download, verify and unpack the outdated artifacts. This changes nothing that the program uses."""
+        """Download, verify and unpack the outdated artifacts in the staging directory, without touching the program."""
         for artifact in self.list_outdated():
             self._refuse_foreign_folder(artifact)
             staged = self._locate_staged(artifact)
@@ -73,17 +76,17 @@ class ArtifactInstaller:
             shutil.rmtree(work)
 
     def install(self, account: pwd.struct_passwd) -> None:
-        """Move the outdated artifacts to their places, and remove those that have left the program."""
+        """Move the outdated artifacts to their target paths, and delete the artifacts that are no longer declared."""
         self.stage()
         outdated, removed = self.list_outdated(), self._list_removed()
         installed = self._record.get("artifacts", {}) | dict.fromkeys((*removed, *(one.to for one in outdated)), "")
         self._record.save({"artifacts": installed})
         for to in removed:
-            _remove_place(self._paths.locate(to))
+            _remove_target(self._paths.locate(to))
         for artifact in outdated:
             report_progress(f"installing {artifact.to}")
             place = self._paths.locate(artifact.to)
-            _remove_place(place)
+            _remove_target(place)
             place.parent.mkdir(parents=True, exist_ok=True)
             # Across file systems a move deletes its source bit by bit, and the remains must not count as staged.
             shutil.move(self._locate_staged(artifact).rename(self._staging / f"moving-{os.urandom(4).hex()}"), place)
@@ -110,7 +113,7 @@ class ArtifactInstaller:
             raise InstallFailed("artifact", message)
 
 
-def _remove_place(place: Path) -> None:
+def _remove_target(place: Path) -> None:
     if place.is_symlink() or not place.is_dir():
         place.unlink(missing_ok=True)
         return
@@ -121,12 +124,12 @@ def _remove_place(place: Path) -> None:
 
 
 def flush_file_system(path: Path) -> None:
-    """Write the file system that holds `path` to disk, so that no record of a change outlives the change itself."""
+    """Sync the file system that holds `path`, so that a change is on disk before it is recorded as done."""
     run_tool("sync", "--file-system", str(path))
 
 
 def download_artifact(artifact: Artifact, repositories: Sequence[str], target: Path, ca_file: Path) -> None:
-    """Download from the first repository that has the artifact with the right checksum. Raises InstallFailed."""
+    """Download an artifact from the first repository that has it with the right SHA-256. Raises InstallFailed."""
     context = ssl.create_default_context(cafile=ca_file)
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
     failures = []

@@ -1,4 +1,4 @@
-"""Checks whether the program answers, and whether the databases and applications that it needs do."""
+"""Checks that an application's program is ready, and that the databases and applications it depends on respond."""
 
 from __future__ import annotations
 
@@ -9,17 +9,20 @@ import threading
 from collections.abc import Callable
 from contextlib import closing
 
-from application_runtime.proxy import ProxyControl, name_backend
+from application_runtime.proxy import ProxyControl, backend_name
 from application_runtime.records import DatabaseUnavailable, PostgresRecords, build_conninfo
 from application_runtime.settings import LOOPBACK, Instance, Need, Settings
 
 HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
 TOLERATED_FAILURES = 1
-"""How many failures in a row a check that was passing may have before they count."""
+"""The number of consecutive failures that are ignored for a check that was passing."""
 
 
 def find_readiness_problem(instance: Instance) -> str:
-    """Return why the program is not ready, or nothing. The text never holds any of the program's output."""
+    """Probe the program's port or readiness path; return why it is not ready, or "" if it is ready.
+
+    The text never contains the program's output.
+    """
     if not instance.port:
         return ""
     try:
@@ -34,7 +37,7 @@ def find_readiness_problem(instance: Instance) -> str:
     except ConnectionRefusedError:
         return f"nothing listens on {LOOPBACK}:{instance.port}"
     except (OSError, http.client.HTTPException):
-        return f"port {instance.port} gives no valid answer within {instance.ready_timeout} s"
+        return f"port {instance.port} gave no valid response within {instance.ready_timeout} s"
     return "" if 200 <= response.status < 300 else f"{instance.ready_path} answers with status {response.status}"
 
 
@@ -48,7 +51,7 @@ def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:
 
 
 def find_database_error(settings: Settings, need: Need) -> str:
-    """Return the error of a login to a database's primary, or nothing."""
+    """Log in to the primary of one of the application's databases; return the error message, or "" on success."""
     with closing(PostgresRecords(build_conninfo(settings, need))) as database:
         try:
             database.require_primary()
@@ -58,10 +61,10 @@ def find_database_error(settings: Settings, need: Need) -> str:
 
 
 def find_missing_need(settings: Settings, proxy: ProxyControl) -> str:
-    """Return which database or application the program must wait for, or nothing."""
+    """Return a message naming a required database or application that is unavailable, or "" if all are available."""
     reachable = proxy.list_reachable_backends()
     for upstream in settings.upstreams:
-        if upstream.kind == "application" and name_backend(upstream) not in reachable:
+        if upstream.kind == "application" and backend_name(upstream) not in reachable:
             return f"waiting for the application {upstream.name}"
     # The lease shows whether the first database answers.
     for need in settings.list_needs("database")[settings.is_single_instance :]:
@@ -71,7 +74,10 @@ def find_missing_need(settings: Settings, proxy: ProxyControl) -> str:
 
 
 class BackgroundCheck:
-    """Repeats a slow check in a thread for as long as its result is wanted."""
+    """Repeats a slow health check in a background thread and keeps the latest result.
+
+    `read` starts the checking, and `pause` stops it.
+    """
 
     def __init__(self, check: Callable[[], str]) -> None:
         self._check = check

@@ -19,7 +19,7 @@ from application_runtime.settings import PROGRAM_SLICE, HostPaths, Settings, loa
 
 
 def run_deployment_step(paths: HostPaths, step: str, deployment: str) -> int:
-    """Run `prepare`, `update` or `verify`, and print the result as JSON."""
+    """Run one deployment step (`prepare`, `update` or `verify`), print its result as JSON, and return the exit code."""
     from application_runtime.rollout import Rollout  # noqa: PLC0415 - see the module's docstring
 
     paths.state.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -34,7 +34,7 @@ def run_deployment_step(paths: HostPaths, step: str, deployment: str) -> int:
 
 
 def run_job(settings: Settings, name: str) -> int:
-    """Run a job if its time has come, this instance is ready, and no other host has claimed the run."""
+    """Run an application's scheduled job if it is due, this instance is ready, and no other host has claimed it."""
     from application_runtime import health, jobs, records  # noqa: PLC0415 - see the module's docstring
 
     job, instance = settings.program.jobs[name], settings.instance
@@ -47,14 +47,14 @@ def run_job(settings: Settings, name: str) -> int:
         is_preferred = settings.is_single_instance or instance.is_dr == (primary in settings.dr_databases)
         own = health.fetch_health(instance.address, instance.health_port)
         is_ready = own is not None and own.state == health.READY
-        return is_ready and (is_preferred or time.time() > scheduled + jobs.OTHER_SIDE_DELAY_S)
+        return is_ready and (is_preferred or time.time() > scheduled + jobs.REMOTE_HOST_DELAY_S)
 
     with closing(records.PostgresRecords(records.build_conninfo(settings))) as store:
 
         def run_command() -> bool:
             store.close()  # the role has few connections to spare
             result = run_confined(f"job-{name}", job.command, settings.program.user, job.timeout, None, PROGRAM_SLICE)
-            print(f"It was killed after {job.timeout} s." if result.is_timed_out else f"Exit code {result.code}.")
+            print(f"The job was killed after {job.timeout} s." if result.is_timed_out else f"Exit code {result.code}.")
             return result.code == 0
 
         print(jobs.JobRun(store, name, scheduled, job.timeout, instance.host, may_claim).run(run_command))
@@ -62,7 +62,7 @@ def run_job(settings: Settings, name: str) -> int:
 
 
 def run_request(settings: Settings) -> int:
-    """Run the command that stdin describes as the program's user, and return its exit code."""
+    """Read `{argv, timeout}` from stdin, run that command as the application's user, and return its exit code."""
     try:
         request = json.load(sys.stdin)
         argv, seconds = request["argv"], float(request["timeout"])
@@ -82,7 +82,7 @@ def main() -> int:
         commands.add_parser(step, help="a step of `govcloud deploy`").add_argument("deployment")
     commands.add_parser("agent", help="supervise the program")
     commands.add_parser("fence", help="kill the program when the agent dies")
-    commands.add_parser("job", help="run a job for its timer").add_argument("name")
+    commands.add_parser("job", help="run a scheduled job (called by its systemd timer)").add_argument("name")
     commands.add_parser("await-mount", help="wait until a folder is mounted").add_argument("path", type=Path)
     commands.add_parser("exec", help='run {"argv": [...], "timeout": SECONDS} from stdin as the program\'s user')
     arguments, paths = parser.parse_args(), HostPaths()

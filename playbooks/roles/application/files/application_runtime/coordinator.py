@@ -1,4 +1,4 @@
-"""The agent's link to the application's database: keeps the lease, and reads the results of the jobs."""
+"""Renews the single-instance lease and reads the results of scheduled jobs, both in the application's database."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ JOBS_ONLY_SECONDS = 5.0
 
 @dataclass(frozen=True)
 class LeaseView:
-    """The lease as this host last saw it. The program may run here until `deadline`."""
+    """This host's latest view of a single-instance application's lease. The program may run here until `deadline`."""
 
     deadline: float = 0.0
     holder: str | None = None
@@ -26,7 +26,10 @@ class LeaseView:
 
 
 class Coordinator:
-    """Talks to the database in a thread of its own, so that a slow database never delays the supervision."""
+    """Polls the application's database for the single-instance lease and job results, and renews the lease.
+
+    It runs in its own thread, so that a slow database never delays the supervision of the program.
+    """
 
     def __init__(self, store: RecordStore, policy: LeasePolicy | None, clock: Callable[[], float]) -> None:
         self._store, self._policy, self._clock = store, policy, clock
@@ -37,7 +40,10 @@ class Coordinator:
         self._error = ""
 
     def declare(self, candidacy: Candidacy) -> LeaseView:
-        """Set the candidacy and return the lease. This is atomic, so a lease that is returned is not being released."""
+        """Record whether this host wants the single-instance lease, and return the lease's current state.
+
+        Both happen under one lock, so the returned lease is never one that is just being released.
+        """
         with self._lock:
             self._candidacy = candidacy
             if self._policy is None:
@@ -50,7 +56,7 @@ class Coordinator:
         return describe_jobs(self._snapshot, names)
 
     def run(self, stop: threading.Event) -> None:
-        """Take turns with the database until `stop` is set, and then once more, which can release the lease."""
+        """Poll the database until `stop` is set; a final round then lets a single instance release its lease."""
         while not stop.is_set():
             is_answered = self.run_round()
             stop.wait(JOBS_ONLY_SECONDS if not self._policy else ROUND_SECONDS if is_answered else RETRY_SECONDS)
@@ -58,7 +64,7 @@ class Coordinator:
             self.run_round()
 
     def run_round(self) -> bool:
-        """Read the records, and make the write that the policy asks for. Return whether the database answered."""
+        """Read the lease and job records once, and write the lease if due. Return whether the database responded."""
         try:
             self._snapshot = snapshot = self._store.read()
             with self._lock:

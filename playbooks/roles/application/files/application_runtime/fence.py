@@ -1,4 +1,4 @@
-"""Kills a single instance's program the moment its agent dies.
+"""Fences a single-instance application: kills its program as soon as the agent that supervises it dies.
 
 The agent's ExecStopPost alone is not enough: in a frozen control group it does not run, and systemd may then block.
 """
@@ -14,13 +14,16 @@ from application_runtime.settings import HostPaths, Settings
 
 
 def take_agent_lock(paths: HostPaths) -> None:
-    """Wait for the agent's lock, and hold it until this process ends. Child processes do not inherit this lock."""
+    """Acquire the lock file that shows that the application agent is alive, and hold it until this process exits.
+
+    The call blocks while another process holds the lock. Child processes do not inherit the lock.
+    """
     paths.agent_lock.parent.mkdir(parents=True, exist_ok=True)
     fcntl.lockf(os.open(paths.agent_lock, os.O_WRONLY | os.O_CREAT, 0o600), fcntl.LOCK_EX)
 
 
 def run_fence(settings: Settings, paths: HostPaths) -> None:
-    """Wait until no agent holds the lock, and kill the program."""
+    """Block until the application agent exits and so releases its lock, then kill the application's program."""
     units = ProgramUnits(settings, paths)
     notify_systemd("READY=1")
     take_agent_lock(paths)

@@ -1,4 +1,4 @@
-"""Renders the program's files, and writes files so that a crash leaves either the old or the new content."""
+"""Renders an application's file templates, and writes files atomically."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ RENDER_TIMEOUT_S = 300
 
 @dataclass(frozen=True)
 class RenderedFile:
-    """A file to install. A private file may hold secrets, so only root and the program's group can read it."""
+    """An application's file with its final content, ready to be installed on the host.
+
+    A private file may contain secrets, so only root and the program's group can read it.
+    """
 
     path: str
     content: bytes = field(repr=False)
@@ -76,7 +79,7 @@ def has_content(path: Path, content: bytes) -> bool:
 
 
 def write_file(path: Path, content: bytes, mode: int = 0o600, group: int = -1) -> None:
-    """Replace a file atomically and durably. Nobody else can read it before it has its group and mode."""
+    """Replace a file atomically and fsync it. Only its owner can read it until its group and mode are set."""
     path.parent.mkdir(parents=True, exist_ok=True)
     draft = path.with_name(f".{path.name}.govcloud")
     draft.unlink(missing_ok=True)
@@ -95,7 +98,10 @@ def write_file(path: Path, content: bytes, mode: int = 0o600, group: int = -1) -
 
 
 class InstallRecord:
-    """What the installer has put on this host. Each change is saved at once, so that a killed run can be resumed."""
+    """The installer's state file (`installed.json`): the files, artifacts and units that are installed on this host.
+
+    Each change is saved at once, so that a killed installation can be resumed.
+    """
 
     def __init__(self, paths: HostPaths) -> None:
         self._path = paths.state / "installed.json"
@@ -111,7 +117,7 @@ class InstallRecord:
 
 
 def install_files(paths: HostPaths, record: InstallRecord, key: str, files: list[RenderedFile], group: int) -> None:
-    """Write `files`, and remove those that were installed under the same `key` before and are no longer among them."""
+    """Write `files`, and delete the obsolete files that the install record lists under the same `key`."""
     wanted, earlier = [file.path for file in files], record.get(key, [])
     record.save({key: sorted({*earlier, *wanted})})
     for path in (paths.locate(name) for name in earlier if name not in wanted):

@@ -1,4 +1,4 @@
-"""Mounts an application's replicated folders with s3fs, and keeps writes off the local disk beneath them."""
+"""Mounts an application's replicated folders with s3fs, and write-protects their mount points."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from application_runtime.settings import BUCKET, LOOPBACK, REGION, HostPaths, Ne
 
 MOUNTS = Path("/proc/self/mountinfo")
 FIRST_NEGATIVE_CACHE_VERSION = (1, 92)
-"""From this version on, s3fs remembers that a file is missing unless it is told not to."""
+"""The first s3fs version that caches "file not found" results by default."""
 MOUNT_OPTIONS = (
     *("use_path_request_style", "sigv4", f"endpoint={REGION}", "allow_other", "umask=0027", "mp_umask=0027"),
     # s3fs reads a file's size again when it is opened, so the kernel must ask s3fs every time.
@@ -32,7 +32,7 @@ MOUNT_OPTIONS = (
 )
 
 
-def name_folder_unit(need: Need) -> str:
+def folder_unit_name(need: Need) -> str:
     return f"govcloud-folder-{need.key}.service"
 
 
@@ -61,19 +61,22 @@ def is_folder_mounted(path: Path) -> bool:
 
 
 def await_mount(path: Path) -> bool:
-    """Return whether s3fs comes to answer at a path. It mounts first, and then exits if it cannot use the bucket."""
+    """Wait until s3fs is mounted at `path`, and return whether the mount is accessible.
+
+    s3fs mounts first, and exits afterwards if it cannot use the bucket.
+    """
     while not is_folder_mounted(path):  # the unit's TimeoutStartSec bounds this
         time.sleep(0.1)
     return os.access(path, os.F_OK)
 
 
 def locate_local_files(path: Path) -> Path:
-    """Return where the files are kept that were in a folder before it was mounted, until they are in the store."""
+    """Return the directory that keeps a mount point's earlier local files until they are copied to the object store."""
     return path.with_name(f"{path.name}.before-mount")
 
 
 def seal_mount_point(path: Path) -> None:
-    """Set aside the files in an unmounted folder, and make it unwritable."""
+    """Move any files out of an s3fs mount point and make it immutable, so that no write lands on the local disk."""
     if path.is_symlink():
         raise InstallFailed("folder", f"The folder {path} is a symbolic link. Declare {path.resolve()} instead.")
     path.mkdir(parents=True, exist_ok=True)
@@ -92,12 +95,12 @@ def seal_mount_point(path: Path) -> None:
 
 
 def unseal_mount_point(path: Path) -> None:
-    """Let root change an unmounted folder again, as packages and artifacts may need to."""
+    """Remove the immutable flag from an s3fs mount point, so that packages and artifacts can be installed there."""
     run_tool("chattr", "-i", str(path), check=False)
 
 
 def import_local_files(path: Path) -> None:
-    """Move the files that were set aside into the mounted folder.
+    """Move the local files that were in a mount point before it was mounted into the replicated (s3fs) folder.
 
     Raises InstallFailed, and keeps those files, if the folder already has other content under the same names.
     """
@@ -120,7 +123,7 @@ def import_local_files(path: Path) -> None:
 
 
 def _import_entry(source: Path, target: Path) -> bool:
-    """Copy a file, link or folder unless it exists, and return whether the target now equals it."""
+    """Copy a file, link or directory to `target` unless that exists; return whether `target` then matches `source`."""
     if not target.parent.is_dir():
         return False
     if source.is_symlink():

@@ -18,9 +18,10 @@ TIMEOUT_S = 3
 
 @dataclass(frozen=True)
 class Health:
-    """An instance's state. `/health` shows HEALTH_KEYS, and `/status` adds what the installers need.
+    """The health of one application instance: ready, standby, starting or failed, with the reason.
 
-    `is_held` says that the agent has stopped the program for an update, and `is_waiting` that a need is missing.
+    `/health` returns the fields in HEALTH_KEYS; `/status` returns all fields, for the installer. `is_held` means that
+    the agent has stopped the program for an update, and `is_waiting` that a dependency is unavailable.
     """
 
     state: str
@@ -38,7 +39,7 @@ class Health:
 
 
 class HealthServer(socketserver.ThreadingTCPServer):
-    """Answers `GET /health` and `GET /status` with the result of `describe`."""
+    """The application agent's HTTP server, which reports the instance's health at `/health` and `/status`."""
 
     allow_reuse_address = daemon_threads = True
     request_queue_size = 64
@@ -67,7 +68,7 @@ class _HealthHandler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_: Any) -> None:
-        """Log nothing, because every DNS server asks every second."""
+        """Suppress the access log, because every DNS server checks this endpoint once a second."""
 
 
 def fetch_health(address: str, port: int) -> Health | None:

@@ -1,4 +1,4 @@
-"""Changes a host from its installed program to the desired one, while the agent holds the program stopped."""
+"""Installs or updates an application's program on this host, while the agent keeps the program stopped."""
 
 from __future__ import annotations
 
@@ -28,17 +28,20 @@ from application_runtime.reporting import (
     wait_with_progress,
 )
 from application_runtime.settings import AGENT_UNIT, DATA_FOLDER, HostPaths, Need, Settings, compute_digest
-from application_runtime.unit_files import build_agent_units, build_program_units, name_job_timer
+from application_runtime.unit_files import build_agent_units, build_program_units, job_timer_name
 
 LIVE_KEYS = ("upstreams", "peers", "repositories", "certificate", "needs_timeout")
-"""The settings that can change while the program runs."""
+"""The application settings that take effect without a restart of the program."""
 HOOK_SCOPE = "hook"
 DATABASE_TIMEOUT_S = 120
 MOUNT_TIMEOUT_S = 120
 
 
 class Installer:
-    """The steps of an installation. Each can be repeated, so a killed installation is resumed by running all again."""
+    """Installs an application's packages, artifacts, files and systemd units on this host, and runs its hooks.
+
+    Every step is idempotent, so a killed installation is resumed by running it again.
+    """
 
     def __init__(self, settings: Settings, paths: HostPaths, deployment: str) -> None:
         self.settings, self._paths, self._deployment = settings, paths, deployment
@@ -53,24 +56,27 @@ class Installer:
 
     @cached_property
     def _digest(self) -> str:
-        """A digest of all that the program and its agent read only when they start."""
+        """A hash of the agent's code and of the settings that need a restart when they change."""
         code = [sha256(path.read_bytes()).hexdigest() for path in sorted(Path(__file__).parent.glob("*.py"))]
         settings = {key: value for key, value in self.settings.document.items() if key not in LIVE_KEYS}
         return compute_digest(code, settings, [(upstream.name, upstream.port) for upstream in self.settings.upstreams])
 
     def is_outdated(self) -> bool:
-        """Return whether the host differs from the settings. Raises InstallFailed for a faulty template."""
+        """Return whether the program must be installed or updated here. Raises InstallFailed for a faulty template."""
         is_changed = self._has_changed_inputs() or self.record.get("installed") != self._digest
         return is_changed or self._paths.hold.exists() or self._lacks_migration()
 
     def stage(self) -> None:
-        """Do all that can fail without changing what runs: render, download, verify and unpack."""
+        """Prepare an update without touching the running program: render templates, download packages and artifacts."""
         assert self._files is not None
         self._artifacts.stage()
         install_packages(self.settings, download_only=True)
 
     def install(self) -> None:
-        """Install the program and let the agent start it. The hold must be in place, and the program stopped."""
+        """Install the program, then allow the agent to start it.
+
+        The caller must have stopped the program and created the `hold` file, which keeps it stopped.
+        """
         stop_scope(HOOK_SCOPE)
         hook_digest = compute_digest(self.settings.version, [sha256(file.content).hexdigest() for file in self._files])
         needs_hook = self._has_changed_inputs() or self.record.get("install_hook") != hook_digest
@@ -91,7 +97,7 @@ class Installer:
         self.record.save({"install_hook": hook_digest})
         self._require_units()
         self._migrate()
-        if timers := [name_job_timer(job) for job in self.settings.program.jobs]:
+        if timers := [job_timer_name(job) for job in self.settings.program.jobs]:
             run_tool("systemctl", "enable", "--now", "--no-reload", *timers)
         flush_file_system(self._paths.root)
         self.record.save({"installed": self._digest, "has_completed": True})
@@ -105,7 +111,7 @@ class Installer:
         )
 
     def _lacks_migration(self) -> bool:
-        """Return whether the database was restored to a time before this version's migration."""
+        """Return whether the database lacks this version's migration, as after a restore to an earlier time."""
         if "migrate" not in self.settings.program.hooks:
             return False
         with closing(PostgresRecords(build_conninfo(self.settings), MIGRATIONS_TABLE)) as store:
@@ -119,18 +125,21 @@ class Installer:
         if timers := self.record.get("timers", []):
             run_tool("systemctl", "disable", "--now", "--no-reload", *timers, check=False)
         for need in (Need(**entry) for entry in self.record.get("folders", [])):
-            run_tool("systemctl", "stop", folders.name_folder_unit(need), check=False)
+            run_tool("systemctl", "stop", folders.folder_unit_name(need), check=False)
             folders.unseal_mount_point(self._paths.locate(need.path))
             folders.locate_credentials(self._paths, need).unlink(missing_ok=True)
         self.record.save(
             {
-                "timers": [name_job_timer(job) for job in self.settings.program.jobs],
+                "timers": [job_timer_name(job) for job in self.settings.program.jobs],
                 "folders": [asdict(need) for need in self.settings.list_needs("folder")],
             }
         )
 
     def _start_agent(self) -> None:
-        """Put the settings in force. The agent comes first, so that it reports a failure of any later step."""
+        """Activate the new settings, configure HAProxy and restart the application agent.
+
+        The agent is started before the program is installed, so that it can report the failure of any later step.
+        """
         write_file(self._paths.active, json.dumps(self.settings.document).encode())
         install_files(self._paths, self.record, "agent_units", build_agent_units(self.settings), -1)
         run_tool("systemctl", "enable", "--no-reload", AGENT_UNIT, "haproxy.service")
@@ -154,7 +163,7 @@ class Installer:
                 run_tool("systemctl", "disable", "--no-reload", "--", unit)
 
     def _mount_folder(self, need: Need) -> None:
-        path, unit = self._paths.locate(need.path), folders.name_folder_unit(need)
+        path, unit = self._paths.locate(need.path), folders.folder_unit_name(need)
         keys = {"AWS_ACCESS_KEY_ID": need.name, "AWS_SECRET_ACCESS_KEY": self.settings.secrets[need.key]}
         lines = "".join(f"{name}={shlex.quote(value)}\n" for name, value in keys.items())
         write_file(folders.locate_credentials(self._paths, need), lines.encode())
@@ -201,7 +210,7 @@ class Installer:
 
 
 def read_journal(units: list[str], seconds: float) -> str:
-    """Return what units have logged in the last `seconds`."""
+    """Return the systemd journal messages of these units from the last `seconds` (at most 300 lines)."""
     selection = [f"--unit={unit}" for unit in units]
     since = f"--since=-{seconds:.0f}s"
     return run_tool("journalctl", "--quiet", "--all", "--output=cat", "--lines=300", since, *selection, check=False)

@@ -1,4 +1,4 @@
-"""Runs a scheduled job at most once in the whole cloud for each scheduled time, and never beside an earlier run."""
+"""Runs an application's scheduled job on at most one host per scheduled time, and prevents overlapping runs."""
 
 from __future__ import annotations
 
@@ -16,14 +16,17 @@ from application_runtime.records import DatabaseUnavailable, RecordStore, Snapsh
 
 WINDOW_SECONDS = 60
 """How long after its scheduled time a job may still start."""
-OTHER_SIDE_DELAY_S = 10
-"""How long a host that is not on the primary's side leaves a job to the hosts that are."""
+REMOTE_HOST_DELAY_S = 10
+"""Seconds that a host waits before claiming a job, so that hosts near the database primary claim it first.
+
+It applies to a DR host while the primary is at an active site, and the other way round.
+"""
 CLOCK_MARGIN_S = 30
 RETRY_SECONDS = 1.0
 
 
 def find_scheduled_time(schedule: str, now: float) -> int | None:
-    """Return the latest time of a calendar expression that is in the window before `now`, in Unix seconds."""
+    """Return the last Unix time at which a systemd calendar expression was due within the past minute, or None."""
     base = f"--base-time=@{int(now) - WINDOW_SECONDS}"
     output = run_tool("systemd-analyze", "calendar", base, f"--iterations={WINDOW_SECONDS}", "--", schedule)
     found = re.findall(r"(?:Next elapse|#\d+): \w+ (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", output)
@@ -32,7 +35,7 @@ def find_scheduled_time(schedule: str, now: float) -> int | None:
 
 
 def describe_jobs(snapshot: Snapshot, names: list[str]) -> dict[str, Any]:
-    """Return the time of each job's last run in the cloud, and whether it succeeded; None while it is running."""
+    """Return `{last_run, ok}` for each scheduled job, whichever host ran it; `ok` is None until a run has finished."""
     described = {}
     for name in names:
         run = snapshot.find(f"job/{name}").value
@@ -46,9 +49,10 @@ def describe_jobs(snapshot: Snapshot, names: list[str]) -> dict[str, Any]:
 
 @dataclass
 class JobRun:
-    """This host's attempt to run the job `name` for the time `scheduled`.
+    """This host's attempt to claim and run one occurrence of an application's scheduled job.
 
-    `may_claim` is asked before each attempt to claim the run, with the primary's address.
+    `scheduled` is the occurrence's Unix time. `may_claim` is called with the database primary's address before each
+    attempt to claim the run.
     """
 
     store: RecordStore
@@ -60,7 +64,7 @@ class JobRun:
     _id: str = field(default_factory=lambda: os.urandom(8).hex())
 
     def run(self, command: Callable[[], bool]) -> str:
-        """Run `command` if this host gets the claim, and return a sentence about what happened."""
+        """Claim the job in the database, run `command` if this host wins the claim, and return a log message."""
         while (refusal := self._try_claim()) is None:
             if time.time() > self.scheduled + WINDOW_SECONDS:
                 return "The job was not run here, because this instance or its database was not ready."
@@ -75,7 +79,7 @@ class JobRun:
         return "The job succeeded." if is_ok else "The job failed."
 
     def _try_claim(self) -> str | None:
-        """Return "" if this host has the claim, why it will not get it, or None if it should try again."""
+        """Try once to claim the job run. Return "" on success, the reason for a final refusal, or None to retry."""
         with suppress(DatabaseUnavailable):
             snapshot = self.store.read()
             last = snapshot.find(f"job/{self.name}").value

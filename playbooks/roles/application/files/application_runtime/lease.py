@@ -1,6 +1,7 @@
-"""Decides when a host may run an application that has `run: one`. docs/application-runtime.md argues its safety.
+"""The lease that lets only one host at a time run a single-instance application (`run: one`).
 
-Every time here is a reading of this host's own CLOCK_BOOTTIME. No time is stored or compared between hosts.
+Every time in this module is a reading of this host's own CLOCK_BOOTTIME. No time is stored or compared between hosts.
+docs/application-runtime.md explains why the lease is safe.
 """
 
 from __future__ import annotations
@@ -15,19 +16,25 @@ from application_runtime.records import Snapshot
 LEASE, REQUEST = "lease", "lease-request"
 ROUND_SECONDS = 1.0
 HOLD_SECONDS = 10.0
-"""How long a host may run the program after it began its last confirmed write of the lease."""
+"""The lease duration: how long a host may run the program, from the start of its last confirmed lease write."""
 KILL_GRACE_SECONDS = 1.0
-"""How long after that the kernel kills an agent that has not killed the program."""
+"""Seconds after the lease expires until a kernel timer kills an agent that has failed to kill its program."""
 TAKEOVER_SECONDS = 15.0
-"""How long a contender must see the lease unchanged."""
+"""Seconds that the lease must go without renewal before another host may take it over."""
 FALLBACK_SECONDS = 4.0
-"""How much longer a host waits for each reason that makes other hosts preferable."""
+"""The extra wait before a less suitable host takes the lease.
+
+It is added once if the host is far from the database primary, and twice if the program has failed on the host.
+"""
 REQUEST_SECONDS = 5.0
-"""How long a preferred host must keep asking before the holder hands the lease over."""
+"""Seconds that a host near the database primary must keep requesting the lease before the holder hands it over."""
 
 
 class Candidacy(Enum):
-    """Whether a host wants the lease. A host may be UNAVAILABLE only while no process of the program exists on it."""
+    """Whether a host is a candidate for the lease of a single-instance application.
+
+    A host may be UNAVAILABLE only while no process of the program exists on it.
+    """
 
     AVAILABLE = "available"
     FAILED_BEFORE = "failed before"
@@ -36,7 +43,10 @@ class Candidacy(Enum):
 
 @dataclass(frozen=True)
 class LeaseWrite:
-    """A compare-and-swap to attempt. If it is confirmed, the host holds the lease until `grants_until`."""
+    """A planned compare-and-swap write of the lease record, or of a request for the lease.
+
+    Once a write of the lease is confirmed, the host holds the lease until `grants_until`.
+    """
 
     name: str
     value: Mapping[str, Any]
@@ -44,7 +54,10 @@ class LeaseWrite:
 
 
 class LeasePolicy:
-    """One host's view of the lease. `boot_id` tells this run of the host from an earlier one, and from a clone."""
+    """Decides when this host acquires, renews, requests or releases the lease of a single-instance application.
+
+    `boot_id` distinguishes this boot of the host from an earlier boot, and from a clone of the host.
+    """
 
     def __init__(self, host: str, boot_id: str, *, is_dr: bool, dr_databases: Collection[str]) -> None:
         self._identity = {"host": host, "boot_id": boot_id, "is_dr": is_dr}
@@ -61,7 +74,10 @@ class LeasePolicy:
         self._requested_since = self._requested_at = float("-inf")
 
     def decide(self, snapshot: Snapshot, candidacy: Candidacy, now: float) -> LeaseWrite | None:
-        """Return the write to attempt. `now` is read after the snapshot has arrived and before the write is sent."""
+        """Return the lease write (acquire, renew, release or request) that this host should attempt now, or None.
+
+        The caller must read `now` after the snapshot has arrived and before it sends the write.
+        """
         lease = snapshot.find(LEASE)
         if self._version != (snapshot.epoch, lease.token):
             self._version, self._unchanged_since = (snapshot.epoch, lease.token), now
@@ -86,12 +102,12 @@ class LeasePolicy:
         return None
 
     def confirm(self, write: LeaseWrite) -> None:
-        """Record that a write has taken effect and that its commit was confirmed."""
+        """Update the lease's deadline and holder after the database has confirmed the commit of `write`."""
         if write.name == LEASE:
             self.deadline, self.holder = write.grants_until, write.value.get("host")
 
     def _track_request(self, snapshot: Snapshot, now: float) -> bool:
-        """Return whether another host has been asking for the lease for a while, and still is."""
+        """Return whether another host has been requesting the lease continuously for at least REQUEST_SECONDS."""
         token = snapshot.find(REQUEST).token
         if self._request not in {None, token}:
             if now - self._requested_at > REQUEST_SECONDS:

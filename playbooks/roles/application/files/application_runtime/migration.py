@@ -1,4 +1,4 @@
-"""Runs the `migrate` hook once in the whole cloud for each version of the program, and never twice at a time."""
+"""Runs an application's `migrate` hook once per program version, on only one host at a time."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from application_runtime.reporting import InstallFailed, wait_with_progress
 
 MIGRATION = "migration"
 ABANDON_MARGIN_S = 30
-"""How long after its time limit a migration counts as abandoned if its host has reported no result."""
+"""Seconds past the hook's timeout after which a migration without a recorded result counts as abandoned."""
 
 
 def is_migrated(snapshot: Snapshot, version: str) -> bool:
@@ -21,10 +21,11 @@ def is_migrated(snapshot: Snapshot, version: str) -> bool:
 
 @dataclass
 class Migration:
-    """This host's part in the migration to `version`, during the deployment with the id `deployment`.
+    """Coordinates an application's schema migration to `version`, so that only one of its hosts runs the hook.
 
-    The record has the versions that are `done`, and the attempt that is `running` or has `failed`. A lock would not
-    do, because a database failover releases locks while the hook keeps running.
+    A record in the database lists the versions that are `done`, and the attempt that is `running` or has `failed`. A
+    database lock would not work, because a failover releases locks while the hook keeps running. `deployment` is the id
+    of the current deployment.
     """
 
     store: RecordStore
@@ -37,7 +38,7 @@ class Migration:
     _seen: tuple[Any, float] = field(default=(None, 0.0))
 
     def run(self, hook: Callable[[], None]) -> None:
-        """Return once the version is migrated, by `hook` or by another host. Raises InstallFailed.
+        """Run the migration `hook`, or wait for the other host that is running it. Raises InstallFailed.
 
         No earlier hook may still be running on this host.
         """

@@ -15,7 +15,7 @@ INSTALL = (*APT, "-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::
 # A program must not displace the platform's packages.
 OPTIONS = ("--no-install-recommends", "--no-remove")
 APT_TIMEOUT_S = 4 * 3600
-"""Only an upper bound: the controller ends an installation that prints no new line for some minutes."""
+"""The hard time limit for apt. The controller stops it much sooner if it prints no new line for some minutes."""
 # SYSTEMD_OFFLINE avoids a daemon-reload for each package.
 APT_ENVIRONMENT = ENVIRONMENT | {"DEBIAN_FRONTEND": "noninteractive", "SYSTEMD_OFFLINE": "1", "HOME": "/root"}
 
@@ -28,7 +28,7 @@ def list_missing_packages(packages: list[str]) -> list[str]:
 
 
 def install_packages(settings: Settings, *, download_only: bool = False) -> None:
-    """Install the packages that are missing, or only download them, which changes nothing that runs."""
+    """Install the application's missing Debian packages; with `download_only`, only download them."""
     program = settings.program
     if program.debconf and not download_only:
         run_tool("debconf-set-selections", stdin="\n".join(program.debconf) + "\n")
@@ -60,7 +60,7 @@ def _run_package_tool(argv: tuple[str, ...], settings: Settings) -> CommandResul
 
 
 def ensure_user(user: str, data_folder: Path) -> pwd.struct_passwd:
-    """Create the program's user unless a package has, and give it the application's data folder."""
+    """Create the application's system user if it does not exist, and make it the owner of the data directory."""
     try:
         account = pwd.getpwnam(user)
     except KeyError:
@@ -76,7 +76,10 @@ def ensure_user(user: str, data_folder: Path) -> pwd.struct_passwd:
 
 
 def change_owner(top: Path, account: pwd.struct_passwd) -> None:
-    """Give a file or a tree to a user, without following links. The top comes last, so it shows that all is done."""
+    """Change the owner of a file or directory tree, without following symbolic links.
+
+    `top` is changed last, so its owner shows whether an earlier call finished.
+    """
     for folder, folders, files in os.walk(top, topdown=False):
         for name in (*folders, *files):
             os.lchown(Path(folder, name), account.pw_uid, account.pw_gid)

@@ -20,12 +20,12 @@ TICK_SECONDS = 0.1
 TOOL_TIMEOUT_S = 300
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
 Watch = Callable[[float, bytes], None]
-"""Is called repeatedly with the seconds that a command has run and its latest output."""
+"""A progress callback, called repeatedly with a command's elapsed seconds and its latest output."""
 
 
 @dataclass(frozen=True)
 class CommandResult:
-    """The end of a command. `output` is the last part of its stdout and stderr, if they were collected."""
+    """The exit code of a finished command, and the tail of its stdout and stderr if they were captured."""
 
     code: int
     output: str
@@ -82,7 +82,9 @@ def _read_available(selector: selectors.BaseSelector, output: bytes, seconds: fl
 def run_confined(
     name: str, command: Sequence[str], user: str, seconds: float, watch: Watch | None = None, slice_name: str = ""
 ) -> CommandResult:
-    """Run a department's command as `user` in the systemd scope `govcloud-NAME`, and kill all that it leaves behind.
+    """Run an application's hook, job or command as `user` in the systemd scope `govcloud-NAME`, with a time limit.
+
+    Any processes that the command leaves behind are killed.
 
     systemd enforces the time limit too, so it holds even if this process is killed.
     """

@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Sequence
 from contextlib import suppress
 
-from application_runtime.folders import is_folder_mounted, name_folder_unit
+from application_runtime.folders import folder_unit_name, is_folder_mounted
 from application_runtime.processes import run_tool
 from application_runtime.settings import HostPaths, Settings
 
@@ -15,11 +15,11 @@ STOPPED_STATES = frozenset({"inactive", "failed"})
 
 
 class ProgramUnits:
-    """The program's units on this host. No method waits for a unit to start or stop."""
+    """Controls the systemd units of an application's program. No method waits for a unit to start or stop."""
 
     def __init__(self, settings: Settings, paths: HostPaths) -> None:
         self._paths, self._units = paths, settings.program.units
-        self._folders = {name_folder_unit(need): need.path for need in settings.list_needs("folder")}
+        self._folders = {folder_unit_name(need): need.path for need in settings.list_needs("folder")}
 
     def read_states(self) -> dict[str, str] | None:
         """Return the active state of each unit and folder unit, or None if systemd does not answer in time.
@@ -60,18 +60,18 @@ class ProgramUnits:
             _run_systemctl("start", "--no-block", "--job-mode=fail", "--", *units)
 
     def stop(self) -> None:
-        """Withdraw the permission to run, and let systemd stop the units in their own way."""
+        """Stop the program's units gracefully, and remove the `may-run` marker so that they cannot start again."""
         self._paths.permit.unlink(missing_ok=True)
         _run_systemctl("stop", "--no-block", "--", *self._units)
 
     def kill(self) -> None:
-        """Withdraw the permission to run, and kill every process of the program at once, without systemd's help."""
+        """Kill the program's processes through their cgroup, and remove the `may-run` marker to prevent a restart."""
         self._paths.permit.unlink(missing_ok=True)
         with suppress(FileNotFoundError):
             (self._paths.cgroup / "cgroup.kill").write_text("1")
 
     def clear_failures(self) -> None:
-        """Keep units that were killed on purpose from showing as failed."""
+        """Run `systemctl reset-failed` on the program's units, so that a deliberate kill does not show as a failure."""
         _run_systemctl("reset-failed", "--", *self._units)
 
     def has_processes(self) -> bool:

@@ -1,4 +1,4 @@
-"""Configures and controls the host's HAProxy, which serves clients over TLS and leads to the application's needs."""
+"""Configures an application host's HAProxy, which terminates client TLS and proxies the application's dependencies."""
 
 from __future__ import annotations
 
@@ -84,12 +84,12 @@ def render_proxy_configuration(settings: Settings, paths: HostPaths, certificate
     return text + "".join(f"{line}\n" for line in lines)
 
 
-def name_backend(upstream: Upstream) -> str:
+def backend_name(upstream: Upstream) -> str:
     return f"{upstream.kind}-{upstream.name}"
 
 
 def _render_upstream(upstream: Upstream, site: str) -> Iterator[str]:
-    name = name_backend(upstream)
+    name = backend_name(upstream)
     if upstream.kind == "store":
         # An object server's HAProxy also accepts connections while Swift is down. This check carries no data.
         yield from ("", f"backend status-of-{name}", "  option httpchk GET /_status")
@@ -122,7 +122,10 @@ def write_certificates(settings: Settings, paths: HostPaths) -> dict[Path, str]:
 
 
 def apply_proxy(settings: Settings, paths: HostPaths, record: InstallRecord) -> bool:
-    """Bring HAProxy to the settings and return whether that changed it. A new certificate ends no connection."""
+    """Update the local HAProxy's configuration and certificates, and return whether anything changed.
+
+    A renewed certificate is loaded without closing connections.
+    """
     certificates = write_certificates(settings, paths)
     text, path = (
         render_proxy_configuration(settings, paths, list(certificates)),
@@ -146,7 +149,7 @@ def apply_proxy(settings: Settings, paths: HostPaths, record: InstallRecord) -> 
 
 
 class ProxyControl:
-    """HAProxy's admin socket."""
+    """A client for the admin socket of an application host's local HAProxy."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -180,7 +183,7 @@ class ProxyControl:
         return list(csv.DictReader(self._send("show stat").removeprefix("# ").splitlines(), restval=""))
 
     def _send(self, command: str) -> str:
-        """Return HAProxy's answer to a command, or nothing if HAProxy does not answer."""
+        """Send a command to HAProxy's admin socket and return the response, or "" if HAProxy does not respond."""
         try:
             with socket.socket(socket.AF_UNIX) as connection, connection.makefile(encoding="utf-8") as answer:
                 connection.settimeout(SOCKET_TIMEOUT_S)

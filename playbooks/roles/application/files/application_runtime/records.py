@@ -1,4 +1,4 @@
-"""Named records with compare-and-swap in the schema `govcloud` of the application's database."""
+"""A compare-and-swap key-value table in the application's database, for its lease, job runs and migrations."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ from application_runtime.settings import CA_FILE, LOOPBACK, Need, Settings
 
 TIMEOUT_S = 3
 MIGRATIONS_TABLE = "migrations"
-"""A restore of the database takes this table back in time with the data, and keeps the other one."""
+"""The table that records an application's schema migrations.
+
+A database restore rolls this table back with the data, but keeps the current table of leases and job runs.
+"""
 # The role's defaults may differ: it becomes read-only when its database exceeds its size limit.
 SESSION_OPTIONS = (
     "-c synchronous_commit=on -c default_transaction_read_only=off -c client_min_messages=warning "
@@ -44,7 +47,11 @@ class DatabaseUnavailable(Exception):
 
 @dataclass(frozen=True)
 class Record:
-    """A record. `token` is new with every write, and `epoch` is that of the write; both are empty if none was made."""
+    """One row of an application's coordination table, such as its lease or the last run of a job.
+
+    `token` is a random value that changes with every write, and `epoch` is the database's epoch at that write (see
+    Snapshot). Both are empty if the row does not exist.
+    """
 
     token: str = ""
     epoch: str = ""
@@ -53,7 +60,9 @@ class Record:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """The records as the primary had them. `server` is its address, and `time` its wall clock.
+    """All coordination records (lease, job runs or migrations), as read from the database primary in one query.
+
+    `server` is the primary's address, and `time` is its wall-clock time.
 
     `epoch` changes whenever writes may have been lost: at a failover, a restart of PostgreSQL, and a restore.
     """
@@ -68,16 +77,22 @@ class Snapshot:
 
 
 class RecordStore(Protocol):
-    """A table of records. Both methods raise DatabaseUnavailable."""
+    """A table of coordination records with compare-and-swap writes. Both methods raise DatabaseUnavailable."""
 
     def read(self) -> Snapshot: ...
 
     def swap(self, snapshot: Snapshot, name: str, value: Mapping[str, Any]) -> bool:
-        """Write a record unless it or the epoch has changed since `snapshot`. Return whether it was written."""
+        """Write a record by compare-and-swap, and return whether it was written.
+
+        The write is rejected if the record or the database's epoch has changed since `snapshot` was read.
+        """
 
 
 def build_conninfo(settings: Settings, need: Need | None = None) -> str:
-    """Return the connection string of a database need; by default of the first, which holds the records."""
+    """Return the libpq connection string for one of the application's databases.
+
+    The default is its first database, which holds the lease, job and migration records.
+    """
     need = need or settings.list_needs("database")[0]
     return make_conninfo(
         host=LOOPBACK,
@@ -91,7 +106,10 @@ def build_conninfo(settings: Settings, need: Need | None = None) -> str:
 
 
 class PostgresRecords:
-    """A RecordStore on one persistent connection. No call waits much longer than `timeout` seconds for the server."""
+    """Reads and writes an application's coordination records over one persistent PostgreSQL connection.
+
+    No call waits much longer than `timeout` seconds for the server.
+    """
 
     def __init__(self, conninfo: str, table: str = "coordination", timeout: int = TIMEOUT_S) -> None:
         self._conninfo, self._table, self._timeout = conninfo, table, timeout
@@ -120,7 +138,7 @@ class PostgresRecords:
         return cursor.rowcount == 1
 
     def require_primary(self) -> None:
-        """Raise DatabaseUnavailable unless the login succeeds at a primary. This creates nothing."""
+        """Raise DatabaseUnavailable unless the login succeeds and the server is a primary. No table is created."""
         with self._use_connection() as connection:
             connection.execute("SELECT pg_current_wal_lsn()")
 

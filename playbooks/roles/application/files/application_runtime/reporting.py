@@ -13,7 +13,7 @@ _STACK_FRAME = re.compile(r"\s+(?:from|at|File) |\s+\.\.\. \d+ more|/\S+\.rb:\d+
 
 
 class InstallFailed(Exception):
-    """A failure to show to the operator. The controller chooses its advice by `code`."""
+    """An application could not be installed or started. The controller picks the suggested fix by `code`."""
 
     def __init__(self, code: str, message: str) -> None:
         super().__init__(f"[application-{code}] {message}")
@@ -25,7 +25,10 @@ def report_progress(text: str) -> None:
 
 
 def wait_with_progress(find_obstacle: Callable[[], str], seconds: float, interval: float = 1.0) -> str:
-    """Poll until `find_obstacle` returns nothing. Return the last obstacle if there still is one after `seconds`."""
+    """Poll `find_obstacle` until it returns "", and print each reason for waiting as a progress line.
+
+    Returns "" on success, or the last reason if the wait times out after `seconds`.
+    """
     started, shown = time.monotonic(), ""
     while (obstacle := find_obstacle()) and (elapsed := time.monotonic() - started) < seconds:
         text = f"{obstacle} ({elapsed // 10 * 10:.0f} s)"
@@ -56,4 +59,4 @@ def summarize_output(output: str, secrets: Iterable[str]) -> str:
     while sum(map(len, newest_first)) > SHOWN_CHARACTERS:
         newest_first.pop()
     text = "".join(filter(str.isprintable, " | ".join(reversed(newest_first))))
-    return f"Last output: {text}" if text else "It printed nothing."
+    return f"Last output: {text}" if text else "There was no output."

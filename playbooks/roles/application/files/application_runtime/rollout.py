@@ -1,4 +1,4 @@
-"""This host's part in a deployment: prepare beside the other hosts, update in its turn, and verify the result."""
+"""The steps of an application's rolling update on one host: prepare (in parallel), update (one by one) and verify."""
 
 from __future__ import annotations
 
@@ -17,28 +17,35 @@ from application_runtime.settings import AGENT_UNIT, HostPaths, Settings, load_s
 
 STOP_TIMEOUT_S = 150
 LEASE_MARGIN_S = 60
-"""More than the time that a lease needs to reach a host."""
+"""Extra seconds that a rolling update waits, to allow the single-instance lease to move to another host."""
 POLL_SECONDS = 0.5
 
 
 def rank_instance(health: Health | None, *, is_dr: bool) -> int:
-    """Return an instance's place in a rolling update: the fewer clients depend on it, the earlier."""
+    """Return an instance's sort key for a rolling update: unhealthy first, then standby, then serving instances.
+
+    Among healthy instances in the same state, those at a DR site come first.
+    """
     if health is None or not health.is_healthy:
         return 1
     return (2 if health.state == STANDBY else 4) + (not is_dr)
 
 
 class Rollout:
-    """The three commands of a deployment. The caller holds the installer's lock."""
+    """Runs the deployment steps `prepare`, `update` and `verify` of an application on this host.
+
+    The caller must hold the installer's lock.
+    """
 
     def __init__(self, paths: HostPaths, deployment: str) -> None:
         self._paths, self._settings = paths, load_settings(paths.desired)
         self._installer = Installer(self._settings, paths, deployment)
 
     def prepare(self) -> dict[str, Any]:
-        """Do all that leaves a running program alone, and say whether `update` or only `verify` must follow.
+        """Stage an update without disturbing the running program; return the next step and the host's update rank.
 
-        A host that has never had the program is installed here, and has rank 0.
+        The next step is `update`, `verify` or `none`. On a new host the program is installed right away, and the rank
+        is 0.
         """
         is_changed = self._apply_live_settings()
         is_outdated = self._installer.is_outdated()
@@ -82,7 +89,10 @@ class Rollout:
         return load_settings(self._paths.active) if self._paths.active.exists() else None
 
     def _apply_live_settings(self) -> bool:
-        """Put new certificates and proxy addresses in force, even if this host's update then fails or must wait."""
+        """Apply new certificates and proxy addresses without a restart; return whether HAProxy changed.
+
+        They take effect even if this host's update then fails or has to wait.
+        """
         active, desired = self._load_active_settings(), self._settings.document
         if active is None or self._paths.hold.exists():
             return False
@@ -98,18 +108,23 @@ class Rollout:
         return is_changed
 
     def _refuse_second_lease(self) -> None:
-        """Refuse to move the lease to another database while a host still uses the old one: both would run."""
+        """Raise InstallFailed if the lease would move to another database while a peer still uses the old database.
+
+        With a lease in each database, two hosts would run the single-instance program at once.
+        """
         own, active = self._settings.lease_database, self._load_active_settings()
         is_moving = own and not (active and active.lease_database == own)
         for peer in self._settings.peers if is_moving else ():
             health = self._fetch_health(peer)
             if health and health.lease_database not in {"", own}:
                 raise InstallFailed(
-                    "lease", f"{peer} keeps the lease in {health.lease_database}, but the first database is now {own}."
+                    "lease",
+                    f"{peer} still keeps the single-instance lease in the database {health.lease_database},"
+                    f" but the application's first database is now {own}.",
                 )
 
     def _check_peers(self) -> list[str]:
-        """Refuse a version that has failed on another host, and return the standbys that already have it."""
+        """Return the standby hosts that already have the new version; raise InstallFailed if it failed on any peer."""
         standbys = []
         for peer in self._settings.peers:
             health = self._fetch_health(peer)
@@ -143,7 +158,7 @@ class Rollout:
         units.kill()
 
     def _await_successor(self, standbys: list[str]) -> None:
-        """Wait until an updated standby serves. If none does, run the unchanged program here again."""
+        """Wait until an updated standby takes over; otherwise resume the old version here and raise InstallFailed."""
 
         def find_obstacle() -> str:
             states = {peer: self._fetch_health(peer) for peer in standbys}

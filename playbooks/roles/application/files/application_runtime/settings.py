@@ -1,4 +1,4 @@
-"""The settings of an application host, as the role writes them, and the places where the host keeps its state."""
+"""The settings of an application host, as the Ansible role writes them, and the paths of the host's state files."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ PROGRAM_SLICE = "govcloud-program.slice"
 
 
 class HostPaths:
-    """The files through which the role, the installer and the agent communicate. `root` is the host's root folder."""
+    """The paths of the settings, lock and marker files on an application host; `root` is the file system's root."""
 
     def __init__(self, root: Path = Path("/")) -> None:
         self.root = root
         self.configuration = root / "etc/govcloud/application"
         self.state = root / "var/lib/govcloud/application"
         self.desired = self.configuration / "desired.json"
-        """The settings that the last deployment brought."""
+        """The settings file that the latest deployment wrote."""
         self.active = self.configuration / "active.json"
-        """The settings in force, which differ from the desired ones until it is this host's turn to be updated."""
+        """The settings file in use; it differs from `desired` until the rolling update reaches this host."""
         self.hold = self.state / "updating"
         """While this file exists the agent keeps the program stopped, so a half-changed program never starts."""
         self.permit = root / "run/govcloud-application/may-run"
@@ -41,13 +41,13 @@ class HostPaths:
         self.proxy_socket = root / "run/haproxy/admin.sock"
 
     def locate(self, path: str) -> Path:
-        """Return the place of an absolute path of the host."""
+        """Return an absolute path of the host as a path under `root`."""
         return self.root / path.lstrip("/")
 
 
 @dataclass(frozen=True)
 class Hook:
-    """A hook or, with a `schedule`, a job. `timeout` is in seconds."""
+    """An application's hook (`install`, `migrate`) or scheduled job: its command and its timeout in seconds."""
 
     command: list[str]
     timeout: int
@@ -63,7 +63,7 @@ class Artifact:
 
 @dataclass(frozen=True)
 class SourceFile:
-    """A file of the program before it is rendered."""
+    """A file or template of an application's program, with its content in Base64, before rendering."""
 
     path: str
     base64: str
@@ -73,7 +73,10 @@ class SourceFile:
 
 @dataclass(frozen=True)
 class Program:
-    """What to install and run. `files_error` says why the controller could not read the files, if it could not."""
+    """An application's software: its packages, artifacts, files, systemd units, hooks and jobs.
+
+    `files_error` is set if the controller could not read the program's files, and gives the reason.
+    """
 
     packages: list[str]
     debconf: list[str]
@@ -89,7 +92,10 @@ class Program:
 
 @dataclass(frozen=True)
 class Need:
-    """A need. `port` is on the local HAProxy; `name` is a database, an S3 access key or an application."""
+    """One dependency in an application's `needs`: a database, bucket, folder, secret or other application.
+
+    `port` is its port on the local HAProxy. `name` is the database's name, the S3 access key or the application's name.
+    """
 
     key: str
     kind: str
@@ -101,7 +107,10 @@ class Need:
 
 @dataclass(frozen=True)
 class Instance:
-    """This host's identity and ports. `port` is the program's own, or None for a worker."""
+    """The names, address and ports of the application instance on this host.
+
+    `port` is the port that the program listens on, or None for a background worker.
+    """
 
     host: str
     site: str
@@ -119,7 +128,10 @@ class Instance:
 
 @dataclass(frozen=True)
 class Upstream:
-    """A port of the local HAProxy. Each of `servers` has a name, site, address and port; the preferred come first."""
+    """A service that the application reaches through a `port` of the local HAProxy, and the servers behind that port.
+
+    Each of `servers` has a name, site, address and port. Preferred servers come first.
+    """
 
     kind: str
     name: str
@@ -129,7 +141,7 @@ class Upstream:
 
 @dataclass(frozen=True)
 class Settings:
-    """All that a host knows of its application. `peers` has the address of each other host of it, by name."""
+    """An application's complete settings on one host. `peers` maps the names of its other hosts to their addresses."""
 
     name: str
     is_single_instance: bool
@@ -150,7 +162,7 @@ class Settings:
 
     @property
     def lease_database(self) -> str:
-        """The service and the name of the database that holds the lease; empty unless the application has one."""
+        """The database that stores the single-instance lease, as `service/name`; "" if the application has no lease."""
         if not self.is_single_instance:
             return ""
         need = self.list_needs("database")[0]
@@ -158,7 +170,10 @@ class Settings:
 
     @property
     def version(self) -> str:
-        """A digest of what the topology declares as the program. It is the same on every host, and holds no secret."""
+        """The program's version: a hash of its packages, artifacts, files, user and hooks in the topology.
+
+        It is the same on every host, and is computed without any secret.
+        """
         program = self.document["program"]
         hooks = {name: hook.command for name, hook in self.program.hooks.items()}
         return compute_digest([program[key] for key in ("packages", "debconf", "artifacts", "files", "user")], hooks)

@@ -1,4 +1,4 @@
-"""Decides, step by step, whether the program runs on this host and what the host reports as its health."""
+"""The state machine that starts, drains and stops an application's program on this host and reports its health."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from application_runtime.settings import Settings
 
 MAX_EXITS = 3
 STABLE_SECONDS = 60.0
-"""How long a program must stay ready before its earlier exits are forgotten."""
+"""Seconds that a program must stay ready before its count of unexpected exits is reset."""
 SETTLE_SECONDS = 3.0
 """How long the units of a program without a port must stay active before it counts as ready."""
 MAX_RESTART_DELAY_S = 10.0
 COOLDOWN_SECONDS = 30.0
-"""How long a host whose program has failed leaves the lease to the others."""
+"""Seconds during which a host does not compete for the single-instance lease after its program has failed."""
 REQUEST_GRACE_S = 10.0
 STOP_TIMEOUT_S = 100.0
 MOUNT_RETRY_SECONDS = 2.0
@@ -46,7 +46,10 @@ class Hold(Enum):
 
 @dataclass(frozen=True)
 class SupervisedHost:
-    """All that the supervisor observes and controls. `kill_timer` is None unless the application has `run: one`."""
+    """The supervisor's interfaces to the host: systemd units, HAProxy, health checks, the lease and the clock.
+
+    `kill_timer` is None unless the application is single-instance (`run: one`).
+    """
 
     units: ProgramUnits
     proxy: ProxyControl
@@ -58,7 +61,7 @@ class SupervisedHost:
 
 
 class Supervisor:
-    """The state machine of one instance. `step` is called repeatedly from one thread."""
+    """The state machine that runs one application instance. `step` is called repeatedly from one thread."""
 
     def __init__(self, settings: Settings, host: SupervisedHost) -> None:
         self._settings, self._host, self._is_single = settings, host, settings.is_single_instance
@@ -77,7 +80,7 @@ class Supervisor:
         self._start_at = self._mount_at = self._cooldown_until = 0.0
 
     def step(self, hold: Hold | None) -> None:
-        """Observe the host, act, and update `health`."""
+        """Run one supervision cycle: read the units' states, start or stop the program, and update `health`."""
         self._enforce_lease(hold)
         states = self._host.units.read_states()
         self._enforce_lease(hold)  # systemd may have been slow
@@ -86,7 +89,7 @@ class Supervisor:
         self._states, now = states, self._host.clock()
         self._blocker = None if hold else self._find_blocker(now)
         if self.phase is Phase.STOPPED:
-            self._leave_stopped(hold, now)
+            self._start_if_allowed(hold, now)
         if self.phase is Phase.RUNNING:
             self._keep_running(hold, now)
         if self.phase is Phase.DRAINING:
@@ -103,7 +106,10 @@ class Supervisor:
         self._host.readiness.pause()
 
     def _enforce_lease(self, hold: Hold | None) -> None:
-        """Kill the program if the lease has ended. While it may have processes, the kernel enforces that end too."""
+        """Kill a single-instance program if this host's lease has expired.
+
+        While the program may have processes, a kernel timer stays armed to enforce the expiry if this agent hangs.
+        """
         timer, units = self._host.kill_timer, self._host.units
         if timer is None:
             return
@@ -135,7 +141,7 @@ class Supervisor:
         return self._list_units("active", "reloading") == self._settings.program.units
 
     def _find_blocker(self, now: float) -> str | None:
-        """Return what keeps the units from being started, "" if nothing does, or None if that is not known yet."""
+        """Return why the program cannot start, such as an unmounted folder; "" if it can, None if not yet checked."""
         if folder := self._host.units.find_unmounted_folder(self._states):
             if now >= self._mount_at:
                 self._mount_at = now + MOUNT_RETRY_SECONDS
@@ -148,7 +154,7 @@ class Supervisor:
             return f"waiting for the database {self._settings.list_needs('database')[0].name}"
         return self._host.needs.read()
 
-    def _leave_stopped(self, hold: Hold | None, now: float) -> None:
+    def _start_if_allowed(self, hold: Hold | None, now: float) -> None:
         if self._host.units.has_processes():
             self._enter(Phase.STOPPING)
             return
@@ -170,7 +176,7 @@ class Supervisor:
             self._start_at = now + (self._settings.drain_seconds if was_ready and not self._is_single else 0)
             return
         self._restart_units(now)
-        self._judge_readiness(now)
+        self._update_readiness(now)
         if self._is_single and self._problem != "" and (self._exits >= MAX_EXITS or self._is_overdue(now)):
             self._cooldown_until, self._start_at = now + COOLDOWN_SECONDS, now
             self._enter(Phase.DRAINING)
@@ -189,7 +195,7 @@ class Supervisor:
             self._host.units.start(stopped)
             self._started.update(stopped)
 
-    def _judge_readiness(self, now: float) -> None:
+    def _update_readiness(self, now: float) -> None:
         was_ready = self._problem == ""
         if self._blocker or not self._is_active():
             self._host.readiness.pause()
@@ -211,7 +217,7 @@ class Supervisor:
         return now - self._changed_at > self._settings.program.start_timeout
 
     def _drain(self, now: float) -> None:
-        """Serve on until DNS has dropped this instance, let the last requests finish, and stop the units."""
+        """Keep serving until DNS stops routing to this instance, let open requests finish, then stop the program."""
         if now < self._start_at:
             return
         self._host.proxy.admit_clients(accept=False, keep_alive=False)

@@ -1,11 +1,11 @@
-"""Builds the systemd units that surround a program: the agent, the folder mounts, the jobs and the drop-ins."""
+"""Generates an application host's systemd units: the agent, folder mounts, job timers and the program's drop-ins."""
 
 from __future__ import annotations
 
 import pwd
 
 from application_runtime.files import RenderedFile
-from application_runtime.folders import build_mount_command, locate_credentials, name_folder_unit
+from application_runtime.folders import build_mount_command, folder_unit_name, locate_credentials
 from application_runtime.settings import (
     AGENT_UNIT,
     CA_FILE,
@@ -21,19 +21,19 @@ UNITS = "/etc/systemd/system"
 FENCE_UNIT = "govcloud-application-fence.service"
 HOST = HostPaths()
 KILL_PROGRAM = f"rm -f {HOST.permit}; [ ! -d {HOST.cgroup} ] || echo 1 > {HOST.cgroup}/cgroup.kill"
-"""What systemd runs when the agent of a single instance has ended. It needs no Python, which is slow to start."""
+"""The shell command that kills a single-instance program when its agent exits; Python would start too slowly."""
 
 
 def _build_unit(name: str, *lines: str) -> RenderedFile:
     return RenderedFile(f"{UNITS}/{name}", "\n".join(("# Written by govcloud.", *lines, "")).encode())
 
 
-def name_job_timer(job: str) -> str:
+def job_timer_name(job: str) -> str:
     return f"govcloud-job-{job}.timer"
 
 
 def build_agent_units(settings: Settings) -> list[RenderedFile]:
-    """Return the units that can run before the program is installed."""
+    """Return the systemd unit files for the application agent, HAProxy and, for a single instance, the fence."""
     kill = [f"ExecStopPost=-/bin/sh -c '{KILL_PROGRAM}'"] if settings.is_single_instance else []
     agent = _build_unit(
         AGENT_UNIT,
@@ -63,7 +63,7 @@ def build_program_units(
 ) -> list[RenderedFile]:
     folders = settings.list_needs("folder")
     # A unit with a private view of the file system keeps a dead mount, so it must restart with the mount.
-    mounts = map(name_folder_unit, folders)
+    mounts = map(folder_unit_name, folders)
     bound = " ".join([*([AGENT_UNIT, FENCE_UNIT] if settings.is_single_instance else []), *mounts])
     units = [_build_folder_unit(need, account, s3fs_version) for need in folders]
     units += [
@@ -86,13 +86,13 @@ def build_program_units(
             )
         )
         timer = ("[Timer]", f"OnCalendar={job.schedule}", "AccuracySec=100ms", "[Install]", "WantedBy=timers.target")
-        units.append(_build_unit(name_job_timer(name), "[Unit]", description, *timer))
+        units.append(_build_unit(job_timer_name(name), "[Unit]", description, *timer))
     return units
 
 
 def _build_folder_unit(need: Need, account: pwd.struct_passwd, s3fs_version: tuple[int, ...]) -> RenderedFile:
     return _build_unit(
-        name_folder_unit(need),
+        folder_unit_name(need),
         *("[Unit]", f"Description=Replicated folder {need.path}", "After=haproxy.service", "StartLimitIntervalSec=0"),
         f"RequiresMountsFor={need.path.rpartition('/')[0]}",
         *("[Service]", "Type=exec", f"Environment=CURL_CA_BUNDLE={CA_FILE}"),

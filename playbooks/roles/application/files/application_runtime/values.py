@@ -12,7 +12,7 @@ SSL_MODE = "verify-full"
 
 
 def build_template_values(settings: Settings) -> dict[str, Any]:
-    """Return the values by name. Raises InstallFailed if a given secret has not been set."""
+    """Return the variables for an application's templates. Raises InstallFailed if a required secret has no value."""
     for need in settings.list_needs("secret"):
         if need.key not in settings.secrets:
             command = f"govcloud app secret PATH {settings.name} {need.key}"
