@@ -4,11 +4,11 @@
   hosts: runs_backup
   become: true
   tasks:
-    - name: Mark
+    - name: Create a restore point and record the table checksums
       ansible.builtin.import_role:
         name: backup
         tasks_from: mark
-    - name: Restore and compare
+    - name: Restore the latest backup and compare the table checksums
       ansible.builtin.import_role:
         name: backup
         tasks_from: restore

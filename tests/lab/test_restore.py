@@ -131,4 +131,4 @@ def test_standbys_that_lost_their_slots_catch_up_automatically(hall: DeployedCit
         said = shell(hall, host, "journalctl", "-u", "govcloud-catchup", since)
         assert sql(hall, host, COUNT) == "100045"
         assert "from the archive" in said
-        assert ("new copy is in place" in said) is bool(silent)
+        assert ("replaced with the new base backup" in said) is bool(silent)

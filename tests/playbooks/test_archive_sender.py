@@ -10,7 +10,7 @@ import pytest
 import archive_sender
 from archive_sender import (
     CONFLICT,
-    Losses,
+    WalLossCounters,
     format_queue_metrics,
     list_queued,
     parse_size,
@@ -34,17 +34,17 @@ def queue(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def losses(tmp_path: Path) -> Losses:
-    return Losses(tmp_path / "losses.json")
+def losses(tmp_path: Path) -> WalLossCounters:
+    return WalLossCounters(tmp_path / "losses.json")
 
 
 def read_losses(queue: Path) -> set[tuple[str, str]]:
     """Return what status learns from a sender that was restarted."""
-    page = "node_time_seconds 1\n" + Losses(queue.with_name("losses.json")).format_metrics("far")
+    page = "node_time_seconds 1\n" + WalLossCounters(queue.with_name("losses.json")).format_metrics("far")
     return set(parse_host_metrics(page, 1).lost_wal)
 
 
-def test_unreachable_repository_blocks_only_its_own_queue(queue: Path, losses: Losses) -> None:
+def test_unreachable_repository_blocks_only_its_own_queue(queue: Path, losses: WalLossCounters) -> None:
     """The other one gets everything, in order; status sees which one waits."""
     sent = []
 
@@ -65,7 +65,7 @@ def test_unreachable_repository_blocks_only_its_own_queue(queue: Path, losses: L
     assert parse_host_metrics(page, now).queued == pytest.approx({"near": 0, "far": 400}, abs=60)
 
 
-def test_conflicting_file_is_kept_and_counted(queue: Path, losses: Losses) -> None:
+def test_conflicting_file_is_kept_and_counted(queue: Path, losses: WalLossCounters) -> None:
     """Two histories may have used the same name."""
     assert send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
 
@@ -76,7 +76,9 @@ def test_conflicting_file_is_kept_and_counted(queue: Path, losses: Losses) -> No
 @pytest.mark.parametrize(
     ("limit", "left", "lost"), [("16GiB", NAMES, set()), ("16KB", NAMES[::2], {("far", "dropped")})]
 )
-def test_full_queue_drops_its_oldest_segments(queue: Path, losses: Losses, limit: str, left: list[str], lost) -> None:
+def test_full_queue_drops_its_oldest_segments(
+    queue: Path, losses: WalLossCounters, limit: str, left: list[str], lost
+) -> None:
     """History files stay: later restores need them."""
     trim_queue(queue / "far", parse_size(limit), 1 << 40, losses)
 
@@ -102,7 +104,7 @@ def test_batch_reaches_a_real_repository_file_by_file() -> None:
 import archive_sender as sender
 sender.WORK = Path("{site.folder}/work")
 push = lambda files: sender.push_batch(files, Path("{site.data}"), 2, ["--stanza=db"])
-result = sender.send_oldest_batch(Path("{queue}"), push, sender.Losses(Path("{site.folder}/losses.json")))
+result = sender.send_oldest_batch(Path("{queue}"), push, sender.WalLossCounters(Path("{site.folder}/losses.json")))
 """
         site.repository.chmod(0)
         assert site.python(send, as_root=True) is False

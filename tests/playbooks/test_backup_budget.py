@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 import backup_budget
-from backup_archive import find_end_before_hole, list_last_batch
+from backup_archive import find_last_segment_before_gap, list_last_batch
 from backup_report import list_due_backups
-from backup_state import name_request, write_state
+from backup_state import due_record_name, write_state
 from restore_process import count_bytes
 from tests.playbooks.backup_site import BackupSite, backup_site
 from topology.derived import backup_space
@@ -55,7 +55,7 @@ def test_failed_backup_is_repeated_with_growing_pauses(tmp_path, monkeypatch) ->
     monkeypatch.setattr("backup_state.STATE", tmp_path)
     pauses = [dict(list_due_backups("db"))]
     for attempts in (1, 2, 500):
-        write_state(name_request("db", "full"), {"attempts": attempts})
+        write_state(due_record_name("db", "full"), {"attempts": attempts})
         pauses.append(dict(list_due_backups("db")))
 
     assert pauses == [{}, {"full": 100}, {"full": 200}, {"full": 3600}]
@@ -68,7 +68,7 @@ def test_batch_with_a_hole_ends_before_it(tmp_path) -> None:
         (tmp_path / "15-1" / name[:16]).mkdir(parents=True, exist_ok=True)
         (tmp_path / "15-1" / name[:16] / f"{name}-abc.zst").touch()
 
-    assert find_end_before_hole(list_last_batch([tmp_path], names[-1])) == names[2]
+    assert find_last_segment_before_gap(list_last_batch([tmp_path], names[-1])) == names[2]
 
 
 @pytest.mark.slow

@@ -296,5 +296,5 @@ def test_data_on_both_disks_are_left_to_the_operator(at: DataVolume) -> None:
     carry_out("mkfs.xfs", "-q", "-L", data_disk.LABEL, device_of(at))
     at.path.mkdir()
     (at.path / "rows").write_text("which?")
-    with pytest.raises(Refused, match="keep one of them"):
+    with pytest.raises(Refused, match="keep one, empty the other"):
         move_data(at, during)

@@ -58,7 +58,7 @@ def test_receiver_that_keeps_restarting_is_behind(pids, behind, tmp_path, monkey
     monkeypatch.setattr(patroni_catchup, "sql", lambda _: next(answers))
     monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
 
-    assert patroni_catchup.is_behind(SimpleNamespace(status=lambda: status)) is behind
+    assert patroni_catchup.is_standby_not_streaming(SimpleNamespace(status=lambda: status)) is behind
 
 
 @pytest.mark.parametrize(

@@ -24,23 +24,23 @@ WORK = Path("/run/govcloud-archive")
 LOSSES = Path("/var/lib/govcloud-archive/losses.json")
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 CONFLICT = 45
-"""pgBackRest's exit code for a file that the repository already has with other content."""
+"""pgBackRest's exit code when the repository already has a WAL file of that name with different content."""
 MIN_LIMIT_BYTES = 256 << 20
 BATCH_SECONDS = 600
 HELP = """\
-# HELP govcloud_archive_queue_bytes WAL that waits for a repository.
+# HELP govcloud_archive_queue_bytes Bytes of WAL queued for a backup repository.
 # TYPE govcloud_archive_queue_bytes gauge
 # HELP govcloud_archive_queue_oldest_timestamp_seconds Everything queued before this time has left the queue.
 # TYPE govcloud_archive_queue_oldest_timestamp_seconds gauge
 # HELP govcloud_archive_lost_files_total WAL files that were dropped from a full queue, or refused as conflicting.
 # TYPE govcloud_archive_lost_files_total counter
-# HELP govcloud_archive_lost_timestamp_seconds When that last happened; 0 for never.
+# HELP govcloud_archive_lost_timestamp_seconds When a WAL file was last lost; 0 for never.
 # TYPE govcloud_archive_lost_timestamp_seconds gauge
 """
 
 
-class Losses:
-    """Counts the WAL files that will never reach a repository. The counts outlast a restart."""
+class WalLossCounters:
+    """Persistent counters of the WAL files that were dropped from the queue or rejected by a backup repository."""
 
     def __init__(self, file: Path) -> None:
         self._file, self._lock = file, Lock()
@@ -76,7 +76,7 @@ def list_queued(folder: Path) -> dict[Path, os.stat_result]:
 
 
 def push_batch(files: Sequence[Path], data: Path, processes: int, options: Sequence[str]) -> dict[Path, int]:
-    """Send files of one queue in parallel; return pgBackRest's exit code for each of them.
+    """Push a batch of queued WAL files to one backup repository in parallel; return pgBackRest's exit code per file.
 
     A repository allows one archive-push for a stanza at a time, so only pgBackRest's asynchronous mode is parallel.
     That mode reads a folder laid out like the data directory `data`, and writes a status file for each WAL file.
@@ -109,7 +109,7 @@ def push_batch(files: Sequence[Path], data: Path, processes: int, options: Seque
     return {file: codes.get(file.name, 1) for file in files}
 
 
-def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: Losses) -> bool:
+def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: WalLossCounters) -> bool:
     """Send the oldest batch of WAL files in a queue; return whether all of these files left the queue.
 
     A file that the repository already has with different content is set aside, because it could never be sent.
@@ -133,7 +133,7 @@ def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, 
     return set(codes.values()) <= {0, CONFLICT}
 
 
-def trim_queue(folder: Path, max_bytes: int, free: int, losses: Losses) -> None:
+def trim_queue(folder: Path, max_bytes: int, free: int, losses: WalLossCounters) -> None:
     """Drop the oldest queued WAL files when the queue exceeds `max_bytes` or a third of the available space.
 
     A gap in the WAL archive is better than a full disk.
@@ -166,7 +166,7 @@ def parse_size(text: str) -> int:
     return int(found[1]) << 10 * " KMGTP".index(found[2] or " ")
 
 
-def keep_sending(folder: Path, processes: int, losses: Losses) -> None:
+def keep_sending(folder: Path, processes: int, losses: WalLossCounters) -> None:
     options = [f"--stanza={(SETTINGS / 'stanza').read_text().strip()}", f"--repo1-host={folder.name}"]
     data = Path((SETTINGS / "pgbackrest.conf").read_text().partition("\npg1-path=")[2].splitlines()[0])
     send = partial(push_batch, data=data, processes=processes, options=options)
@@ -179,7 +179,7 @@ def keep_sending(folder: Path, processes: int, losses: Losses) -> None:
 
 def main() -> int:
     max_bytes, target = parse_size(sys.argv[1]), Path(sys.argv[2]) / "govcloud_archive_queue.prom"
-    processes, losses = int(sys.argv[3]), Losses(LOSSES)
+    processes, losses = int(sys.argv[3]), WalLossCounters(LOSSES)
     folders = [QUEUE / name for name in (SETTINGS / "repositories").read_text().split()]
     senders = [Thread(target=partial(keep_sending, folder, processes, losses), daemon=True) for folder in folders]
     for sender in senders:

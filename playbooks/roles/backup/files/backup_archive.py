@@ -1,4 +1,4 @@
-"""Finds the WAL segments in a repository's archive, and the holes between them."""
+"""Lists the WAL segments in a backup repository's archive, and finds gaps between them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ HEX = "[0-9A-F]"
 
 
 def parse_segment_number(name: str) -> int:
-    """Return a segment's position in the WAL, whatever its timeline."""
+    """Return the sequence number in a WAL segment's file name, ignoring the timeline."""
     return int(name[8:16], 16) << 8 | int(name[16:24], 16)
 
 
@@ -34,7 +34,7 @@ def list_last_batch(archives: Iterable[Path], last: str) -> list[str]:
     return list_segments(archives, f"{last[:8]}{first >> 8:08X}{first & 255:08X}", last)
 
 
-def find_end_before_hole(segments: Sequence[str]) -> str:
+def find_last_segment_before_gap(segments: Sequence[str]) -> str:
     """Return the last WAL segment before the first gap in `segments`, which is as far as a replay can get.
 
     Returns an empty string if there is no such segment.

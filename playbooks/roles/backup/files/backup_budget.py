@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Keeps a repository within its share of the volume that also holds the object store. A timer runs it every minute."""
+"""Keeps a backup repository within its disk budget on the volume shared with the object store. Runs every minute."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from pathlib import Path
 from typing import Any
 
 import backup_state
-from backup_archive import find_end_before_hole, list_segments
+from backup_archive import find_last_segment_before_gap, list_segments
 from backup_state import BUDGET, read_state, request_backup, write_state
 from restore_process import Failed, count_bytes, run
 
 SETTINGS = Path(os.environ.get("PGBACKREST_CONFIG", "/etc/pgbackrest/pgbackrest.conf"))
 BUDGET_PERCENT = 75
 UPLOAD_RESERVE_PERCENT = 10
-"""Backups leave this much of the volume free; the object store refuses uploads at 5%."""
+"""The percentage of the volume that backups leave free, because the object store refuses uploads at 5% free."""
 MIN_BUDGET_PERCENT = 5
 """The smallest disk budget for backups, in percent of the volume; the object store never uses this share."""
 HIGH_WATER = 0.9
@@ -41,7 +41,7 @@ class Usage:
     used: int
     budget: int
 
-    def is_tight(self, extra: int = 0) -> bool:
+    def is_above_high_water(self, extra: int = 0) -> bool:
         return self.used + extra > self.budget * HIGH_WATER
 
 
@@ -55,7 +55,7 @@ def compute_budget(total: int, available: int) -> int:
 
 
 class Repository:
-    """The pgBackRest repository of this host; `days` is the declared restore window of each stanza, or 0."""
+    """This host's pgBackRest repository. `days` maps each stanza to its declared PITR window in days, or to 0."""
 
     def __init__(self) -> None:
         settings = ConfigParser(strict=False, interpolation=None)
@@ -80,9 +80,10 @@ class Repository:
         return list(json.loads(run(["pgbackrest", f"--stanza={stanza}", "info", "--output=json"]))[0]["backup"])
 
     def find_redundant(self, stanza: str, keep: int) -> list[str]:
-        """Return the partial backups that only speed up a restore, except the newest `keep` of them.
+        """Return the labels of the differential and incremental backups that point-in-time recovery does not need.
 
-        The first backup after a hole in the archive or on a new timeline may be the only way to the times after it.
+        The newest `keep` of them are kept. So is the first backup after a gap in the WAL archive or on a new timeline,
+        because later points in time may be restorable only from that backup.
         """
         backups = self.list_backups(stanza)
         partial = [backup["label"] for backup in backups if backup["type"] != "full"]
@@ -90,7 +91,7 @@ class Repository:
         for earlier, backup in pairwise(backups):
             first, last = earlier["archive"]["stop"], backup["archive"]["start"]
             segments = list_segments([self.home / "archive" / stanza], first, last)
-            reached = segments[:1] == [first] and find_end_before_hole(segments) == last
+            reached = segments[:1] == [first] and find_last_segment_before_gap(segments) == last
             if earlier["error"] or first[:8] != last[:8] or not reached:
                 needed.add(backup["label"])
         for backup in reversed(backups):
@@ -100,7 +101,7 @@ class Repository:
 
     def expire_redundant(self, stanza: str, keep: int = KEEP_DIFFERENTIALS) -> None:
         while (labels := self.find_redundant(stanza, keep)) and self._expire(stanza, f"--set={labels[0]}"):
-            print(f"{stanza}: expired {labels[0]}; its times are restored from an earlier backup", flush=True)
+            print(f"{stanza}: expired {labels[0]}; an earlier backup covers its restore points", flush=True)
 
     def make_space(self, extra: int = 0) -> Usage:
         """Expire backups until `extra` more bytes fit below the high-water mark, as far as that is safe.
@@ -108,11 +109,11 @@ class Repository:
         The newest full backup and everything within a declared `backup_days` always stay.
         """
         usage = self.measure()
-        if not usage.is_tight(extra):
+        if not usage.is_above_high_water(extra):
             return usage
         for stanza in self.days:
             self.expire_redundant(stanza, keep=1)
-        while (usage := self.measure()).is_tight(extra) and self._expire_oldest_full():
+        while (usage := self.measure()).is_above_high_water(extra) and self._expire_oldest_full():
             pass
         return usage
 
@@ -166,7 +167,12 @@ class Repository:
                 for backup in self.list_backups(stanza)
                 if backup["type"] == "full"
             ]
-            if days or len(sizes) != 1 or not usage.is_tight(sizes[0]) or usage.used + sizes[0] > usage.budget:
+            if (
+                days
+                or len(sizes) != 1
+                or not usage.is_above_high_water(sizes[0])
+                or usage.used + sizes[0] > usage.budget
+            ):
                 continue
             if count_bytes(self.home / "archive" / stanza) > max(sizes[0], usage.budget // 10):
                 request_backup(stanza, "full")
@@ -194,7 +200,10 @@ def enforce_budget(repository: Repository, extra: int = 0) -> Usage:
         if full:
             run(["pgbackrest", "stop"])  # each time, because a reboot removes its stop file
         if full and not state.get("suspended"):
-            print(f"the repository has used its {usage.budget >> 20} MB and refuses WAL: raise volume_gb", flush=True)
+            print(
+                f"the backup repository has used its {usage.budget >> 20} MB budget and refuses WAL: raise volume_gb",
+                flush=True,
+            )
         return usage
 
 

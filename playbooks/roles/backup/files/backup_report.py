@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from backup_state import BUDGET, name_request, read_state
+from backup_state import BUDGET, due_record_name, read_state
 
 KINDS = {"full": "full", "diff": "incremental", "incr": "incremental"}
 RECENT_SECONDS = 300
@@ -29,7 +29,7 @@ BUDGET_METRICS = {
 HELP = """\
 # HELP govcloud_backup_timestamp_seconds When the last good backup of a kind ended.
 # TYPE govcloud_backup_timestamp_seconds gauge
-# HELP govcloud_archive_timestamp_seconds When the newest piece of the log was archived.
+# HELP govcloud_archive_timestamp_seconds When the newest WAL segment was archived.
 # TYPE govcloud_archive_timestamp_seconds gauge
 # HELP govcloud_backup_failures Failed attempts at a backup that is still due.
 # TYPE govcloud_backup_failures gauge
@@ -65,7 +65,10 @@ def format_archive_metrics(repository: Path, stanza: dict[str, Any]) -> Iterator
 
 
 def needs_backup(repository: Path, stanza: dict[str, Any], now: float) -> bool:
-    """Return whether new WAL cannot be replayed from any backup, as after a takeover, a failback or an archive gap."""
+    """Return whether a new backup is needed because the latest WAL cannot be replayed on top of any existing backup.
+
+    This happens after a DR takeover, a failback or a gap in the WAL archive.
+    """
     if not stanza["archive"]:
         return False
     last = stanza["backup"][-1]["archive"]["stop"] if stanza["backup"] else ""
@@ -84,7 +87,9 @@ def format_state_metrics(stanzas: list[str]) -> Iterator[str]:
     budget = read_state(BUDGET) or {}
     yield from (f"{metric} {budget[key]:.0f}" for key, metric in BUDGET_METRICS.items() if key in budget)
     for stanza in stanzas:
-        failures = max((read_state(name_request(stanza, kind)) or {}).get("failures", 0) for kind in ("full", "diff"))
+        failures = max(
+            (read_state(due_record_name(stanza, kind)) or {}).get("failures", 0) for kind in ("full", "diff")
+        )
         yield f'govcloud_backup_failures{{stanza="{stanza}"}} {failures}'
 
 
@@ -92,7 +97,7 @@ def list_due_backups(stanza: str) -> Iterator[tuple[str, int]]:
     """Yield each kind of backup (full, diff) that is due, with the minimum seconds between attempts at it."""
     attempts = 0
     for kind in ("full", "diff"):
-        if (state := read_state(name_request(stanza, kind))) is not None:
+        if (state := read_state(due_record_name(stanza, kind))) is not None:
             # A differential backup attempts a full one that is due, so it shares that one's pause.
             attempts = max(attempts, state.get("attempts", 0))
             yield KINDS[kind], min(LONGEST_PAUSE_SECONDS, PAUSE_SECONDS << attempts)

@@ -21,7 +21,7 @@ from pathlib import Path
 
 import backup_state
 from backup_budget import Repository, enforce_budget, lock_budget
-from backup_state import clear_request, name_request, read_state, request_backup, write_state
+from backup_state import clear_request, due_record_name, read_state, request_backup, write_state
 from restore_process import Failed, count_bytes, start
 
 LOCKED, NO_PRIMARY, STOPPED = 50, 56, 62
@@ -30,7 +30,7 @@ OVER_BUDGET = 2
 WATCH_SECONDS, BUDGET_SECONDS = 1.0, 15.0
 LOCK_POLL_SECONDS = 10.0
 FAILOVER_SECONDS = 60.0
-"""A new timeline that appears this soon after a failed backup means that a failover caused the failure."""
+"""If a new timeline appears within this many seconds of a failed backup, the failure is attributed to a failover."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,10 @@ class BackupRun:
         self.repository, self.stanza, self.kind = repository, stanza, kind
 
     def find_missing_space(self) -> int:
-        """Free space for a backup as large as the last of its kind; return how many bytes are still missing."""
+        """Expire old backups to fit this backup into the disk budget; return the shortfall in bytes, or 0 if it fits.
+
+        The backup is assumed to be as large as the last backup of the same type.
+        """
         same = [backup for backup in self.repository.list_backups(self.stanza) if backup["type"] == self.kind]
         expected = same[-1]["info"]["repository"]["delta"] if same else 0
         need = max(0, expected - count_bytes(*self._list_unfinished()))
@@ -124,7 +127,7 @@ def record_failure(stanza: str, kind: str, outcome: Outcome) -> None:
 
     On a cluster without a primary, such as the DR site's, the run is recorded as an attempt, not as a failure.
     """
-    name = name_request(stanza, kind)
+    name = due_record_name(stanza, kind)
     state = read_state(name) or {}
     failures = state.get("failures", 0) + (outcome.code != NO_PRIMARY)
     write_state(name, {"attempts": state.get("attempts", 0) + 1, "failures": failures})
@@ -136,10 +139,10 @@ def record_failure(stanza: str, kind: str, outcome: Outcome) -> None:
 
 
 def back_up(repository: Repository, stanza: str, requested: str) -> int:
-    """Make the requested backup, or a full one if that is due and fits; return the exit code."""
+    """Take a full backup if one is due and fits the disk budget, else the requested type; return the exit code."""
     outcome = Outcome(OVER_BUDGET, "")
     for kind in dict.fromkeys(("full", requested)):
-        if read_state(name_request(stanza, kind)) is None:
+        if read_state(due_record_name(stanza, kind)) is None:
             continue
         backup = BackupRun(repository, stanza, kind)
         if missing := backup.find_missing_space():
@@ -167,8 +170,8 @@ def main(stanza: str, kind: str, delay: str) -> int:
         except BlockingIOError:
             fcntl.flock(lock, fcntl.LOCK_EX)
             time.sleep(LOCK_POLL_SECONDS * 1.5)  # gives the other repository its turn between two backups of this one
-        if read_state(name_request(stanza, kind)) is None:
-            print(f"{stanza}: the backup that has just ended covers this one")
+        if read_state(due_record_name(stanza, kind)) is None:
+            print(f"{stanza}: skipped this backup, because the backup that just finished makes it unnecessary")
             return 0
         time.sleep(float(delay))
         try:

@@ -10,7 +10,7 @@ STATE = Path("/var/lib/govcloud-backup")
 BUDGET = "budget"
 
 
-def name_request(stanza: str, kind: str) -> str:
+def due_record_name(stanza: str, kind: str) -> str:
     """Return the name of the state record that marks a backup as due; the record exists until a backup succeeds."""
     return f"{stanza}.{kind}.due"
 
@@ -30,8 +30,8 @@ def write_state(name: str, state: dict[str, Any]) -> None:
 
 
 def request_backup(stanza: str, kind: str) -> None:
-    (STATE / name_request(stanza, kind)).touch()
+    (STATE / due_record_name(stanza, kind)).touch()
 
 
 def clear_request(stanza: str, kind: str) -> None:
-    (STATE / name_request(stanza, kind)).unlink(missing_ok=True)
+    (STATE / due_record_name(stanza, kind)).unlink(missing_ok=True)

@@ -43,7 +43,7 @@ ITERATIONS = 4096
 
 @dataclass(frozen=True)
 class DatabaseAccess:
-    """The psql command line and the environment variables with which a restore connects to one database."""
+    """The psql command line and environment variables that a restore uses to connect to one database."""
 
     psql: list[str]
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)
@@ -59,14 +59,17 @@ def build_verifier(password: str) -> str:
 
 
 def find_application_owner(server: Server, database: str) -> tuple[str, str] | None:
-    """Return the OID and the quoted name of a database's owner, or None unless that is a department's application."""
+    """Return the OID and quoted name of a database's owner role, or None if it is not an application's role."""
     oid, _, name = server.ask(APPLICATION_OWNER.format(literal(database))).partition("|")
     return (oid, name) if oid else None
 
 
 @contextmanager
 def open_access(server: Server, database: str) -> Iterator[DatabaseAccess]:
-    """Yield the access for loading: a temporary login for an application's database, otherwise the superuser's."""
+    """Yield the psql login for loading restored data into a database.
+
+    An application's database gets a temporary unprivileged role. Any other database is loaded as the superuser.
+    """
     if (found := find_application_owner(server, database)) is None:
         yield DatabaseAccess(server.psql(database))
         return

@@ -217,7 +217,10 @@ class ScratchServer:
 
 
 def restore(stanza: str, repository: Path, folder: Path, marked: dict[str, dict[str, Any]]) -> dict[str, object]:
-    """Restore the latest backup to each restore point in turn, compare the checksums, and remove the copy."""
+    """Test the latest backup: restore it to each restore point, compare table checksums, and return a report.
+
+    The temporary server is removed afterwards.
+    """
     if not marked:
         raise Failed(f"{stanza} has no table to compare")
     scratch = ScratchServer(folder / stanza, stanza, repository)
@@ -249,7 +252,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     verbs = parser.add_subparsers(dest="verb", required=True)
     verbs.add_parser("mark")
-    second = verbs.add_parser("restore", help="the marked points are read from standard input")
+    second = verbs.add_parser("restore", help="restore to the points that `mark` printed, read from stdin")
     second.add_argument("stanza")
     second.add_argument("repository", type=Path, help="the path of the pgBackRest repository")
     second.add_argument("folder", type=Path, help="a directory with enough space for the restored cluster")

@@ -28,7 +28,7 @@ WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL \\gexec
 
 
 def dump(socket: str, database: str, action: str, *tables: str) -> None:
-    """Write a database, some tables, or a sample of a database to standard output, and exit."""
+    """Dump a restored database, some of its tables, or sample rows as SQL to standard output, and exit."""
     server = Server(socket)
     pg_dump = [str(PROGRAMS / "pg_dump"), *server.address(database), "--no-subscriptions", "--encoding=UTF8"]
     if action == "rehearse-sample":

@@ -1,6 +1,7 @@
-"""Carries the live leases and job records of a managed application into its restored database.
+"""Preserves an application's current lease and job records when its database is replaced by a restored one.
 
-If they went back in time with the data, a single instance could run twice, and a job could repeat.
+If these records were rolled back with the data, a single-instance application could run on two hosts, and a scheduled
+job could run twice.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ WHERE relkind = 'r' AND {IS_COORDINATION_TABLE}
 
 @dataclass(frozen=True)
 class FrozenLeases:
-    """The SQL that re-creates the agents' tables as they are now, and the process id of the session that locks them."""
+    """An SQL dump of an application's lease and job tables; `holder` is the PID of the session that locks them."""
 
     preamble: str
     dump: bytes
@@ -29,7 +30,7 @@ class FrozenLeases:
 
 @contextmanager
 def freeze_leases(server: Server, database: str) -> Iterator[FrozenLeases | None]:
-    """Block changes to the agents' tables during the block and yield their content; None if the database has none."""
+    """Lock an application's lease and job tables against writes, and yield a dump of them; None if there are none."""
     tables = server.ask(COORDINATION_TABLES, database).splitlines()
     if not tables:
         yield None

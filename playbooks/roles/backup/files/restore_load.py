@@ -23,7 +23,7 @@ from restore_leases import freeze_leases
 from restore_process import SESSION_SETTINGS, Failed, kill_on_stall
 from restore_tables import KEPT, LIVE, SESSION, STAGING, Server, checksum_query, identifier, literal, run_subcommand
 
-SILENT_SECONDS = 60
+READ_TIMEOUT_S = 60
 HEADER_BYTES = 2048
 DROP_STAGING = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);\n"
 EMPTY_SEARCH_PATH = b"\nSELECT pg_catalog.set_config('search_path', '', false);\n"
@@ -59,24 +59,24 @@ LEND_EXTENSION = "UPDATE pg_extension SET extowner = {owner} WHERE extname = {na
 
 
 def read_frames(stream: BinaryIO) -> Iterator[bytes]:
-    """Yield the chunks of a stream in which each chunk follows its four-byte length.
+    """Yield the chunks of a length-prefixed stream, in which a four-byte length precedes each chunk.
 
     A length of zero marks the end; a stream that ends without it is incomplete.
     """
     while True:
-        signal.alarm(SILENT_SECONDS)
+        signal.alarm(READ_TIMEOUT_S)
         head = stream.read(4)
         body = stream.read(int.from_bytes(head))
         signal.alarm(0)
         if len(head) < 4 or len(body) < int.from_bytes(head):
-            raise Failed("the transfer was cut short")
+            raise Failed("the transfer of the dump was cut short")
         if not body:
             return
         yield body
 
 
 def adapt_header(dump: Iterator[bytes]) -> Iterator[bytes]:
-    """Yield a dump with the session settings at its start adapted to this server."""
+    """Yield the chunks of a pg_dump script, with its initial SET statements adapted to this PostgreSQL server."""
     header = b""
     while len(header) < HEADER_BYTES and (chunk := next(dump, b"")):
         header += chunk
@@ -162,7 +162,11 @@ def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes])
 
 @contextmanager
 def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
-    """Create the staging database so that an unprivileged login can load it; undo the allowances after the block."""
+    """Create the staging database for a restore, and let the unprivileged loader role use it during the block.
+
+    For an application's database, the connection limit is lifted and the application owns the extensions until the
+    block ends.
+    """
     server.ask(DROP_STAGING + request["definition"])
     if (owner := find_application_owner(server, STAGING)) is None:
         yield
@@ -186,7 +190,10 @@ def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes])
 
 
 def end_sessions(server: Server, database_oid: str, last: int) -> None:
-    """End the sessions of a database that is being renamed; the session `last` only when no other can commit."""
+    """Terminate the sessions of a database that is being renamed.
+
+    The session with the PID `last` is terminated only when no other session can commit any more.
+    """
     sessions = f"FROM pg_stat_activity WHERE datid = {database_oid}"
     is_renaming = f"classid = 'pg_database'::regclass AND objid = {database_oid} AND mode = 'AccessExclusiveLock'"
     server.ask(

@@ -45,5 +45,5 @@ def retry_locking(attempt: Callable[[], T], query: Callable[[str], str], databas
             if "lock timeout" not in str(failed) and "deadlock detected" not in str(failed):
                 raise
             time.sleep(PAUSE_SECONDS)
-    holders = "; ".join(query(BLOCKERS).splitlines()) or "short transactions kept getting in the way"
+    holders = "; ".join(query(BLOCKERS).splitlines()) or "short transactions kept taking conflicting locks"
     raise Failed(f"the tables of {database} could not be locked in {ATTEMPTS} attempts: {holders}. Repeat it later")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Reads, closes and reopens a live database for `govcloud migrate`. A closed database admits only superusers."""
+"""Dumps a live database for `govcloud migrate`, and blocks or re-allows connections by roles other than superusers."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def drop_rehearsal(database: str) -> None:
 
 
 def mark_owner(server: Server, database: str) -> str:
-    """Return the SQL that marks an application's role in the target cluster, so that it is treated as one there."""
+    """Return the SQL that marks an application's role as such in the target cluster; "" for any other owner."""
     owner = find_application_owner(server, database)
     return f"COMMENT ON ROLE {owner[1]} IS {literal(APPLICATION_COMMENT)};" if owner else ""
 

@@ -56,5 +56,5 @@ def select_references(table: str, expressions: Iterable[str]) -> list[str]:
 
 
 def select_objects(oid_queries: Iterable[str]) -> str:
-    """Return a query for the owner, grants, size and hash of the large objects that some queries select."""
+    """Return SQL for the owner, grants, size and hash of the large objects whose OIDs the `oid_queries` return."""
     return OBJECTS.format(" UNION ALL ".join(oid_queries))

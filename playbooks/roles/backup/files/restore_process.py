@@ -1,4 +1,4 @@
-"""Runs the programs of a restore. Long ones have no time limit: they are ended when they stop making progress."""
+"""Runs the subprocesses of a restore. Long-running ones have no time limit, but are killed when they stall."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Measure = Callable[[], object]
 
 
 class Failed(Exception):
-    """A failure, with a message for the operator."""
+    """A backup or restore operation failed; the message is shown to the operator."""
 
 
 class Stalled(Failed):
@@ -34,7 +34,7 @@ class Stalled(Failed):
 
 
 class StallTimer:
-    """Tracks how long a measure of progress has kept its value."""
+    """Detects a stalled operation: one whose progress value has not changed for STALL_SECONDS."""
 
     def __init__(self) -> None:
         self._value: object = None
@@ -113,7 +113,7 @@ def _check_output(program: str | Path, code: int, output: str, errors: str) -> s
 
 
 def count_bytes(*folders: Path) -> int:
-    """Return the disk space used below some folders, whose files may come and go meanwhile."""
+    """Return the disk usage of these directories in bytes, ignoring files that are deleted during the scan."""
     total = 0
     for folder in folders:
         for parent, _, names in os.walk(folder):

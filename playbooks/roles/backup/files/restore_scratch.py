@@ -15,7 +15,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from backup_archive import find_end_before_hole, list_last_batch
+from backup_archive import find_last_segment_before_gap, list_last_batch
 from restore_dump import dump
 from restore_process import (
     ENCRYPTION_CONFIG_DIR,
@@ -80,7 +80,10 @@ def backups(*stanzas: str) -> list[dict[str, Any]]:
 
 
 def newest(*stanzas: str) -> dict[str, Any] | None:
-    """Return the stanzas' last WAL segment, its arrival time, the system identifier and the timeline history."""
+    """Return the end of the stanzas' WAL archive: last replayable segment, its arrival time, system id and timelines.
+
+    Returns None if no WAL has been archived.
+    """
     ends = [
         (archive["max"], stanza["name"], archive["id"], stanza["db"][-1]["system-id"], _find_last_stop(stanza))
         for stanza in json.loads(run(["pgbackrest", "info", "--output=json"], seconds=60))
@@ -93,7 +96,7 @@ def newest(*stanzas: str) -> dict[str, Any] | None:
     folder = Path("archive", stanza, version)
     # If the primary was lost while it sent a batch, a replay cannot get past the first segment that is missing.
     batch = list_last_batch([read_repository_path() / folder.parent], segment)
-    segment = find_end_before_hole([name for name in batch if name >= backed_up]) or segment
+    segment = find_last_segment_before_gap([name for name in batch if name >= backed_up]) or segment
     arrived = max(
         file.stat().st_mtime for file in (read_repository_path() / folder / segment[:16]).glob(f"{segment}-*")
     )
@@ -134,7 +137,7 @@ def renew(name: str, seconds: str) -> dict[str, Any]:
 
 
 def advance(name: str, at: str) -> None:
-    """Ask a paused copy to replay WAL up to the later time `at`. `renew` reports when it is ready again."""
+    """Make a paused scratch server replay WAL up to the later time `at`; `renew` reports when it has got there."""
     write_json(ROOT / name / "state", {"phase": "replaying"})
     write_json(ROOT / name / "next", at)
 
@@ -173,7 +176,7 @@ def build(folder: Path) -> None:
 
 
 def await_next_target(folder: Path) -> str:
-    """Wait for a call of `advance`, stop the paused server, and return the requested time."""
+    """Wait until `advance` requests a later recovery target, stop the paused scratch server, and return that time."""
     while not (folder / "next").exists():
         time.sleep(0.1)
     at = str(json.loads((folder / "next").read_text()))
@@ -198,7 +201,7 @@ def await_wal(folder: Path, request: dict[str, Any]) -> None:
             (directory.name, directory) for archive in archives for directory in archive.glob("*/" + "[0-9A-F]" * 16)
         )
         arrived = max((file.name[:24] for _, group in groups[-1:] for file in group.glob("*.zst")), default="")
-        if find_end_before_hole(list_last_batch(archives, segment)) == segment:
+        if find_last_segment_before_gap(list_last_batch(archives, segment)) == segment:
             return
         if latest < arrived < segment:
             latest, until = arrived, time.monotonic() + ARRIVAL_SECONDS
@@ -218,7 +221,7 @@ def pgbackrest(folder: Path, stanza: str) -> list[str]:
 def unpack(folder: Path, request: dict[str, Any]) -> None:
     need, free = request["size"] * 6 // 5, max(0, count_spare_bytes())
     if free < need:
-        raise Failed(f"{ROOT} has {free >> 20} MB to spare and {need >> 20} MB are needed: raise its volume_gb")
+        raise Failed(f"{ROOT} has {free >> 20} MB available, but the restore needs {need >> 20} MB: raise volume_gb")
     (folder / "pgbackrest.conf").write_text(
         f"[global]\nrepo1-path={read_repository_path()}\nlog-level-file=off\nlock-path={folder}\n"
         + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in request["stanzas"])

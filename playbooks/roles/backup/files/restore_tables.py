@@ -134,7 +134,10 @@ def survey(socket: str, database: str, table: str) -> dict[str, Any]:
 
 
 def mark(database: str) -> tuple[str, dict[str, Any]]:
-    """Return a time and the table checksums at exactly that time. Retries while long transactions hold locks."""
+    """Return a timestamp and the database's table checksums as of that moment, for verifying a point-in-time restore.
+
+    Retries while long transactions hold conflicting locks.
+    """
     server = Server()
     return retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
 

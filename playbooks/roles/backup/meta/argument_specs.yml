@@ -13,7 +13,7 @@ argument_specs:
         options:
           name: {type: str, required: true, description: The cluster's name.}
           family: {type: list, elements: str, description: "The clusters of its service, whose WAL its servers may fetch."}
-          days: {type: int, description: Days back that can be restored; replaces backup_keep_full.}
+          days: {type: int, description: The point-in-time recovery window in days; replaces backup_keep_full.}
           full_backup: {type: str, choices: [daily], description: How old its last full backup may be; weekly when left out.}
           schedule_full: {type: str, description: Replaces backup_schedule_full.}
           processes: {type: int, description: Files that a backup copies at once.}
@@ -32,10 +32,10 @@ argument_specs:
         options:
           name: {type: str, required: true, description: The host's name.}
           address: {type: str, required: true, description: Its address.}
-      backup_repositories: {type: list, elements: dict, description: "All hosts that keep them: name and address."}
+      backup_repositories: {type: list, elements: dict, description: "All backup repository hosts: name and address."}
       backup_keep_full: {type: int, default: 2, description: "Full backups to keep, each with its differential backups and WAL."}
       backup_schedule_full: {type: str, default: "Sun *-*-* 01:30", description: When full backups are made (systemd calendar).}
-      backup_schedule_incremental: {type: str, default: "*-*-* 02:30", description: When differential ones are made.}
+      backup_schedule_incremental: {type: str, default: "*-*-* 02:30", description: When differential backups are made.}
       backup_port: {type: int, default: 8432, description: The port of pgBackRest's server.}
       backup_data_dir: {type: path, description: The data directory of the databases.}
       backup_home: {type: path, default: /var/lib/pgbackrest/sealed, description: Where backups are kept.}

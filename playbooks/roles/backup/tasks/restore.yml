@@ -1,5 +1,5 @@
 ---
-- name: Restore the latest backup and compare it with the primary at that point
+- name: Restore the latest backup and compare its table checksums with the primary's
   ansible.builtin.command:
     argv: [/usr/local/lib/govcloud/restore_check.py, restore, "{{ item.key }}", "{{ backup_home }}", "{{ backup_scratch }}"]
     stdin: "{{ item.value.databases | to_json }}"

@@ -1,5 +1,5 @@
 ---
-- name: Read the state of the stanzas
+- name: Read the state of the pgBackRest stanzas
   govcloud_run:
     argv: [pgbackrest, info, --output=json]
   become: true

@@ -33,7 +33,7 @@ LEFT_RUNNING = re.compile(r"@|getty|^dbus")
 
 
 class Failed(Exception):
-    """A failure, with a message for the operator."""
+    """A command of the package upgrade failed or timed out; the message is shown to the operator."""
 
 
 def run(*argv: str) -> str:
@@ -157,7 +157,7 @@ def first() -> None:
 
 
 def report() -> None:
-    """Only refresh the host's patch metrics. The body is empty because every subcommand does that when it ends."""
+    """Only refresh the host's patch metrics. The body is empty, because `main` does that after every subcommand."""
 
 
 VERBS = {verb.__name__: verb for verb in (pending, apply, undo, done, first, report)}

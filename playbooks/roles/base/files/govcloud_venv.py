@@ -47,7 +47,7 @@ def download_requirements(url: str, role: str) -> bytes:
     with urllib.request.urlopen(page, timeout=SECONDS, context=context) as response:  # noqa: S310 - a configured URL
         pinned = bytes(response.read())
     if hashlib.sha256(pinned).hexdigest() not in SUMS.read_text(encoding="ascii").split():
-        raise OSError(f"{page} is not the file that the controller has")
+        raise OSError(f"{page} does not match the checksum in the controller's bundle")
     return pinned
 
 

@@ -29,11 +29,11 @@ argument_specs:
         description: User groups on the hosts by duty.
         options:
           name: {type: str, required: true, description: The group.}
-          duty: {type: str, required: true, choices: [operate, supervise, use], description: What it may do.}
-          parties: {type: list, elements: str, default: [], description: Who is in it.}
+          duty: {type: str, required: true, choices: [operate, supervise, use], description: The group's level of access.}
+          parties: {type: list, elements: str, default: [], description: The parties that belong to the group.}
       base_networks: {type: list, elements: str, default: [], description: Networks of the cloud.}
       base_management: {type: str, default: "", description: The network operators come from.}
-      base_management_here: {type: list, elements: str, default: [], description: Where they come from at this site alone.}
+      base_management_here: {type: list, elements: str, default: [], description: Operator networks that apply only to this site.}
       base_fences: {type: dict, default: {}, description: "The fence against each other site: nftables rules by table."}
       base_platform_ports: {type: list, elements: int, default: [], description: Ports that applications must not reach.}
       base_platform_addresses: {type: list, elements: str, default: [], description: The hosts that may reach them.}
@@ -52,7 +52,7 @@ argument_specs:
         description: One host of each other site, to measure the round-trip time.
         options:
           site: {type: str, required: true, description: The site.}
-          address: {type: str, required: true, description: The host there.}
+          address: {type: str, required: true, description: The address of a host at that site.}
           declared_ms: {type: float, required: true, description: The best round trip the links allow.}
       base_targets_every_seconds: {type: int, default: 30, description: How often round trips are measured.}
       base_pings: {type: int, default: 3, description: Pings per measurement; the fastest counts.}

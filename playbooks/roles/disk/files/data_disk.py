@@ -45,7 +45,7 @@ NOTHING_FOUND = 2
 
 
 class Refused(Exception):
-    """The volume was left unchanged; the message says why and what to do."""
+    """Mounting the data volume or moving data to it was refused or failed; the message says why and what to do."""
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,7 @@ class DataVolume:
 
     @property
     def former(self) -> Path:
-        """Where the old data on the root disk are kept until the services run on the volume."""
+        """The directory on the root disk that keeps the old data until the services run on the volume."""
         return self.path.with_name(f"{self.path.name}.before-volume")
 
 
@@ -85,7 +85,7 @@ def prepare_volume(data: DataVolume) -> list[str]:
 
 
 WithServicesStopped = Callable[[Callable[[], None]], None]
-"""Stops the services, calls the given function, starts them again, and returns once they are healthy."""
+"""A wrapper that stops the host's services, calls a function, then starts them and waits until they are healthy."""
 
 
 def move_data(data: DataVolume, while_stopped: WithServicesStopped) -> list[str]:
@@ -99,7 +99,7 @@ def move_data(data: DataVolume, while_stopped: WithServicesStopped) -> list[str]
         disk = find_disk(data.volume)
         if read_label(disk) == LABEL:
             raise Refused(
-                f"there are data on volume {data.volume} and in {data.path}: keep one of them, empty the other"
+                f"both volume {data.volume} and {data.path} on the root disk hold data: keep one, empty the other"
             )
         if not read_label(disk):
             make_file_system(disk, FILLING)
@@ -145,7 +145,7 @@ def hold_lock() -> Iterator[int]:
 
 
 def find_disk(volume: str) -> Path:
-    """Return the disk of a volume, which may have been attached a moment ago. Raises Refused."""
+    """Wait for the block device of a Cinder volume to appear, and return its path. Raises Refused on timeout."""
     until = time.monotonic() + APPEAR_SECONDS
     while True:
         names = sorted(DISKS.iterdir()) if DISKS.is_dir() else []
@@ -228,7 +228,7 @@ def grow_file_system(data: DataVolume) -> list[str]:
 
 
 def remove_old_data(data: DataVolume) -> list[str]:
-    """Remove the old data from the root disk; the services run on the volume by now."""
+    """Delete the old copy of the data from the root disk, after the services have moved to the volume."""
     if not data.former.exists():
         return []
     remove_tree(data.former)
@@ -287,7 +287,7 @@ def run(*argv: str) -> str:
 
 
 def control_services(phase: str, command: str) -> None:
-    """Run a command that stops or starts services; its progress lines pass through. Raises Refused."""
+    """Run a command that stops or starts services, passing its output through. Raises Refused if it fails."""
     report_progress(phase)
     result = subprocess.run(
         shlex.split(command), stderr=subprocess.PIPE, text=True, timeout=COMMAND_TIMEOUT_S, check=False

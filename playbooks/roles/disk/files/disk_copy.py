@@ -13,17 +13,17 @@ from pathlib import Path
 # Swift keeps an object's metadata in extended attributes. A window of -1 compares times to the nanosecond.
 RSYNC = ("rsync", "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--modify-window=-1")
 FILES_VANISHED = 24
-"""The exit code of rsync when a running service removed files under it and nothing else went wrong."""
+"""rsync's exit code when source files were deleted during the transfer and nothing else failed."""
 REPORT_SECONDS = 2.0
 FINAL_ATTEMPTS = 3
 
 
 class CopyFailed(Exception):
-    """The target is not a complete copy; the source is untouched."""
+    """rsync did not produce a complete copy of the data; the source directory is unchanged."""
 
 
 def copy_live(source: Path, target: Path, lock: int) -> None:
-    """Copy as much as possible while services write to `source`; rsync inherits the descriptor `lock`."""
+    """Copy `source` to `target` in two rsync passes while the services run. rsync inherits the `lock` descriptor."""
     # After a power cut a file of an earlier attempt can have the right size and time without its content.
     first = ("verifying the interrupted copy", "--checksum") if any(target.iterdir()) else ("first copy",)
     # The second pass takes what changed during the first, which may last hours, so that the outage stays short.

@@ -36,5 +36,5 @@ argument_specs:
         type: list
         elements: dict
         default: []
-        description: The same for the departments' applications, and for the databases and object stores that they need.
+        description: DNS records of the departments' applications, and of the databases and object stores that they need.
         options: *checked

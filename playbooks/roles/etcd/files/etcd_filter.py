@@ -35,7 +35,7 @@ KEEPALIVE_OPTIONS = ((socket.TCP_KEEPIDLE, 30), (socket.TCP_KEEPINTVL, 10), (soc
 
 @dataclass(frozen=True)
 class FilterSettings:
-    """The filter's settings and TLS contexts. The client whose certificate is named `operator` is not restricted."""
+    """The etcd access filter's settings and TLS contexts. `operator` is the certificate name that has full access."""
 
     address: str
     port: int
@@ -85,7 +85,7 @@ async def read_request(reader: asyncio.StreamReader) -> Request:
 
 
 def format_message(first_line: str, body: bytes, *, is_last: bool) -> bytes:
-    """Return an HTTP request or response. No header of the client reaches etcd."""
+    """Serialise an HTTP request or response with fixed headers, so that no client header is forwarded to etcd."""
     close = "Connection: close\r\n" if is_last else ""
     return (
         f"{first_line}\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n{close}\r\n".encode() + body
@@ -111,7 +111,10 @@ async def accept_tls(client: socket.socket, tls: ssl.SSLContext) -> tuple[asynci
 
 
 class AccessFilter:
-    """Serves the clients of one etcd member. Renewed certificates and changed accounts need no restart."""
+    """A TLS proxy in front of one etcd member that forwards only the requests that a client's account permits.
+
+    Renewed certificates and changed accounts take effect without a restart.
+    """
 
     def __init__(self, path: Path, tls: Path) -> None:
         self._path, self._tls = path, tls
@@ -190,7 +193,7 @@ class AccessFilter:
         to_client: asyncio.StreamWriter,
         to_etcd: asyncio.StreamWriter,
     ) -> None:
-        """Pass a client's requests on until one is refused."""
+        """Authorise each request of a client and forward it to etcd; reply with 403 and stop at the first refusal."""
         try:
             while True:
                 request = await read_request(from_client)

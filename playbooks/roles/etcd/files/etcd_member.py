@@ -52,7 +52,7 @@ class Member:
 
 @dataclass(frozen=True)
 class Settings:
-    """The settings of this member and its cluster, as written by the play."""
+    """The settings of this host's etcd member and its cluster, as written by the Ansible role."""
 
     name: str
     cluster: str
@@ -85,7 +85,7 @@ class Settings:
 
     @property
     def has_data(self) -> bool:
-        """Return whether this member has cluster data. The WAL of a bootstrap that never served does not count."""
+        """Whether this etcd member has data. The WAL of a first bootstrap that never served a read is ignored."""
         never_served = FIRST_START.exists() and FIRST_START.read_text(encoding="utf-8") == build_start_environment(
             "new"
         )
@@ -138,7 +138,7 @@ def find_healthy_member(settings: Settings, gateway: Gateway) -> str | None:
 
 
 def admit_member(settings: Settings, gateway: Gateway, empty: set[str], deadline: float) -> str:
-    """Start this member without data: bootstrap a new cluster if all members are empty, otherwise join the others.
+    """Start this etcd member, which has no data: bootstrap a new cluster if all members are empty, else join it.
 
     Raises:
         Refused: other members may have data and no majority answers.
@@ -160,7 +160,7 @@ def admit_member(settings: Settings, gateway: Gateway, empty: set[str], deadline
     start_without_data("existing", rejoin(settings, gateway, url, deadline))
     wait_until_serving(settings, gateway, deadline)
     record_config_digest()
-    return f"{settings.name}: joined {settings.cluster} again, its data comes from the others"
+    return f"{settings.name}: rejoined {settings.cluster} and gets its data from the other members"
 
 
 def rejoin(settings: Settings, gateway: Gateway, url: str, deadline: float) -> str:

@@ -1,4 +1,4 @@
-"""Decides whether an account may send a request to etcd's JSON gateway. Whatever is not listed here is refused."""
+"""Authorises requests to etcd's JSON gateway by account and key prefix. Anything not allow-listed is denied."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Forbidden(Exception):
 
 @dataclass(frozen=True)
 class MessageRule:
-    """The fields that one of etcd's messages may have, and the access (`read`, `write`, `lease`) that it needs.
+    """The allowed fields of one etcd API message type, and the access (`read`, `write` or `lease`) that it requires.
 
     `fields` is separated by spaces. `nested` maps each field that holds messages to their type.
     """
@@ -68,7 +68,7 @@ FIELD_ALIASES = {
 
 @dataclass(frozen=True)
 class Account:
-    """The key prefixes that a host may read and write. It may also read what it may write."""
+    """A host's etcd permissions: the key prefixes that it may read and write. Write access includes read access."""
 
     read: tuple[bytes, ...] = ()
     write: tuple[bytes, ...] = ()
@@ -80,9 +80,9 @@ class Account:
 
 
 def authorize_request(account: Account, method: str, path: str, body: bytes) -> bytes:
-    """Return the body to send to etcd. Raises Forbidden.
+    """Check an etcd request against the account's permissions, and return the body to forward. Raises Forbidden.
 
-    The body is serialised again from what was checked, so that etcd cannot read something else into an ambiguous one.
+    The body is re-serialised from the checked message, so that etcd cannot parse ambiguous JSON differently.
     """
     if method == "GET" and path in PUBLIC_PAGES:
         return b""
@@ -130,7 +130,7 @@ def _decode_key(text: Any) -> bytes:
 
 
 def _is_within(prefix: bytes, key: bytes, end: bytes) -> bool:
-    """Return whether a key, or with `end` the range from it, has only keys with this prefix.
+    """Return whether an etcd key, or every key in the range from `key` to `end`, starts with `prefix`.
 
     etcd reads an `end` of one zero byte as "all later keys"; that sorts before `key`, and so is refused.
     """

@@ -20,7 +20,7 @@ argument_specs:
       etcd_client_port: {type: int, description: Port for clients}
       etcd_peer_port: {type: int, description: Port for members}
       etcd_metrics_port: {type: int, description: Loopback port of health and metrics}
-      etcd_compaction_retention: {type: str, description: Age of revisions that are dropped}
+      etcd_compaction_retention: {type: str, description: How long etcd keeps old revisions before compaction}
       etcd_quota_bytes: {type: int, description: Size at which etcd refuses writes}
       etcd_wait_seconds: {type: int, description: How long a member may take to answer}
       etcd_ca: {type: str, description: The CAs that clients and peers are checked against}
@@ -30,7 +30,7 @@ argument_specs:
         type: list
         elements: dict
         required: true
-        description: What the clients that are no members may do
+        description: The permissions of the clients that are not etcd members
         options:
           hosts: {type: list, elements: str, required: true, description: Common names of the hosts' certificates}
           read: {type: list, elements: str, required: true, description: Prefixes of the keys that they may only read}

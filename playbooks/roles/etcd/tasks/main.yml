@@ -1,5 +1,5 @@
 ---
-- name: Check the members
+- name: Validate the etcd member list and timeouts
   ansible.builtin.assert:
     that:
       - etcd_members | map(attribute='name') | unique | length == etcd_members | length
@@ -11,7 +11,7 @@
       and the election timeout ({{ etcd_election_ms }} ms) must be at least five heartbeats ({{ etcd_heartbeat_ms }} ms)
     quiet: true
 
-- name: Install etcd, write the tool and the settings
+- name: Install etcd, its membership script and its settings
   govcloud_host:
     packages: [etcd-server, etcd-client]
     files: "{{ etcd_files }}"
@@ -40,7 +40,7 @@
   when: etcd_look.data and etcd_look.renewed
 
 # A former member needs the peer port until it is removed, and a new member needs it before it is added.
-- name: Restrict the clients to their accounts, one member at a time
+- name: Install and run the etcd access filter, one member at a time
   govcloud_host:
     files: "{{ etcd_filter_program + etcd_filter_settings }}"
     serve: {govcloud-etcd-filter: "{{ etcd_filter_program | map(attribute='path') | list }}"}

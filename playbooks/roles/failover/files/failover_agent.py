@@ -1,4 +1,4 @@
-"""The failover agent: reports an unreachable primary in etcd, and hands its lease over once two sites agree.
+"""The failover agent: votes in etcd when the primary is unreachable, and moves its leader lease once two sites agree.
 
 Every etcd and database host runs one. The agents are equal and keep no state of their own: any of them may commit the
 handover, which is a single etcd transaction. If none does, Patroni fails over when the lease expires.
@@ -37,12 +37,18 @@ METRICS = Path("/var/lib/prometheus/node-exporter/govcloud_failover.prom")
 METRICS_SECONDS = 5.0
 VOTE_SECONDS = 3
 POLL_SECONDS = {"reachable": 0.05, "conflict": 0.05, "etcd-unavailable": 0.1, "not-confirmed": 0.25}
-"""The pause after each outcome. After any other it is a second: a host may stay unreachable for days."""
+"""Seconds until the next check of the primary, by the outcome of the last check.
+
+Other outcomes wait one second, because a host may stay unreachable for days.
+"""
 
 
 @dataclass
 class Reachability:
-    """The latest ping results. A host is lost after `lost_after` missed rounds, and suspect after half as many."""
+    """The number of consecutive missed pings per host address.
+
+    A host counts as lost after `lost_after` missed pings, and as suspect after half as many.
+    """
 
     lost_after: int
     missed: Mapping[str, int]
@@ -55,7 +61,7 @@ class Reachability:
 
 
 class Observer:
-    """Watches the primary of one cluster from this host."""
+    """Monitors the primary of one Patroni cluster from this host, and votes for a failover if it is unreachable."""
 
     def __init__(
         self, settings: Mapping[str, Any], cluster: Mapping[str, Any], network: Reachability, connect: Connect
@@ -70,7 +76,7 @@ class Observer:
         self._last_logged = ""
 
     def run(self) -> None:
-        """Check the cluster for as long as the process lives."""
+        """Check the cluster's primary and refresh the failover metrics in an endless loop."""
         refreshed_at = 0.0
         while True:
             try:
@@ -83,7 +89,7 @@ class Observer:
             time.sleep(POLL_SECONDS.get(outcome, 1.0))
 
     def check_primary(self) -> str:
-        """Vote against a lost primary, hand its lease over if that is permitted, and return a code for the outcome.
+        """Vote for a failover if the primary is unreachable, move its lease if permitted; return an outcome code.
 
         Raises EtcdUnavailable.
         """
@@ -107,7 +113,7 @@ class Observer:
         return self._log("handed-over", f"fenced {decision.primary} and offered its lease to {decision.candidate}")
 
     def refresh_metrics(self) -> None:
-        """Read the recorded handovers for the next metrics file. Raises EtcdUnavailable."""
+        """Update the failover metrics from the lease handovers recorded in etcd. Raises EtcdUnavailable."""
         scope = f'scope="{self.cluster.scope}"'
         count, last = self.etcd.read_last(self.cluster.agent_key("events/"))
         remaining = len(ClusterState(self.cluster, self.etcd.read([self.cluster.agent_key("recent/")])).free_slots)
@@ -129,7 +135,7 @@ class Observer:
         return [address for address in self._members if not self._network.is_suspect(address)] or self._members
 
     def _cast_vote(self, state: ClusterState, term: int) -> bool:
-        """Keep this host's vote current, and return whether it had to be written."""
+        """Write or renew this host's failover vote in etcd; return whether a new vote was written."""
         reachable = tuple(name for name, address in self._addresses.items() if not self._network.is_suspect(address))
         vote = Vote(self._name, self._site, term, reachable)
         if self._vote_lease and state.list_votes(term).get(self._vote_key) == vote:
@@ -152,7 +158,10 @@ class Observer:
 
 
 def keep_rejecting_suspects(network: Reachability, interval: float) -> None:
-    """Keep the rules of `reject_connections` equal to the suspect hosts; this ends before a handover is possible."""
+    """Keep nftables rules that reset etcd and Patroni API connections to hosts that are missing pings. Runs forever.
+
+    A host becomes suspect before it counts as lost, so the rules are meant to be in place before a handover.
+    """
     applied: set[str] | None = None
     while True:
         suspects = {address for address in network.missed if network.is_suspect(address)}
@@ -187,7 +196,10 @@ def notify_systemd(message: bytes) -> None:
 
 
 def main() -> int:
-    """Ping for as long as all threads live; systemd restarts the agent if one dies or the process freezes."""
+    """Run the failover agent: ping the other hosts until a worker thread dies.
+
+    systemd restarts the agent if it exits or hangs.
+    """
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("settings", type=Path)
     settings = json.loads(parser.parse_args().settings.read_text(encoding="utf-8"))

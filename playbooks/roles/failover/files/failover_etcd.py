@@ -17,12 +17,12 @@ Connect = Callable[[str], http.client.HTTPConnection]
 
 
 class EtcdUnavailable(Exception):
-    """A request got no answer from a member that is part of a majority; a write may still have been applied."""
+    """An etcd request failed, timed out or reached a member without quorum. A write may still have been applied."""
 
 
 @dataclass(frozen=True)
 class Entry:
-    """The value of a key, with the revisions of its last write and of its creation."""
+    """The value of an etcd key, with its modification revision and its creation revision."""
 
     value: str
     revision: int
@@ -31,7 +31,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class Transaction:
-    """Deletes and then puts that are applied together if every key in `expected` still has that revision.
+    """An etcd transaction: deletes, then puts, applied only if every key in `expected` still has the given revision.
 
     Revision 0 means that the key does not exist. A put is a key, a value and a lease id, which may be empty.
     """
@@ -42,14 +42,14 @@ class Transaction:
 
 
 def connect_with_host_certificate(address: str) -> http.client.HTTPConnection:
-    """Return a connection to a member; the files are read each time because certificates are renewed in place."""
+    """Return a mutual-TLS connection to an etcd member. Certificates are reread each time, so renewals take effect."""
     context = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
     context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
     return http.client.HTTPSConnection(address, PORT, context=context)
 
 
 class EtcdClient:
-    """Sends each request to one member. Every method raises EtcdUnavailable, and the caller retries.
+    """An etcd client that switches to the next member after a failure. On EtcdUnavailable, the caller must retry.
 
     `list_members` returns the addresses of the members that are worth trying now, the nearest first.
     """
@@ -72,7 +72,7 @@ class EtcdClient:
         return int(answer.get("count", 0)), next(iter(_parse(answer).values()), None)
 
     def commit(self, transaction: Transaction) -> bool:
-        """Return whether the transaction was applied."""
+        """Send a transaction to etcd; return whether its revision checks passed and it was applied."""
         compare = [
             {"target": "MOD", "result": "EQUAL", "key": _encode(key), "mod_revision": str(revision)}
             for key, revision in transaction.expected.items()

@@ -1,4 +1,4 @@
-"""Finds out which hosts are unreachable, and keeps the local Patroni from waiting for them."""
+"""Pings hosts to detect failures, and resets the local Patroni's connections to unreachable hosts."""
 
 from __future__ import annotations
 
@@ -11,10 +11,13 @@ from collections.abc import Collection, Iterable
 
 ECHO_REQUEST, ECHO_REPLY = 8, 0
 ECHO = struct.Struct("!BBH4sQ")
-"""Type, code, checksum, the sender's token in place of id and sequence, and the number of the round."""
+"""The layout of an ICMP echo packet: type, code, checksum, a random token (as id and sequence) and the round number."""
 PATRONI_PEER_PORTS = (2379, 8008)
 REJECT_SECONDS = 20
-"""The rules only save time, so they expire in case the agent dies. By then Patroni has timed out by itself."""
+"""The lifetime of the nftables rules that reset connections to an unreachable host.
+
+They expire in case the agent dies. They only speed up a failover, and by then Patroni's own requests have timed out.
+"""
 RULES = """\
 table inet govcloud_failover {{
   set unreachable {{ type ipv4_addr; flags timeout; }}
@@ -69,7 +72,7 @@ def _build_request(token: bytes, number: int) -> bytes:
 
 
 def reject_connections(addresses: Collection[str]) -> None:
-    """Reset this host's etcd and Patroni API connections to these addresses, and to no others.
+    """Reject and reset this host's etcd and Patroni API connections to `addresses`, replacing any earlier list.
 
     Patroni watches the lease through one etcd member. If that member is lost with the primary, the standby would not
     notice the handover until its next request timed out. Replication and client connections are not touched.

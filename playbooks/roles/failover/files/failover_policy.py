@@ -14,9 +14,9 @@ from failover_etcd import Entry, Transaction
 
 PREFIX = "/govcloud/failover/"
 PLAN_LOCK = "/govcloud/drills/lock"
-"""Held by a controller while it runs a drill or a recovery plan."""
+"""The etcd key of the lock that a controller holds while it runs a drill or a recovery plan."""
 PLAN_PERMIT = "/govcloud/drills/unattended"
-"""Holds the creation revision of the lock while its holder rehearses an unattended failover."""
+"""The etcd key that allows automatic failover during a drill; its value must be the creation revision of PLAN_LOCK."""
 MAX_HANDOVERS = 3
 HANDOVER_WINDOW_SECONDS = 600
 REQUIRED_SITES = 2
@@ -38,13 +38,13 @@ class Cluster:
 
     @property
     def prefixes(self) -> tuple[str, ...]:
-        """Everything that a decision depends on; it is read at one revision."""
+        """The etcd key prefixes that a failover decision reads, all at one revision."""
         return (self.patroni_key(""), self.agent_key("votes/"), self.agent_key("recent/"), PLAN_LOCK, PLAN_PERMIT)
 
 
 @dataclass(frozen=True)
 class Vote:
-    """An observer's report that it cannot reach the primary but can reach the hosts in `reachable`.
+    """A failover agent's vote that the primary is unreachable; `reachable` lists the database hosts that it can reach.
 
     `term` is the revision of the leader key, so that a vote never counts against a later primary.
     """
@@ -60,7 +60,10 @@ class Vote:
 
 @dataclass(frozen=True)
 class Handover:
-    """A decision to move the lease. `slot` is the free rate limit key that the handover occupies."""
+    """A decision to move Patroni's leader lease from the unreachable `primary` to the standby `candidate`.
+
+    `slot` is the etcd key that counts this handover against the rate limit.
+    """
 
     primary: str
     candidate: str
@@ -70,7 +73,7 @@ class Handover:
 
 @dataclass(frozen=True)
 class Refusal:
-    """The reason why the lease is left to Patroni for now; `code` is stable, `message` goes to the log."""
+    """The reason why the failover agent does not move the leader lease; `code` is stable, and `message` is logged."""
 
     code: str
     message: str
@@ -78,7 +81,7 @@ class Refusal:
 
 @dataclass(frozen=True)
 class ClusterState:
-    """The keys of one cluster, read linearizably at one revision."""
+    """The etcd keys of one Patroni cluster and its failover agents, read linearizably at one revision."""
 
     cluster: Cluster
     entries: Mapping[str, Entry]
@@ -97,12 +100,12 @@ class ClusterState:
         return self.entries[key].revision if key in self.entries else 0
 
     def parse_patroni_key(self, name: str) -> dict[str, Any]:
-        """Return one of Patroni's JSON keys; a missing or damaged key is empty, which permits nothing."""
+        """Parse the JSON in one of Patroni's etcd keys; return {} if the key is missing or invalid."""
         entry = self.entries.get(self.cluster.patroni_key(name))
         return _parse_object(entry.value) if entry else {}
 
     def list_votes(self, term: int) -> dict[str, Vote]:
-        """Return the votes against the primary of a term, by key."""
+        """Return the failover votes against the primary whose leader key has the revision `term`, by etcd key."""
         prefix = self.cluster.agent_key("votes/")
         fields = {key: _parse_object(entry.value) for key, entry in self.entries.items() if key.startswith(prefix)}
         return {
@@ -121,7 +124,7 @@ def _parse_object(text: str) -> dict[str, Any]:
 
 
 def decide_handover(state: ClusterState) -> Handover | Refusal:
-    """Return the handover that the state permits, or the reason why it permits none."""
+    """Decide whether to move the leader lease to a synchronous standby; return the handover or the refusal."""
     if state.leader is None:
         return Refusal("no-leader", "no host holds the lease; Patroni is electing a primary")
     if refusal := _check_cluster_mode(state):
@@ -172,9 +175,9 @@ def _list_synchronous_standbys(state: ClusterState, primary: str) -> list[str]:
 
 
 def build_transaction(state: ClusterState, handover: Handover, slot_lease: str, by: str, at: str) -> Transaction:
-    """Return the transaction that fences the primary, offers its lease to the candidate and records both.
+    """Return the etcd transaction that fences the primary, offers its lease to the standby and records the failover.
 
-    It succeeds only if no key that the decision was based on has changed. `at` is for people and decides nothing.
+    It succeeds only if no key that the decision was based on has changed. The timestamp `at` is only informational.
     """
     cluster = state.cluster
     leader, sync, config = (cluster.patroni_key(name) for name in ("leader", "sync", "config"))

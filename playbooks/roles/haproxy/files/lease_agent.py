@@ -164,12 +164,12 @@ class Lease:
         with self._lock:
             if not self._reported_outage and time.monotonic() - self._answered > OUTAGE_SECONDS:
                 self._reported_outage = True
-                print(f"{self.scope}: no etcd member answers; the last known holder stays")
+                print(f"{self.scope}: no etcd member answers; keeping the last known lease holder")
 
 
 @dataclass
 class RoutingTable:
-    """The known lease holders and the replies sent to HAProxy.
+    """Decides which database server HAProxy sends writes to, from the known holders of Patroni's leader leases.
 
     A server is reported ready only after all others were put into maintenance, so two never receive writes at once.
     """
@@ -205,7 +205,7 @@ class RoutingTable:
             return READY if others <= self._gone[service_name] else MAINTENANCE
 
     def delivered(self, service_name: str, server: str) -> None:
-        """Record that HAProxy was told to put a server into maintenance, unless it holds the lease by now."""
+        """Record that HAProxy was sent the `maint` reply for a server, unless it has become the write target."""
         with self._lock:
             if self._ready.get(service_name) != server:
                 self._gone.setdefault(service_name, set()).add(server)
@@ -227,7 +227,7 @@ class RouteFile:
 
 
 class HolderCache:
-    """The last known lease holders on disk, for an agent that restarts while etcd does not answer."""
+    """An on-disk cache of the last known Patroni leaders, used if the agent restarts while etcd is unavailable."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -302,7 +302,7 @@ def serve(settings: dict[str, Any]) -> None:
 
 
 def list_write_servers(service: str, status: str) -> list[str]:
-    """Return the servers that HAProxy's `show stat` says are open for writing."""
+    """Return the servers that are UP in a service's write backend, from the output of HAProxy's `show stat`."""
     rows = (line.split(",") for line in status.splitlines())
     return [row[1] for row in rows if row[0] == f"{service}-write" and row[1] != "BACKEND" and row[17:18] == ["UP"]]
 
@@ -316,7 +316,8 @@ def verify_write_routes(settings: dict[str, Any], deadline: float) -> int:
         while len(servers := list_write_servers(service, _read_haproxy_stats())) != 1:
             if time.time() > deadline:
                 print(
-                    f"{service}: {len(servers)} servers are open for writing, one must be: see port 7000",
+                    f"{service}: HAProxy routes writes to {len(servers)} servers instead of exactly one:"
+                    " see its status page on port 7000",
                     file=sys.stderr,
                 )
                 return 2

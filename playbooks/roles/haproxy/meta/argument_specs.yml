@@ -27,11 +27,11 @@ argument_specs:
       haproxy_agent_port: {type: int, description: Loopback port of the lease agent}
       haproxy_agent_interval_ms: {type: int, description: Interval of lease reads and agent checks}
       haproxy_lease_seconds: {type: float, description: How long an etcd member may take to answer}
-      haproxy_maxconn: {type: int, description: Connections at a time}
+      haproxy_maxconn: {type: int, description: Maximum number of concurrent connections}
       haproxy_spare_connections: {type: int, description: Connections that a port admits beyond the limit of its servers}
       haproxy_pooler_port: {type: int, description: Port of PgBouncer on the database hosts}
       haproxy_read_lag: {type: str, description: Lag beyond which a replica is not read from}
-      haproxy_idle: {type: str, description: How long a connection may be silent}
+      haproxy_idle: {type: str, description: Idle timeout of a connection}
       haproxy_rest_port: {type: int, description: Port of Patroni's REST interface}
       haproxy_postgresql_port: {type: int, description: Port of PostgreSQL}
       haproxy_wait_seconds: {type: int, description: How long to wait for a route to the primary}

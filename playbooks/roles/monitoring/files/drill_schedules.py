@@ -36,14 +36,14 @@ def find_next_time(calendar: str, after: float) -> float:
 
 
 def find_first_time(drill: dict[str, Any], now: float) -> float:
-    """Return the time by which a drill must have been due, in whatever time zone its controller is."""
+    """Return the latest Unix time at which a scheduled drill is first due, allowing for any controller time zone."""
     if drill["has_time_zone"]:
         return find_next_time(drill["calendar"], now)
     return find_next_time(drill["calendar"], now + MOST_AHEAD_OF_UTC_S) + MOST_BEHIND_UTC_S
 
 
 def publish_schedules(drills: list[dict[str, Any]], folder: Path, now: float) -> None:
-    """Write the metrics of the schedules, and delete the results of drills that are no longer scheduled like that.
+    """Write the drill schedules as Prometheus metrics, and delete the results of removed or rescheduled drills.
 
     A schedule that is already published keeps its first time. Otherwise a deploy or a reboot would hide a missed drill.
     """

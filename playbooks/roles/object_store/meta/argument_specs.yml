@@ -7,7 +7,7 @@ argument_specs:
       object_store_port: {type: int, required: true, description: The port of S3 over TLS.}
       object_store_peer_ports: {type: dict, required: true, description: "The ports between the servers, by purpose."}
       object_store_path: {type: path, required: true, description: Where the objects are.}
-      object_store_quorum: {type: int, required: true, description: How many copies a write needs.}
+      object_store_quorum: {type: int, required: true, description: How many replicas must acknowledge a write.}
       object_store_servers:
         type: list
         elements: dict

@@ -46,7 +46,7 @@ class ClusterAddresses:
 
 
 def find_start_blocker(cluster: ClusterAddresses) -> str:
-    """Return why this node must not start yet; empty when it may."""
+    """Return why starting Patroni on this host could cause a split-brain, or "" if starting is safe."""
     if any(query_patroni(peer, "patroni").get("state") in RUNNING for peer in cluster.peers):
         return ""
     member = next(
@@ -61,7 +61,7 @@ def find_start_blocker(cluster: ClusterAddresses) -> str:
         return f"another cluster took over from {cluster.scope}: run `govcloud recover` to fail back"
     return (
         ""
-        if configs and (all(map(is_reachable, cluster.peers)) or any(map(has_kept_running, configs)))
+        if configs and (all(map(is_reachable, cluster.peers)) or any(map(has_run_since_last_write, configs)))
         else TAKEOVER_UNKNOWN
     )
 
@@ -95,7 +95,7 @@ def is_reachable(peer: str) -> bool:
     return True
 
 
-def has_kept_running(other: str) -> bool:
+def has_run_since_last_write(other: str) -> bool:
     """Return whether a node of another cluster has been running since before this host's last WAL write.
 
     If so, no site has taken over alone, because that requires proof that this node is powered off.

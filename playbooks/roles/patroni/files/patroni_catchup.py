@@ -22,7 +22,7 @@ from patroni_rest import DATA, PROGRAMS, SETTINGS, PatroniNode, Refused, is_heal
 from patroni_rewind import FAILED_MARKER, FETCH_PROGRAM, REWIND_MARKER, WEEK, was_interrupted
 
 SPARE_DIR = DATA.with_name("catchup")
-"""Holds the new base backup while it is made, and the old data after the two directories are exchanged."""
+"""The directory for the new base backup when a standby is re-created; after the swap it holds the old data."""
 STOPPED_MARKER = Path("/run/govcloud-catchup-stopped")
 BASEBACKUP = Path(__file__).with_name("patroni_basebackup")
 FEEDBACK = ("/opt/govcloud/patroni/bin/python", Path(__file__).with_name("patroni_feedback.py"))
@@ -52,7 +52,7 @@ class WalHistory:
         return self.system == other.system and other.forks == earlier and other.end <= ends.get(other.timeline, -1)
 
     def file(self, segment: int) -> str:
-        """Return the file name of a segment. A segment that contains a timeline switch belongs to the later one."""
+        """Return a segment's WAL file name. A segment with a timeline switch belongs to the later timeline."""
         timeline = min(
             (entry for entry, end in self.forks.items() if segment < end // SEGMENT_BYTES), default=self.timeline
         )
@@ -121,7 +121,7 @@ def compute_slot_limit_mb(free: int, wal: int, now_mb: int) -> int:
     return now_mb if abs(wanted - now_mb) <= wanted // 10 else wanted
 
 
-def size_slots() -> None:
+def update_slot_wal_limit() -> None:
     query = "SELECT setting, (SELECT sum(size) FROM pg_ls_waldir()) FROM pg_settings WHERE name ~ '^max_slot_wal_keep'"
     now, wal = map(int, sql(query).split("|"))
     if (wanted := compute_slot_limit_mb(shutil.disk_usage(DATA).free, wal, now)) != now:
@@ -130,7 +130,7 @@ def size_slots() -> None:
         print(f"replication slots may hold {wanted} MB of WAL")
 
 
-def release_horizons() -> None:
+def clear_inactive_slot_xmins() -> None:
     """Run patroni_feedback.py if an inactive replication slot holds back vacuum. Called every few seconds."""
     pinning = "SELECT 1 FROM pg_replication_slots WHERE NOT active AND xmin IS NOT NULL AND NOT pg_is_in_recovery()"
     if sql(pinning) and (released := run(*FEEDBACK, "host=/var/run/postgresql dbname=postgres")):
@@ -138,7 +138,10 @@ def release_horizons() -> None:
 
 
 def find_recovery_segment() -> int | None:
-    """Return the segment that recovery is at, read from its process title: a rewound server accepts no SQL yet."""
+    """Return the number of the WAL segment that is being replayed, or None.
+
+    It is read from the title of the startup process, because a rewound server does not accept SQL yet.
+    """
     match = (recovery := find_recovery()) and re.search(r"\b[0-9A-F]{24}\b", recovery[1])
     return parse_segment(match[0]) if match else None
 
@@ -209,7 +212,9 @@ class Upstream:
         text = sql(f"TIMELINE_HISTORY {timeline}", server).partition("|")[2] if timeline != "1" else ""
         history_now = WalHistory(system, int(timeline), parse_lsn(end), parse_forks(text))
         if not may_be_replaced_by(history_now, self._failovers):
-            raise Refused("this server may have rows that its upstream lacks: left as it is (docs/replication.md)")
+            raise Refused(
+                "this standby was left unchanged: it may have rows that its upstream lacks (docs/replication.md)"
+            )
         return history_now
 
 
@@ -221,14 +226,17 @@ def fetch_into_wal(file: str) -> bool:
     except Refused:
         return False
     if not (DATA / "standby.signal").exists():
-        raise Refused("promoted meanwhile")
+        raise Refused("this standby was promoted meanwhile")
     run("touch", DATA / f"pg_wal/archive_status/{file}.done")
     fresh.rename(fresh.with_name(file))
     return True
 
 
 def replay_archive(upstream: Upstream, first: int) -> bool:
-    """Feed archived WAL to recovery until the upstream has the rest. Return False if the archives lack a segment."""
+    """Fetch archived WAL for this standby until it can stream from its upstream again; return whether that worked.
+
+    Returns False if no archive has a needed segment, or if the fetched WAL is not replayed.
+    """
     while first < (oldest := upstream.oldest()):
         history, end = upstream.history(), min(oldest, first + BATCH)
         print(f"progress: fetching WAL from the archive: {oldest - first} segments to go")
@@ -236,7 +244,7 @@ def replay_archive(upstream: Upstream, first: int) -> bool:
             if shutil.disk_usage(DATA).free < RESERVE // 2:
                 raise Refused(f"{DATA} is nearly full: raise the service's volume_gb")
             if not fetch_into_wal(history.file(segment)):
-                print(f"no repository delivers {history.file(segment)}")
+                print(f"no backup repository delivers WAL segment {history.file(segment)}")
                 return False
         while (at := find_recovery_segment() or end) < end - 1:
             if not is_advancing(at):
@@ -259,7 +267,7 @@ def is_advancing(segment: int) -> bool:
 
 
 def is_stuck() -> bool:
-    """Return whether recovery, not yet consistent, waits for WAL that never comes. Only a base backup helps then."""
+    """Return whether this standby is stuck before a consistent state, waiting for WAL; it then needs a base backup."""
     with suppress(Refused):
         sql("SELECT 1")
         return False
@@ -274,14 +282,14 @@ def rebuild(upstream: Upstream, node: PatroniNode) -> None:
     upstream.history()
     need = int(upstream.ask("SELECT sum(pg_database_size(oid)) FROM pg_database")) + RESERVE
     if (free := shutil.disk_usage(DATA).free) < need:
-        raise Refused(f"a new copy needs {need >> 20} MB and {free >> 20} MB are free: raise the service's volume_gb")
-    print(f"making a new copy in {SPARE_DIR}")
+        raise Refused(f"re-creating this standby needs {need >> 20} MB, but {free >> 20} MB are free: raise volume_gb")
+    print(f"re-creating this standby from a base backup in {SPARE_DIR}")
     run_with_progress(
         "base backup", BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE_DIR, "-c", "fast", "--no-password"
     )
     run_with_progress("verification", "pg_verifybackup", "--quiet", SPARE_DIR)
     upstream.history()
-    if not is_behind(node):
+    if not is_standby_not_streaming(node):
         return
     STOPPED_MARKER.touch()
     systemctl("stop", "patroni")
@@ -297,18 +305,21 @@ def rebuild(upstream: Upstream, node: PatroniNode) -> None:
     REWIND_MARKER.unlink(missing_ok=True)
     FAILED_MARKER.unlink(missing_ok=True)
     run("sync", DATA.parent)
-    print("the new copy is in place")
+    print("the standby's data directory was replaced with the new base backup")
 
 
 def clean_up() -> None:
-    """Clean up after a rebuild, even a killed one. Patroni does not start if a recovery plan keeps it stopped."""
+    """Remove the leftovers of re-creating this standby, even after a kill, and start Patroni if that had stopped it.
+
+    Patroni does not start if a recovery plan keeps it stopped.
+    """
     if STOPPED_MARKER.exists():
         systemctl("start", "--no-block", "patroni")
         STOPPED_MARKER.unlink()
     shutil.rmtree(SPARE_DIR, ignore_errors=True)
 
 
-def is_behind(node: PatroniNode) -> bool:
+def is_standby_not_streaming(node: PatroniNode) -> bool:
     """Return whether this host has a standby that Patroni manages and that is not streaming."""
     status = node.status()
     managed = bool(status) and not status.get("pause") and (DATA / "standby.signal").exists()
@@ -331,7 +342,7 @@ def reseed_former_primary(node: PatroniNode, password: str) -> bool:
 
     Returns False if its data need no rewind. Raises Refused if replacing them is unsafe.
     """
-    if not is_behind(node):
+    if not is_standby_not_streaming(node):
         if is_healthy(node.status()):
             FAILED_MARKER.unlink(missing_ok=True)
         return False
@@ -346,7 +357,7 @@ def reseed_former_primary(node: PatroniNode, password: str) -> bool:
 def catch_up(node: PatroniNode) -> None:
     settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
     if was_interrupted():
-        if is_behind(node):
+        if is_standby_not_streaming(node):
             print("pg_rewind was interrupted")
             rebuild(Upstream(settings["superuser_password"]), node)
         elif is_healthy(node.status()):  # it was reseeded by hand, or pg_rewind had not changed anything yet
@@ -354,10 +365,10 @@ def catch_up(node: PatroniNode) -> None:
         return
     if FAILED_MARKER.exists() and reseed_former_primary(node, settings["superuser_password"]):
         return
-    if not is_behind(node) or (first := find_recovery_segment()) is None:
+    if not is_standby_not_streaming(node) or (first := find_recovery_segment()) is None:
         return
     time.sleep(5)
-    if not is_behind(node) or abs((find_recovery_segment() or -2) - first) > 1:
+    if not is_standby_not_streaming(node) or abs((find_recovery_segment() or -2) - first) > 1:
         return
     with suppress(Refused):
         first = parse_lsn(sql("SELECT pg_last_wal_replay_lsn()")) // SEGMENT_BYTES
@@ -371,8 +382,8 @@ def catch_up(node: PatroniNode) -> None:
 def main() -> int:
     clean_up()
     with suppress(Refused):  # PostgreSQL is not up
-        size_slots()
-        release_horizons()
+        update_slot_wal_limit()
+        clear_inactive_slot_xmins()
     try:
         catch_up(PatroniNode.read())
     except Refused as why:

@@ -47,7 +47,7 @@ where datname in ('postgres', 'template1') and has_database_privilege('public', 
 
 
 class NameTaken(Exception):
-    """An application's database or role would take the name of one that govcloud did not create."""
+    """An application's database or role name is already used by a database or role that govcloud did not create."""
 
 
 def build_verifier(password: str, salt: bytes, iterations: int = ITERATIONS) -> str:
@@ -98,7 +98,11 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
 
 
 def reserve_connections(connection: Connection, wanted: Mapping[str, Any]) -> list[str]:
-    """Keep an application from using the last connections, and let pg_rewind use those reserved for superusers."""
+    """Set connection limits on database owners so that they cannot exhaust the server; return the changes.
+
+    Owners with `limits` of their own are skipped. The pg_rewind role is made a superuser, so that it can use the
+    reserved connections.
+    """
     changes: list[str] = []
     # The account can read every file already, and logs in only from hosts that have the superuser's password.
     if connection.execute("select from pg_roles where rolname = 'rewinder' and not rolsuper").rowcount:
@@ -116,7 +120,7 @@ def reserve_connections(connection: Connection, wanted: Mapping[str, Any]) -> li
 
 
 def _require_free_names(connection: Connection, names: list[str], roles: Mapping[str, DatabaseRole]) -> None:
-    """Raise NameTaken if an application would get a role or database that somebody made by hand."""
+    """Raise NameTaken if a role or database with one of these names exists and was not created by govcloud."""
     owners = dict(connection.execute("select datname, pg_get_userbyid(datdba) from pg_database").fetchall())
     for name in names:
         role = roles.get(name)
@@ -129,7 +133,7 @@ def _require_free_names(connection: Connection, names: list[str], roles: Mapping
 
 
 def _close_maintenance_databases(connection: Connection, roles: Mapping[str, DatabaseRole]) -> Iterator[str]:
-    """Keep applications out of the databases postgres and template1, even if pg_hba.conf should admit them."""
+    """Revoke PUBLIC's access to the databases postgres and template1, as a safeguard in addition to pg_hba.conf."""
     for (name,) in connection.execute(PUBLIC_MAY_CONNECT).fetchall():
         with connection.transaction():
             connection.execute(sql.SQL("revoke all on database {} from public").format(sql.Identifier(name)))

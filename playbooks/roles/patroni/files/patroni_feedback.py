@@ -14,7 +14,7 @@ import psycopg
 from psycopg import sql
 
 GRACE_SECONDS = 5.0
-"""A replica that reconnects within this time keeps the protection of its running queries."""
+"""Seconds that a replica may be disconnected before its slot's xmin is cleared and vacuum may remove rows it needs."""
 PINNING = """
 SELECT slot_name, pg_current_wal_flush_lsn()::text FROM pg_replication_slots
 WHERE slot_type = 'physical' AND NOT active AND xmin IS NOT NULL AND NOT pg_is_in_recovery()
@@ -39,7 +39,7 @@ def send_empty_feedback(conninfo: str, slot: str, lsn: str) -> None:
         stream.finish()
 
 
-def release_horizons(conninfo: str, grace: float = GRACE_SECONDS) -> list[str]:
+def clear_inactive_slot_xmins(conninfo: str, grace: float = GRACE_SECONDS) -> list[str]:
     """Clear the xmin of each slot whose replica is absent; return the names of these slots."""
     with psycopg.connect(conninfo, autocommit=True) as connection:
         before = {slot for slot, _ in connection.execute(PINNING)}
@@ -51,5 +51,5 @@ def release_horizons(conninfo: str, grace: float = GRACE_SECONDS) -> list[str]:
 
 
 if __name__ == "__main__":
-    for name in release_horizons(sys.argv[1]):
+    for name in clear_inactive_slot_xmins(sys.argv[1]):
         print(f"the replica of slot {name} is absent: vacuum no longer keeps rows for it")

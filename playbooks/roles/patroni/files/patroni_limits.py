@@ -26,22 +26,28 @@ CONNINFO = "user=postgres dbname=postgres host=/var/run/postgresql connect_timeo
 OPTIONS = "-c statement_timeout=60s -c lock_timeout=2s -c synchronous_commit=local"
 APPLICATION_COMMENT = "application role managed by govcloud"
 CONNECTIONS, SIZE_LIMIT, READ_ONLY_SIZE = "govcloud.connections", "govcloud.size_limit", "govcloud.read_only_size"
-"""The names of the role's settings. The last holds the size in bytes at which the database was made read-only."""
+"""The names of the custom PostgreSQL role settings that store an application's limits.
+
+READ_ONLY_SIZE holds the size in bytes at which the database was made read-only.
+"""
 READ_ONLY = "default_transaction_read_only"
 GRACE_PERCENT = 10
-"""How much of its limit a read-only database may grow before its role is locked out."""
+"""How much a read-only database may still grow, in percent of its size limit, before its role is locked out."""
 ADVISORY_LOCK = 0x676F76
-"""Held by the timer or by a deployment, so that they do not change the same role at once."""
+"""The key of the PostgreSQL advisory lock that keeps the limits timer and a deployment from altering a role at once."""
 ATTEMPTS = 3
 ROLES = """
 SELECT rolname, rolcanlogin, rolconnlimit, shobj_description(r.oid, 'pg_authid'), coalesce(rolconfig, '{}')
 FROM pg_roles r ORDER BY rolname
 """
-WAY_OUT = "raise size_gb in the topology and run 'govcloud deploy', or free space (docs/replication.md, size limits)"
+SIZE_FIX = "raise size_gb in the topology and run 'govcloud deploy', or free space (docs/replication.md, size limits)"
 
 
 class SizeState(IntEnum):
-    """What an application may do with its database. The values are those of govcloud_database_over_limit."""
+    """The restriction on an application's database for exceeding its size limit.
+
+    The values are exported as the metric govcloud_database_over_limit.
+    """
 
     WITHIN_LIMIT = 0
     READ_ONLY = 1
@@ -114,7 +120,7 @@ def end_sessions(connection: Connection, role: str) -> None:
 
 
 def alter_role(connection: Connection, role: str, statements: Iterable[sql.Composed]) -> None:
-    """Run statements that change a role in one transaction, ending the role's sessions if they are in the way.
+    """Run ALTER ROLE statements in one transaction; on a lock timeout, terminate the role's sessions and retry.
 
     A session that changes its own password or settings locks the same catalog rows until it commits.
     """
@@ -131,7 +137,7 @@ def alter_role(connection: Connection, role: str, statements: Iterable[sql.Compo
 
 
 def enforce_limits(connection: Connection, usage: DatabaseUsage) -> list[str]:
-    """Give a role the connection limit and the access that its database's size allows, and return the changes."""
+    """Make a database read-only, lock out its role, or lift these restrictions, by its size; return the changes."""
     role, state = usage.role, usage.state
     connections = 0 if state is SizeState.LOCKED_OUT else int(role.settings.get(CONNECTIONS, role.connection_limit))
     is_over, statements, changes = state is not SizeState.WITHIN_LIMIT, [], []
@@ -140,7 +146,7 @@ def enforce_limits(connection: Connection, usage: DatabaseUsage) -> list[str]:
         settings = {READ_ONLY_SIZE: str(usage.size), READ_ONLY: "on"}
         statements += build_setting_changes(role.name, settings if is_over else dict.fromkeys(settings))
         changes.append(
-            f"database {role.name} has {usage.size >> 20} MB, more than its limit, and is now read-only: {WAY_OUT}"
+            f"database {role.name} has {usage.size >> 20} MB, more than its limit, and is now read-only: {SIZE_FIX}"
             if is_over
             else f"database {role.name} is within its size limit and accepts writes again"
         )
@@ -149,7 +155,7 @@ def enforce_limits(connection: Connection, usage: DatabaseUsage) -> list[str]:
         changes.append(
             f"alter role {role.name} connection limit {connections}"
             if connections
-            else f"database {role.name} grew further although it was read-only, so its role cannot log in: {WAY_OUT}"
+            else f"database {role.name} grew further although it was read-only, so its role cannot log in: {SIZE_FIX}"
         )
     if statements:
         alter_role(connection, role.name, statements)
@@ -191,7 +197,7 @@ def check_databases(connection: Connection) -> str:
 
 @contextmanager
 def act_as_postgres() -> Iterator[None]:
-    """Take the user id that peer authentication needs. Only root can write the metrics afterwards."""
+    """Switch the effective user to postgres during the block, for peer authentication, and then back to root."""
     os.seteuid(pwd.getpwnam("postgres").pw_uid)
     try:
         yield

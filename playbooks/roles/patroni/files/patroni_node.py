@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from patroni_dynamic import build_config_patch
-from patroni_progress import measure_checkpoint, measure_node, measure_others, wait_with_progress
+from patroni_progress import measure_checkpoint, measure_node, measure_peer_lag, wait_with_progress
 from patroni_rest import (
     DATA,
     SETTINGS,
@@ -117,7 +117,7 @@ def converge_node(node: PatroniNode, wanted: dict[str, Any], standbys: int, time
         changes.append(f"settings {', '.join(sorted(patch))}")
     if standbys:
         failure = f"{node.scope} has no synchronous standby: check /cluster on its leader {node.name}, and the replicas"
-        wait_with_progress(failure, lambda: bool(list_sync_standbys(node)), timeout, lambda: measure_others(node))
+        wait_with_progress(failure, lambda: bool(list_sync_standbys(node)), timeout, lambda: measure_peer_lag(node))
     if get_role(node.status()) == "primary":
         changes += create_databases(wanted, timeout)
     return changes
@@ -183,14 +183,14 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         changes.append("restarted Patroni")
     else:
         changes += reload_if_changed(since)
-    wait_until_back(node, timeout)
+    wait_until_healthy(node, timeout)
     if node.status().get("pending_restart"):
         wait_for_other_nodes(node, standbys, timeout)
         checkpoint(timeout)
         # No switchover here: replicas accept a lower limit only after the primary has started with it.
         node.act("POST", "/restart", {"restart_pending": True, "timeout": RESTART_SECONDS})
         changes.append("restarted PostgreSQL")
-        wait_until_back(node, timeout)
+        wait_until_healthy(node, timeout)
     return changes
 
 
@@ -208,7 +208,7 @@ def start_node(node: PatroniNode, timeout: float) -> list[str]:
     """Start this node and wait until it is healthy."""
     systemctl("start", "patroni")
     _read_output(["systemctl", "start", SENDER_UNIT])
-    wait_until_back(node, timeout)
+    wait_until_healthy(node, timeout)
     return ["started"]
 
 
@@ -223,7 +223,7 @@ def checkpoint(timeout: float) -> None:
             process.kill()
 
 
-def wait_until_back(node: PatroniNode, timeout: float) -> None:
+def wait_until_healthy(node: PatroniNode, timeout: float) -> None:
     failure = f"{node.name} did not come back: see 'journalctl -u patroni'"
     wait_with_progress(failure, lambda: is_healthy(node.status()), timeout, lambda: measure_node(node))
 
@@ -240,7 +240,7 @@ def wait_for_other_nodes(node: PatroniNode, count: int, timeout: float) -> None:
         " settings are pending: start those nodes (see 'journalctl -u patroni' there), then deploy again",
         lambda: running() >= count,
         timeout,
-        lambda: measure_others(node),
+        lambda: measure_peer_lag(node),
     )
 
 
@@ -308,7 +308,7 @@ def main(argv: list[str] | None = None) -> int:
     parser.add_argument("--size", default="1024,10240,1", help="declared memory and disk in MiB, and processors")
     parser.add_argument("--connections", type=int, default=200)
     parser.add_argument("--standbys", type=int, default=0)
-    parser.add_argument("--wait", type=float, default=120.0, metavar="SECONDS", help="limit without progress")
+    parser.add_argument("--wait", type=float, default=120.0, metavar="SECONDS", help="timeout without progress")
     args = parser.parse_args(argv)
     if args.verb == "look":
         declared = HostSize(*map(int, args.size.split(",")))

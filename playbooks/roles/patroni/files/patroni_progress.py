@@ -55,7 +55,7 @@ def read_stat(process: Path) -> list[str]:
 
 
 def is_replaying() -> bool:
-    """Return whether recovery is computing, waiting for the disk or waiting for a reader, rather than for WAL."""
+    """Return whether WAL replay is busy (CPU or disk) or blocked by a query, rather than waiting for more WAL."""
     with suppress(OSError):
         if recovery := find_recovery():
             return read_stat(recovery[0])[0] in "RD" or recovery[1].endswith(" waiting")
@@ -82,8 +82,8 @@ def measure_checkpoint() -> Measures:
     return {"checkpoint: {:,} MiB written since the server started": sum(map(measure_io, writers))}
 
 
-def measure_others(node: PatroniNode) -> Measures:
-    """Return the lag of the other members, negated, so that only shrinking lag counts as progress."""
+def measure_peer_lag(node: PatroniNode) -> Measures:
+    """Return the replication lag of the other Patroni members, negated so that shrinking lag counts as progress."""
     lags = {m["name"]: m.get("lag") for m in node.members() if m["name"] != node.name}
     return {f"{name} is {{:,}} MiB behind": -(lag >> 20) for name, lag in lags.items() if type(lag) is int}
 

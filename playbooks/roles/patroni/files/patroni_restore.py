@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Rebuilds a cluster that has no usable node left from a backup repository, for `govcloud restore --rebuild`.
+"""Rebuilds a Patroni cluster from a backup when none of its nodes is usable, for `govcloud restore --rebuild`.
 
 It does not need the role `backup`, which a new host gets only once its database runs: the role `patroni` installs the
 two modules that they share. Every subcommand is idempotent.
@@ -197,7 +197,7 @@ def reset_store(system: str, *members: str) -> None:
         for member in members
     )
     if not any(answer.get("succeeded") for answer in answers):
-        raise Refused("its etcd accepts no writes: see `govcloud status`")
+        raise Refused("the cluster's etcd accepts no writes: see `govcloud status`")
 
 
 def encode_base64(text: str) -> str:

@@ -19,7 +19,7 @@ FAILED_MARKER = DATA.with_name("rewind-failed")
 """A marker file that shows that pg_rewind failed before it changed any data."""
 FETCH_PROGRAM = Path(__file__).with_name("patroni_fetch.py")
 COPYING = b"need to copy"
-"""What pg_rewind prints before its first change; Patroni runs it in the C locale."""
+"""The text that pg_rewind prints just before it starts to change data. Patroni runs it in the C locale."""
 WEEK = 7 * 86400
 
 

@@ -17,7 +17,7 @@ class HostSize:
     vcpus: int
 
     def cap(self, other: HostSize) -> HostSize:
-        """Return the smaller value of each resource in two host sizes; a host may have less than its flavor says."""
+        """Return the per-resource minimum of two host sizes; a host may have less than its flavor declares."""
         return HostSize(
             min(self.memory_mb, other.memory_mb), min(self.disk_mb, other.disk_mb), min(self.vcpus, other.vcpus)
         )

@@ -48,7 +48,7 @@ def try_parameters(parameters: Mapping[str, object]) -> None:
         run_program("initdb", "--no-sync", "-D", data)
         shared_mb = int(run_program("postgres", "-C", "shared_memory_size", "-D", data, *options))
         if shared_mb > memory_mb * MAX_SHARED_MEMORY:
-            raise Refused(f"they need {shared_mb} MB of shared memory, and the host has {memory_mb} MB in all")
+            raise Refused(f"they need {shared_mb} MB of shared memory, too much for a host with {memory_mb} MB")
         # Single-user mode allocates the same shared memory, opens no port, and ends with its input.
         run_program("postgres", "--single", "-F", "-D", data, *options, "postgres")
 
@@ -60,7 +60,7 @@ def main(service: str, parameters: str) -> int:
     except Refused as why:
         print(
             f"PostgreSQL does not start with the parameters and connections of services.{service}: {why}."
-            " No server was given them; correct the topology and deploy again",
+            " No database server was changed; correct the topology and deploy again",
             file=sys.stderr,
         )
         return 2

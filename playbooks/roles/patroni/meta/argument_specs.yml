@@ -17,7 +17,7 @@ argument_specs:
       patroni_standby_slot: {type: str, required: true, description: Slot that the other cluster keeps for this one}
       patroni_slots: {type: list, elements: str, required: true, description: Slots kept for standby clusters}
       patroni_peers: {type: list, elements: dict, required: true, description: "Nodes that may replicate and rewind: name and address"}
-      patroni_others: {type: list, elements: dict, description: "Those of them that belong to other clusters, which may take over from this one"}
+      patroni_others: {type: list, elements: dict, description: "The peers that belong to other clusters, which may take over from this one"}
       patroni_clients: {type: list, elements: str, required: true, description: Networks that clients come from}
       patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name, owner, and for applications limits and pool_size"}
       patroni_memory_mb: {type: int, required: true, description: Memory of the flavor}
@@ -30,13 +30,13 @@ argument_specs:
       patroni_passwords: {type: dict, required: true, no_log: true, description: "By name: superuser, replication, rewind, restapi, each owner"}
       patroni_max_connections: {type: int, description: Connections that PostgreSQL accepts}
       patroni_primary_start_timeout: {type: int, description: Seconds a crashed primary may take to recover before another takes over}
-      patroni_maximum_lag_bytes: {type: int, description: Lag beyond which an asynchronous node is no candidate}
-      patroni_slot_keep: {type: str, description: WAL that a slot may hold back until it is sized by the free disk}
+      patroni_maximum_lag_bytes: {type: int, description: Maximum lag at which an asynchronous node may be promoted}
+      patroni_slot_keep: {type: str, description: Initial limit on the WAL that a slot retains; later derived from free disk space}
       patroni_member_slots_ttl: {type: str, description: How long the slot of an absent member is kept}
       patroni_archives: {type: list, elements: list, description: "Where missed WAL is fetched: pairs of repository host and stanza"}
       patroni_wal_keep: {type: str, description: WAL kept without slots}
       patroni_archive_command: {type: str, description: Archives a WAL file}
       patroni_restore_command: {type: str, description: Fetches a WAL file}
-      patroni_archive_timeout: {type: int, description: Seconds after which a WAL file is archived half full}
-      patroni_wait_seconds: {type: int, description: How long a node that is not yet streaming may make no progress}
+      patroni_archive_timeout: {type: int, description: Seconds after which a partly filled WAL segment is archived}
+      patroni_wait_seconds: {type: int, description: Seconds to wait for a node that makes no progress}
       patroni_end_sessions: {type: str, description: Sessions from the network that began before this time are ended}

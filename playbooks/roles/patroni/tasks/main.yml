@@ -1,5 +1,5 @@
 ---
-- name: Check names and timings
+- name: Validate Patroni's node names and timeouts
   ansible.builtin.assert:
     that:
       - patroni_names | unique | length == patroni_names | length
@@ -55,7 +55,7 @@
       of 3.x can win over the promoted one). Remove Debian's package with 'apt-get purge patroni', or else renew the bundle
     quiet: true
 
-- name: Refuse a second primary
+- name: Refuse to bootstrap an empty cluster while another cluster is primary
   ansible.builtin.assert:
     that: patroni_standby_of | length > 0 or not patroni_look.promoted
     fail_msg: >-
@@ -63,7 +63,7 @@
       would be a second primary. Restore the data first (docs/replication.md, failback)
     quiet: true
 
-- name: Test the declared parameters before any server gets them
+- name: Test the declared PostgreSQL parameters on a temporary server
   govcloud_run:
     argv: [runuser, -u, postgres, --, "{{ patroni_tools }}/patroni_trial.py", "{{ govcloud_service }}", "{{ patroni_trial_parameters | to_json }}"]
   changed_when: false
@@ -78,11 +78,11 @@
     name: backup
   when: patroni_archive_command | length > 0 and not patroni_look.archiver
 
-- name: Write the settings
+- name: Write Patroni's settings
   govcloud_host:
     files: "{{ patroni_settings_files }}"
 
-- name: Start the upstream clusters
+- name: Start the clusters of the active sites
   ansible.builtin.include_tasks: settle.yml
   when: not patroni_standby_of
 
@@ -130,7 +130,7 @@
   register: patroni_turned
   changed_when: "'changed' in patroni_turned.stdout"
 
-- name: Apply on the replicas the settings that the leader needed first
+- name: Apply the remaining settings on the replicas, now that the leader has them
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=replica'] }}"
     job: patroni-turn

@@ -1,5 +1,5 @@
 ---
-- name: Configure the names and certificates that the repository needs
+- name: Configure the host names and TLS certificates that the repository needs
   ansible.builtin.import_role:
     name: base
     tasks_from: identity
@@ -8,7 +8,7 @@
     folders: [{path: "{{ repository_home }}"}]
     files: "{{ repository_files }}"
 # Checksums every file, so partial or corrupt files are copied again. The current bundle is served meanwhile.
-- name: Find the missing and corrupt files
+- name: Find the missing and corrupt files of the bundle
   ansible.builtin.script:
     cmd: gather.py {{ repository_home }} {{ repository_name }}
     executable: /usr/bin/python3
@@ -17,7 +17,7 @@
 - name: Copy the missing files
   when: repository_missing | length > 0
   block:
-    - name: Create a temporary location for the archive
+    - name: Create a temporary tar file on the controller
       ansible.builtin.tempfile:
         suffix: .tar
       register: repository_parcel
@@ -38,7 +38,7 @@
         owner: root
         group: root
         mode: u=rwX,go=rX
-    - name: Check the copy
+    - name: Verify the checksums of the new bundle
       ansible.builtin.command:
         cmd: sha256sum --check --quiet ../{{ repository_name }}.sums
         chdir: "{{ repository_home }}/{{ repository_name }}"

@@ -1,5 +1,5 @@
 ---
-- name: Ship the journal
+- name: Ship the systemd journal to the monitoring servers
   govcloud_host:
     packages: [rsyslog-relp]
     folders: [{path: /var/lib/govcloud-log-shipper, mode: "0700"}]

@@ -1,1 +1,1 @@
-"""One server of the object store: runs OpenStack Swift with one copy per site."""
+"""One server of the object store: runs OpenStack Swift with one replica per site."""

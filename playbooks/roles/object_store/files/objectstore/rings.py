@@ -24,7 +24,10 @@ def write_rings(settings: Settings) -> None:
 
 
 def write_rings_of(user: str, settings: Settings, *, site_only: bool) -> None:
-    """Replace the rings of one process. Swift derives the write quorum from the number of replicas in them."""
+    """Write the account, container and object rings for `user`: the storage servers, the proxy or the site proxy.
+
+    With `site_only`, they hold only this site's replica. Swift derives the write quorum from the number of replicas.
+    """
     servers = settings.servers
     replicas = [row for row in assignment(servers) if not site_only or servers[row[0]].site == settings.own.site]
     for kind in ("account", "container", "object"):

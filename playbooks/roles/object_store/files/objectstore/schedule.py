@@ -1,4 +1,4 @@
-"""Decides which partitions are compared with the other servers, so that an idle store does no work."""
+"""Decides which Swift partitions to replicate to the other servers, so that an idle object store does no work."""
 
 from __future__ import annotations
 

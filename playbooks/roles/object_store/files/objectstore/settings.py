@@ -11,7 +11,7 @@ from pathlib import Path
 CONFIGURATION = Path("/etc/swift")
 DEVICE = Path("/srv/node/data")
 ALONE = Path("/etc/govcloud/objects-alone")
-"""An operator creates this file to let one site acknowledge writes without the others."""
+"""The marker file that an operator creates to let this site acknowledge object writes without the other sites."""
 PARTITION_POWER = 8
 """Swift's partition power (2^8 partitions). It must never change, because it determines every object's path."""
 

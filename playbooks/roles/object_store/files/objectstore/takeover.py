@@ -1,4 +1,4 @@
-"""Decides whether the DR site acknowledges writes without the other sites."""
+"""Detects a DR takeover, during which the DR site's object store acknowledges writes without the other sites."""
 
 from __future__ import annotations
 
