@@ -79,7 +79,7 @@ def _link_addresses(block: IPv4Network, index: int) -> LinkAddresses:
 def choose_slot(
     cloud: str, management: IPv4Network, taken: Collection[IPv4Network], wanted: int | None = None
 ) -> int | None:
-    """Choose a slot (a numbered address allocation) for a lab: `wanted` if free, else another; None if all are used.
+    """Choose the number of the address block (slot) for a lab: `wanted` if it is free, else another; None if none is.
 
     The search starts at a hash of the cloud's name, so a cloud normally keeps its slot. A route that covers the whole
     management range, such as one to a corporate network, does not count as using a slot.

@@ -52,7 +52,7 @@ API_TABLE = "govcloud_api_outage"
 TARGET_FIELDS = {"site": "sites", "link": "links", "carrier": "carriers", "host": "hosts"}
 DEGRADATIONS = {"slow-50ms": cut.LinkDegradation(latency_ms=50.0), "lossy-2pct": cut.LinkDegradation(loss=0.02)}
 RECORDED_ELSEWHERE = {("power", "site"), *((fault, kind) for fault in ("cut", *DEGRADATIONS) for kind in TARGET_FIELDS)}
-"""The (fault, target kind) pairs that are not listed in the injector's STATE_FILE.
+"""The (fault, target kind) pairs whose active state the injector does not record in its own state file.
 
 The lab's network and power modules keep their own records of these faults.
 """

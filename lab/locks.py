@@ -41,7 +41,7 @@ def _try_lock(file: BinaryIO, path: Path) -> bool:
 def _lock_held_error(path: Path) -> GateRefused:
     pid = lock_holder(path)
     return GateRefused(
-        Text(f"another process (pid {pid}) holds this lock", f"另一个进程（pid {pid}）持有该锁"),
+        Text(f"another process (pid {pid}) holds this lab lock", f"另一个进程（pid {pid}）持有该实验环境锁"),
         code="lab-lock-held",
         where=str(path),
         fix=Text("wait for that process to finish, then try again", "请等该进程结束后重试"),

@@ -12,7 +12,7 @@ FILE = "power.json"
 
 
 def read_powered_off(layout: LabLayout) -> dict[str, bool]:
-    """Return the powered-off sites; each value says whether the site's network was already cut before the power-off."""
+    """Return a mapping from each powered-off site to whether its network was already cut before the power-off."""
     path = layout.run / FILE
     found: dict[str, bool] = json.loads(path.read_text()) if path.exists() else {}
     return found

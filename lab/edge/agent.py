@@ -25,7 +25,7 @@ from lab.wan.reconcile import read_wiring, reroute
 DEBOUNCE_S = 0.5
 """How long to wait for more change notifications, because OpenStack makes changes in bursts."""
 COOLDOWN_FACTOR, MAX_COOLDOWN_S = 4.0, 10.0
-"""Change notifications are held back for COOLDOWN_FACTOR times the duration of the last reconciliation.
+"""The pause between two network reconciliations, as a multiple of the duration of the last one.
 
 The delay is at most MAX_COOLDOWN_S. It limits the load on Neutron while a cloud is being deployed. A booting host's
 sync request never waits.

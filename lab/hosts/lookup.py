@@ -37,7 +37,7 @@ def list_machines(namespace: str, folder: Path) -> Iterator[LabMachine]:
 
 
 class SiteWithHosts(Protocol):
-    """The part of a lab site that is needed to find the site's hosts: its name, network namespace and directory."""
+    """The attributes of a lab site that host lookups need: its name, network namespace and directory."""
 
     @property
     def name(self) -> str: ...

@@ -250,14 +250,14 @@ class LabMachine:
             self._update_spec(replace(spec, volumes=tuple(other for other in spec.volumes if other != volume)))
             disks.detach_loop_device(volume.file)
 
-    def attach_card(self, nic: NicSpec) -> None:
+    def attach_nic(self, nic: NicSpec) -> None:
         """Attach a NIC, both to the running host and for later boots."""
         spec = self.spec
         self._update_spec(replace(spec, cards=(*spec.cards, nic)))
         if self.running():
             nics.plug_nics(self.namespace, self.edge, [nic])
 
-    def detach_card(self, port: str) -> None:
+    def detach_nic(self, port: str) -> None:
         """Detach the NIC of this Neutron port."""
         spec = self.spec
         for nic in [nic for nic in spec.cards if nic.port == port]:
@@ -271,11 +271,11 @@ class LabMachine:
         if spec.memory_mb != memory_mb:
             self.save(replace(spec, memory_mb=memory_mb))
 
-    def next_card(self) -> int:
+    def next_nic_index(self) -> int:
         """Return the number N for the name ethN of the next NIC that is attached to the host."""
         return 1 + max((int(nic.device.removeprefix("eth")) for nic in self.spec.cards), default=-1)
 
-    def printed(self) -> bytes:
+    def read_console(self) -> bytes:
         """Return the host's console output."""
         return self.console.read_bytes() if self.console.exists() else b""
 

@@ -29,7 +29,10 @@ def find_stopped_services(sites: Sequence[LabSite]) -> dict[OpenStackService, li
 
 
 def start_services(absent: dict[OpenStackService, list[LabSite]], venv: Path, log: Path) -> None:
-    """Start one zygote per service: a process that imports the service once, forks it into each site, and exits."""
+    """Start the stopped OpenStack services at their sites; raise OutsideFailed if one fails to start.
+
+    Each service has one launcher (zygote), which imports the service once, forks it into each site, and exits.
+    """
     zygotes = {service: _start_zygote(service, sites, venv, log) for service, sites in absent.items()}
     end = time.monotonic() + READY_TIMEOUT_S
     for service, zygote in zygotes.items():

@@ -1,4 +1,4 @@
-"""Injected network faults as data: which links a fault affects and how."""
+"""The model of injected network faults, and their effect on the state of each WAN link."""
 
 from __future__ import annotations
 

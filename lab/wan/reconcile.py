@@ -169,7 +169,7 @@ def _update_routes(wiring: Wiring, faults: Sequence[NetworkFault]) -> None:
 
 
 def _route_operator(wiring: Wiring, hosts: dict[str, list[str]]) -> None:
-    """Route from the operator's namespace to each site's hosts and in-site operator namespace, over that site's link.
+    """Install the lab machine's routes to each site's hosts and operator workstation, via that site's edge router.
 
     Unannounced ranges are routed to the first site; otherwise they would leave through this machine's default gateway.
     """

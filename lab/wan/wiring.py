@@ -52,7 +52,10 @@ class WanLink:
 
 @dataclass(frozen=True)
 class Wiring:
-    """The sites and links of a lab. `run` is its runtime directory, and `zones` are the cloud's address ranges."""
+    """The network layout of a lab: its sites and WAN links.
+
+    `run` is the lab's runtime directory, and `zones` are the cloud's address ranges.
+    """
 
     run: Path
     nodes: Mapping[str, WanSite]

@@ -51,8 +51,8 @@ PLACES = [
     (engines, "_thread_yield"),
 ]
 before = [getattr(*place) for place in PLACES]
-for spare in (*neutron_service.LEAN, lean.remember_signatures, round_trips.spare):
-    spare()
+for apply_patch in (*neutron_service.SPEEDUP_PATCHES, lean.cache_signatures, round_trips.skip_needless_round_trips):
+    apply_patch()
 print(json.dumps([getattr(*place) is not old for place, old in zip(PLACES, before)]))
 """
 REPLACED_IN_KEYSTONE = """
@@ -69,7 +69,7 @@ PLACES = [
     (Manager, "create_project"),
 ]
 before = [getattr(*place) for place in PLACES]
-keystone_lean.remember_roles()
+keystone_lean.cache_roles()
 print(json.dumps([getattr(*place) != old for place, old in zip(PLACES, before)]))
 """
 READ = """
@@ -80,7 +80,7 @@ from sqlalchemy.orm import configure_mappers
 from govlab import relations
 
 if sys.argv[1] == "lean":
-    relations.read_what_there_is()
+    relations.set_loading_strategies()
 configure_mappers()
 known = {definition.ALIAS for definition in definitions._ALL_API_DEFINITIONS}
 
@@ -119,7 +119,7 @@ ended = []
 Connection.rollback = lambda connection: ended.append("rolled back")
 Connection.commit = lambda connection: ended.append("committed")
 BaseCursor._query = lambda cursor, text: ended.append(text.decode())
-round_trips.spare()
+round_trips.skip_needless_round_trips()
 connection, cursor = Connection.__new__(Connection), BaseCursor.__new__(BaseCursor)
 cursor.connection = connection
 connection.rollback()

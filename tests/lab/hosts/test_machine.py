@@ -89,8 +89,8 @@ def booted(ground: Ground) -> LabMachine:
     machine.save(ground.spec(machine))
     machine.boot()
     run_command("ip", "-n", machine.edge, "address", "add", "10.96.7.1/24", "dev", machine.spec.cards[0].bridge)
-    wait_until("the console shows no host keys", lambda: host_keys(machine.printed().decode()))
-    ground.operator.know(ADDRESS, host_keys(machine.printed().decode()))
+    wait_until("the console shows no host keys", lambda: host_keys(machine.read_console().decode()))
+    ground.operator.know(ADDRESS, host_keys(machine.read_console().decode()))
     return machine
 
 
@@ -155,13 +155,13 @@ def test_new_host_has_no_package_sources(ground: Ground, host: LabMachine) -> No
 
 def test_reboot_from_inside_keeps_keys_and_files(ground: Ground, host: LabMachine) -> None:
     """The host restarts by itself and keeps its SSH host keys."""
-    before, keys = boot_id(host), host_keys(host.printed().decode())
+    before, keys = boot_id(host), host_keys(host.read_console().decode())
     ground.operator.run(ADDRESS, "echo kept > kept; sync; " + soon("reboot"))
     wait_until("the host has not rebooted", lambda: host.init_pid() not in {before, None})
 
     assert ground.operator.run(ADDRESS, "cat kept") == "kept"
-    wait_until("no keys", lambda: host.printed().decode().count("BEGIN SSH HOST KEY KEYS") > 1)
-    assert host_keys(host.printed().decode()) == keys
+    wait_until("no keys", lambda: host.read_console().decode().count("BEGIN SSH HOST KEY KEYS") > 1)
+    assert host_keys(host.read_console().decode()) == keys
 
 
 def test_poweroff_from_inside_stops_the_host(ground: Ground, host: LabMachine) -> None:
@@ -227,12 +227,12 @@ def test_volume_can_be_attached_and_detached_while_running(ground: Ground, host:
 
 def test_nic_can_be_attached_and_detached_while_running(ground: Ground, host: LabMachine) -> None:
     """An additional port appears as an interface with its address."""
-    assert host.next_card() == 1
+    assert host.next_nic_index() == 1
     card = NicSpec("beefbeef-0000", NETWORK, "eth1", "fa:16:3e:00:00:0b", 1400, ("10.96.8.2/24",), ())
-    host.attach_card(card)
+    host.attach_nic(card)
 
     assert "10.96.8.2/24" in ground.operator.run(ADDRESS, "ip -br address show eth1")
-    host.detach_card(card.port)
+    host.detach_nic(card.port)
     assert "eth1" not in ground.operator.run(ADDRESS, "ip -br link")
 
 

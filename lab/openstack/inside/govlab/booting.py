@@ -9,17 +9,17 @@ from typing import Any
 
 from govlab import rooms
 
-rooms.admit()
+rooms.make_packages_importable()
 
 from nova import conf, exception, objects
 from nova.compute import power_state
 from nova.virt import event, hardware
 
 from govcloud.errors import GovcloudError
-from govlab.bases import Bases, NoBase
-from govlab.border import Border
-from govlab.hosts import DeclaredHost
-from govlab.watch import Watch
+from govlab.bases import BaseImageCache, BaseImageUnavailable
+from govlab.border import EdgeRouterClient
+from govlab.hosts import DeclaredCapacityDriver
+from govlab.watch import HostStopWatcher
 from lab.hosts import cgroups, disks
 from lab.hosts.machine import LabMachine
 from lab.hosts.spec import DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, read_volumes
@@ -27,8 +27,8 @@ from lab.hosts.spec import DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, 
 MARK = "govcloud_service"
 CONSOLE_BYTES = 100 * 1024
 REBOOT_GRACE_S = 20
-BASES = Bases()
-BORDER = Border()
+BASES = BaseImageCache()
+EDGE_ROUTER = EdgeRouterClient()
 
 
 class HostFailed(exception.NovaException):
@@ -37,11 +37,11 @@ class HostFailed(exception.NovaException):
     msg_fmt = "%(reason)s"
 
 
-class BootingHost(DeclaredHost):
+class BootingHost(DeclaredCapacityDriver):
     """A compute driver that boots containers; they survive a Nova restart and are found again by server UUID."""
 
     def init_host(self, host: str) -> None:
-        self._watch = Watch(self._on_host_stopped)
+        self._watch = HostStopWatcher(self._on_host_stopped)
         super().init_host(host)
 
     def _adopt(self, server: objects.Instance) -> None:
@@ -84,10 +84,10 @@ class BootingHost(DeclaredHost):
                 machine.save(self._build_spec(server, network_info, block_device_info))
             machine.resize(server.flavor.memory_mb)
             machine.boot()
-        except (GovcloudError, NoBase, OSError) as error:
+        except (GovcloudError, BaseImageUnavailable, OSError) as error:
             raise HostFailed(reason=str(error)) from error
         self._watch_host(server.uuid)
-        BORDER.ask()
+        EDGE_ROUTER.request_resync()
 
     def _build_spec(self, server: objects.Instance, network_info: Any, block_device_info: Any) -> MachineSpec:
         return MachineSpec(
@@ -206,21 +206,21 @@ class BootingHost(DeclaredHost):
         super().attach_interface(context, instance, image_meta, vif)
         machine = self._machine(instance)
         if machine.known:
-            machine.attach_card(read_nic(machine.next_card(), vif))
-            BORDER.ask()
+            machine.attach_nic(read_nic(machine.next_nic_index(), vif))
+            EDGE_ROUTER.request_resync()
 
     def detach_interface(self, context: Any, instance: objects.Instance, vif: Any) -> None:
         super().detach_interface(context, instance, vif)
         machine = self._machine(instance)
         if machine.known:
-            machine.detach_card(vif["id"])
+            machine.detach_nic(vif["id"])
 
     def get_console_output(self, context: Any, instance: objects.Instance) -> bytes:
         machine = self._machine(instance)
         if not machine.known:
             return super().get_console_output(context, instance).encode()
         # The journal comes first, so that a caller who requests only the last lines still gets the SSH host keys.
-        return (machine.journal().encode() + machine.printed())[-CONSOLE_BYTES:]
+        return (machine.journal().encode() + machine.read_console())[-CONSOLE_BYTES:]
 
     def migrate_disk_and_power_off(
         self,

@@ -9,10 +9,10 @@ from nova import conf
 from oslo_log import log as logging
 
 LOG = logging.getLogger(__name__)
-ANSWER_S = 120.0
+RESPONSE_TIMEOUT_S = 120.0
 
 
-class Border:
+class EdgeRouterClient:
     """A client that asks the site's edge router to resync with Neutron.
 
     Requests are sent by a background thread, so that they are batched and no booting server has to wait.
@@ -23,7 +23,7 @@ class Border:
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
 
-    def ask(self) -> None:
+    def request_resync(self) -> None:
         """Ask the edge router to resync with Neutron, without waiting. A new host is unreachable until the resync."""
         with self._lock:
             if self._thread is None:  # started lazily, because threads do not survive the fork into the site
@@ -42,12 +42,12 @@ def sync(path: str) -> None:
     """Wait until the edge router has applied Neutron's current state; a failure is only logged."""
     try:
         with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(ANSWER_S)
+            connection.settimeout(RESPONSE_TIMEOUT_S)
             connection.connect(path)
             connection.sendall(b"sync\n")
             answer = connection.recv(100)
     except OSError as error:
-        LOG.warning("the border router does not answer: %s", error)
+        LOG.warning("the edge router does not respond to the resync request: %s", error)
     else:
         if answer != b"ok\n":
-            LOG.warning("the border router answers: %s", answer.decode(errors="replace"))
+            LOG.warning("the edge router's resync did not succeed: %s", answer.decode(errors="replace"))

@@ -1,4 +1,4 @@
-"""Makes oslo.messaging's in-process fake:// transport deliver immediately, which saves 40 s in `make demo`."""
+"""Patches oslo.messaging's in-process fake:// transport to deliver messages without its polling delay."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class _WakeableTime:
 
 
 def wake_on_message() -> None:
-    """Replace the transport's polling by a wake-up; call once, before any RPC server starts."""
+    """Patch the fake:// RPC transport to wake listeners on each message. Call once, before any RPC server starts."""
     bell = _WakeableTime()
     deliver = impl_fake.FakeExchange.deliver_message
 

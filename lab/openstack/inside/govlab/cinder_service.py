@@ -35,19 +35,19 @@ from oslo_service import service as oslo_service
 from govlab import bus, lean, volumes, web
 
 if TYPE_CHECKING:
-    from govlab.zygote import Seat
+    from govlab.zygote import ServiceProcessSpec
 
 
-def serve(seat: Seat) -> None:
+def serve(spec: ServiceProcessSpec) -> None:
     """Run Cinder's scheduler, volume service and API in this process until it is killed."""
     bus.wake_on_message()
     conf = cfg.CONF
-    file = str(Path(seat.etc) / "cinder.conf")
+    file = str(Path(spec.etc) / "cinder.conf")
     conf([], project="cinder", version=version.version_string(), default_config_files=[file])
     config.set_middleware_defaults()
     logging.setup(conf, "cinder")
     utils.monkey_patch()
-    lean.keep_policies()
+    lean.load_policies_once()
     coordination.COORDINATOR.start()
     rpc.init(conf)
     launcher = oslo_service.ServiceLauncher(conf)
@@ -62,5 +62,5 @@ def serve(seat: Seat) -> None:
         )
         launcher.launch_service(worker)
     launcher.launch_service(cinder_service.WSGIService("osapi_volume"))
-    web.settle()
+    web.tune_interpreter()
     launcher.wait()

@@ -14,10 +14,10 @@ from glance.common import wsgi_app
 from govlab import web
 
 if TYPE_CHECKING:
-    from govlab.zygote import Seat
+    from govlab.zygote import ServiceProcessSpec
 
 
-def serve(seat: Seat) -> None:
+def serve(spec: ServiceProcessSpec) -> None:
     """Serve one site's Glance API until the process is killed."""
-    os.environ["OS_GLANCE_CONFIG_DIR"] = seat.etc
-    web.serve(wsgi_app.init_app(), seat)
+    os.environ["OS_GLANCE_CONFIG_DIR"] = spec.etc
+    web.serve(wsgi_app.init_app(), spec)

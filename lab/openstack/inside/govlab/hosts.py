@@ -14,11 +14,11 @@ from oslo_config import cfg
 OPTIONS = [
     cfg.StrOpt("hosts", default="{}", help='JSON: {host: {"vcpus": n, "memory_mb": n, "local_gb": n}}'),
     cfg.StrOpt("boot", choices=["services", "all"], default="services", help="which servers are booted"),
-    cfg.StrOpt("namespace", help="the site's network namespace; its hosts' begin with its name"),
-    cfg.StrOpt("folder", help="where the booted hosts are"),
-    cfg.StrOpt("network", help="socket of the site's border router"),
-    cfg.StrOpt("cache", help="where the base systems are"),
-    cfg.StrOpt("python", help="the Python that govcloud runs in, for building a base system"),
+    cfg.StrOpt("namespace", help="the site's network namespace; also the prefix of its hosts' namespaces"),
+    cfg.StrOpt("folder", help="the directory of the booted hosts"),
+    cfg.StrOpt("network", help="the socket of the site's edge router"),
+    cfg.StrOpt("cache", help="the directory of the cached base images"),
+    cfg.StrOpt("python", help="govcloud's Python interpreter, which builds base images"),
 ]
 
 
@@ -27,12 +27,12 @@ def register(configuration: cfg.ConfigOpts) -> None:
     configuration.register_opts(OPTIONS, group="govlab")
 
 
-def declared() -> dict[str, dict[str, int]]:
+def read_declared_capacity() -> dict[str, dict[str, int]]:
     """Return the capacity of every compute host of this site."""
     return json.loads(conf.CONF.govlab.hosts)
 
 
-class Unmetered(fake.Resources):
+class UnmeteredResources(fake.Resources):
     """A replacement for the fake driver's CPU, memory and disk counters that counts no usage.
 
     Placement already tracks usage, and the fake driver's counters would reset at a restart.
@@ -45,15 +45,15 @@ class Unmetered(fake.Resources):
         pass
 
 
-class DeclaredHost(fake.FakeDriver):
+class DeclaredCapacityDriver(fake.FakeDriver):
     """A fake Nova compute driver with the capacity that the topology declares; its servers are only database rows."""
 
     def init_host(self, host: str) -> None:
         """Set the declared capacity, then adopt the servers that Nova's database lists on this host."""
         super().init_host(host)
-        capacity = declared()[host]
+        capacity = read_declared_capacity()[host]
         self.vcpus, self.memory_mb, self.local_gb = capacity["vcpus"], capacity["memory_mb"], capacity["local_gb"]
-        self.resources = Unmetered(**capacity)
+        self.resources = UnmeteredResources(**capacity)
         attributes = ["info_cache"]
         for server in objects.InstanceList.get_by_host(context.get_admin_context(), host, expected_attrs=attributes):
             self._adopt(server)
@@ -83,7 +83,7 @@ class _AnyLocalHostName(str):
     __slots__ = ()
 
     def __eq__(self, other: object) -> bool:
-        return other in declared()
+        return other in read_declared_capacity()
 
     __hash__ = str.__hash__
 
@@ -96,6 +96,6 @@ class _MultiHostConf:
         return _AnyLocalHostName(value) if name == "host" else value
 
 
-def own_every_host() -> None:
-    """Allow detaching volumes from servers on every compute host of this process, not only on the first."""
+def allow_detach_on_all_hosts() -> None:
+    """Patch Nova to detach volumes on every compute host that this process runs, not only on `CONF.host`."""
     block_device.CONF = _MultiHostConf()

@@ -13,7 +13,7 @@ from keystone.assignment import core as assignments
 from keystone.resource.core import Manager as Projects
 
 
-class Roles:
+class RoleCache:
     """A cache of users' Keystone roles per project. Roles that were read while they were changing are not cached."""
 
     def __init__(self, read: Callable[[Any, str, str], list[str]]) -> None:
@@ -37,13 +37,13 @@ class Roles:
                 self._known.pop(key, None)
 
 
-def remember_roles() -> None:
+def cache_roles() -> None:
     """Patch Keystone to cache the user's roles, which every authenticated call looks up.
 
     A new role grant or project invalidates the cached roles of that project only.
     """
     manager, region = assignments.Manager, assignments.COMPUTED_ASSIGNMENTS_REGION
-    roles, here = Roles(manager.get_roles_for_user_and_project.original), local()
+    roles, here = RoleCache(manager.get_roles_for_user_and_project.original), local()
     forget, grant, create = region.invalidate, manager.create_grant, Projects.create_project
 
     def invalidate(*how: Any) -> None:

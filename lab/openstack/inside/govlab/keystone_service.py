@@ -17,12 +17,12 @@ from keystone.server import wsgi
 from govlab import keystone_lean, lean, web
 
 if TYPE_CHECKING:
-    from govlab.zygote import Seat
+    from govlab.zygote import ServiceProcessSpec
 
 
-def serve(seat: Seat) -> None:
+def serve(spec: ServiceProcessSpec) -> None:
     """Serve one site's Keystone API until the process is killed."""
-    os.environ["OS_KEYSTONE_CONFIG_DIR"] = seat.etc
-    keystone_lean.remember_roles()
-    lean.keep_policies()
-    web.serve(wsgi.initialize_public_application(), seat)
+    os.environ["OS_KEYSTONE_CONFIG_DIR"] = spec.etc
+    keystone_lean.cache_roles()
+    lean.load_policies_once()
+    web.serve(wsgi.initialize_public_application(), spec)

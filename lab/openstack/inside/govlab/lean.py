@@ -12,12 +12,12 @@ from types import FunctionType
 from typing import Any
 
 
-def remember_signatures() -> None:
+def cache_signatures() -> None:
     """Cache `inspect.getfullargspec`, which every policy check and middleware calls for the same functions."""
-    inspect.getfullargspec = once_per_function(inspect.getfullargspec)
+    inspect.getfullargspec = cache_per_function(inspect.getfullargspec)
 
 
-def once_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def cache_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Wrap `ask`, which inspects a function, so that its result is cached for each inspected function.
 
     The cache is bounded, because some functions are re-created for each call.
@@ -31,7 +31,7 @@ def once_per_function(ask: Callable[[Any], Any]) -> Callable[[Any], Any]:
     return asked
 
 
-def keep_policies() -> None:
+def load_policies_once() -> None:
     """Load the policy rules once instead of at every policy check; they never change while a site runs."""
     from oslo_policy import policy  # noqa: PLC0415 - only in a service's process
 

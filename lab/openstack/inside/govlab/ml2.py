@@ -12,7 +12,7 @@ from neutron_lib.plugins import constants as plugin_constants
 from neutron_lib.plugins import directory
 from neutron_lib.plugins.ml2 import api
 
-from govlab.nudge import Nudges
+from govlab.nudge import ChangeNotifier
 
 ROUTED = ("network:router", "network:floatingip")
 
@@ -21,7 +21,7 @@ class InstantMechanismDriver(api.MechanismDriver):
     """A mechanism driver that immediately sets the status that an agent would report a moment later."""
 
     def initialize(self) -> None:
-        self._nudges = Nudges()
+        self._nudges = ChangeNotifier()
         for event in (events.AFTER_CREATE, events.AFTER_UPDATE):
             registry.subscribe(self._on_floating_ip_changed, resources.FLOATING_IP, event)
 

@@ -16,18 +16,18 @@ from neutron.plugins.ml2 import ovo_rpc
 from neutron.services.segments import plugin as segments
 from pecan import util
 
-from govlab.lean import once_per_function
+from govlab.lean import cache_per_function
 from govlab.round_trips import WRITTEN
 
 Read = Callable[[Any, Any, str], Any]
 
 
-def remember_arguments() -> None:
+def cache_pecan_signatures() -> None:
     """Cache pecan's signature lookup, which runs on every call and creates a new class each time."""
-    util._getargspec = once_per_function(util._getargspec)
+    util._getargspec = cache_per_function(util._getargspec)
 
 
-def skip_echoes() -> None:
+def skip_redundant_nova_notifications() -> None:
     """Skip notifying Nova of a port that Nova itself has just attached, which would only make it reread the port."""
     notify = Notifier.send_network_change
 
@@ -60,7 +60,7 @@ class _CallCache(local):
     read: dict[Any, Any]
 
 
-def remember_reads() -> None:
+def cache_repeated_reads() -> None:
     """Cache the router and subnet lookups that each step of one API call repeats."""
     L3_NAT_dbonly_mixin._get_router = _cache_per_call(L3_NAT_dbonly_mixin._get_router)
     DbBasePluginCommon._get_subnets_by_network = _cache_per_call(DbBasePluginCommon._get_subnets_by_network)

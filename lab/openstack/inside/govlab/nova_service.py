@@ -36,7 +36,7 @@ from oslo_log import log as logging
 from govlab import booting, bus, hosts, lean, web
 
 if TYPE_CHECKING:
-    from govlab.zygote import Seat
+    from govlab.zygote import ServiceProcessSpec
 
 NEEDS = (5000, 8778)  # the ports of Keystone and Placement; the scheduler fails if they are not up yet
 START_TIMEOUT_S = 60.0
@@ -66,7 +66,7 @@ def start_workers() -> list[nova_service.Service]:
     ]
     for worker in workers:
         worker.start()
-    for host in hosts.declared():
+    for host in hosts.read_declared_capacity():
         worker = nova_service.Service.create(
             host=host,
             binary="nova-compute",
@@ -78,10 +78,10 @@ def start_workers() -> list[nova_service.Service]:
     return workers
 
 
-def serve(seat: Seat) -> None:
+def serve(spec: ServiceProcessSpec) -> None:
     """Run Nova's conductor, scheduler, compute services and API in this process until it is killed."""
-    etc = Path(seat.etc)
-    os.environ["OS_NOVA_CONFIG_DIR"] = seat.etc
+    etc = Path(spec.etc)
+    os.environ["OS_NOVA_CONFIG_DIR"] = spec.etc
     os.environ["OS_NOVA_CONFIG_FILES"] = f"{sys.prefix}/etc/nova/api-paste.ini;nova.conf"
     bus.wake_on_message()
     conf = nova.conf.CONF
@@ -92,11 +92,11 @@ def serve(seat: Seat) -> None:
     os_vif.initialize()
     node.get_local_node_uuid()  # writes the node UUID file, without which Nova refuses to start a second time
     for port in NEEDS:
-        wait_for(seat.address, port)
-    lean.keep_policies()
-    hosts.own_every_host()
+        wait_for(spec.address, port)
+    lean.load_policies_once()
+    hosts.allow_detach_on_all_hosts()
     workers = start_workers()
     host_mapping.discover_hosts(context.get_admin_context())
     wsgi_app.init_global_data = lambda *_: conf.register_opts(wsgi_app.service_opts.service_opts)  # parsed above
-    web.serve(wsgi_app.init_application("osapi_compute", "nova-api-os-compute"), seat)
+    web.serve(wsgi_app.init_application("osapi_compute", "nova-api-os-compute"), spec)
     del workers

@@ -10,7 +10,7 @@ from typing import Any
 from neutron_lib.callbacks import events, registry, resources
 from oslo_config import cfg
 
-OPTIONS = [cfg.StrOpt("nudge", default="", help="datagram socket of the border router")]
+OPTIONS = [cfg.StrOpt("nudge", default="", help="the datagram socket of the site's edge router")]
 WATCHED = (
     resources.NETWORK,
     resources.SUBNET,
@@ -22,11 +22,18 @@ WATCHED = (
     resources.SECURITY_GROUP_RULE,
 )
 CHANGES = (events.AFTER_CREATE, events.AFTER_UPDATE, events.AFTER_DELETE)
-HELD_TO = ("fixed_ips", "security_groups", "allowed_address_pairs", "port_security_enabled", "mac_address", "device_id")
+RELEVANT_PORT_FIELDS = (
+    "fixed_ips",
+    "security_groups",
+    "allowed_address_pairs",
+    "port_security_enabled",
+    "mac_address",
+    "device_id",
+)
 UUID = re.compile(r"^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
-class Nudges:
+class ChangeNotifier:
     """Sends the IDs of changed Neutron objects to the site's edge router, in one datagram per change.
 
     If a datagram is lost, the edge router's resync is delayed by up to three minutes.
@@ -64,7 +71,7 @@ class Nudges:
 
 
 def _has_relevant_change(before: dict[str, Any], after: dict[str, Any]) -> bool:
-    return any(before.get(key) != after.get(key) for key in HELD_TO)
+    return any(before.get(key) != after.get(key) for key in RELEVANT_PORT_FIELDS)
 
 
 def _find_uuids(value: Any) -> Iterator[str]:

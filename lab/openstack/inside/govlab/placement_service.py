@@ -14,11 +14,11 @@ from placement import wsgi
 from govlab import lean, web
 
 if TYPE_CHECKING:
-    from govlab.zygote import Seat
+    from govlab.zygote import ServiceProcessSpec
 
 
-def serve(seat: Seat) -> None:
+def serve(spec: ServiceProcessSpec) -> None:
     """Serve one site's Placement API until the process is killed."""
-    os.environ["OS_PLACEMENT_CONFIG_DIR"] = seat.etc
-    lean.keep_policies()
-    web.serve(wsgi.init_application(), seat)
+    os.environ["OS_PLACEMENT_CONFIG_DIR"] = spec.etc
+    lean.load_policies_once()
+    web.serve(wsgi.init_application(), spec)

@@ -30,7 +30,7 @@ class Relation(NamedTuple):
     of: str = ""
 
 
-SMALL = (
+SMALL_RELATIONS = (
     Relation("db.models.tag", "Tag", "standard_attr", back=True),
     Relation("db.models.allowed_address_pair", "AllowedAddressPair", "port", back=True),
     Relation("db.extra_dhcp_opt.models", "ExtraDhcpOpt", "ports", back=True),
@@ -45,7 +45,7 @@ SMALL = (
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group_rule", back=True),
 )
 """Neutron model relationships with one or two rows per object; they are loaded by a join, not an extra query."""
-SELDOM = (
+RARELY_USED = (
     Relation("db.models_v2", "Subnet", "network_standard_attr"),
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group"),
     Relation("db.models.securitygroup", "DefaultSecurityGroup", "security_group_rule"),
@@ -89,11 +89,16 @@ AGENTLESS = (
     Relation("db.models.l3", "Router", "l3_agents"),
 )
 """Relationships to agents: never loaded, because there are no agents."""
-CHOICES: Mapping[tuple[Relation, ...], How] = {SMALL: "joined", SELDOM: "select", UNUSED: "noload", AGENTLESS: "noload"}
+CHOICES: Mapping[tuple[Relation, ...], How] = {
+    SMALL_RELATIONS: "joined",
+    RARELY_USED: "select",
+    UNUSED: "noload",
+    AGENTLESS: "noload",
+}
 
 
-def read_what_there_is() -> None:
-    """Set the loading strategies: join small relationships and skip empty ones, since even an empty join is slow."""
+def set_loading_strategies() -> None:
+    """Set how SQLAlchemy loads Neutron's relationships: join the small ones, and skip those that are always empty."""
     for relations, how in CHOICES.items():
         for relation in relations:
             _set_loading_strategy(relation, how)
@@ -113,11 +118,11 @@ def find(relation: Relation) -> Any:
     return getattr(owner, relation.name).comparator.prop
 
 
-MADE = "govlab_made"
+CREATED_CLASSES_KEY = "govlab_made"
 """The key in `session.info` for the model classes of which the session has created objects."""
 
 
-def know_the_new() -> None:
+def skip_child_queries_of_new_objects() -> None:
     """Patch Neutron not to query the child rows of a newly created object when there can be none.
 
     There can be none if the object's transaction created no rows of the child's model class.
@@ -127,7 +132,7 @@ def know_the_new() -> None:
 
 
 def _record_new_classes(session: Any, _flushed: Any) -> None:
-    session.info.setdefault(MADE, set()).update(type(instance) for instance in session.new)
+    session.info.setdefault(CREATED_CLASSES_KEY, set()).update(type(instance) for instance in session.new)
 
 
 def _mark_children_empty(session: Any) -> None:
@@ -135,7 +140,7 @@ def _mark_children_empty(session: Any) -> None:
         session.flush()
     if session.get_transaction().nested:
         return
-    kinds = session.info.pop(MADE, ())
+    kinds = session.info.pop(CREATED_CLASSES_KEY, ())
     for instance in session.info.get("_load_rels", ()):
         state = inspect(instance)
         for name, kind, many in _child_relationships(state.mapper) if instance in session else ():

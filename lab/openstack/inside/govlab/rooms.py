@@ -7,16 +7,16 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[4]
-ROOMS = ("govcloud", "lab")
+IMPORTABLE_PACKAGES = ("govcloud", "lab")
 """The repository's packages that OpenStack services may import.
 
 A service may import only those of their modules that depend on nothing but the standard library.
 """
 
 
-def admit() -> None:
+def make_packages_importable() -> None:
     """Make the packages `govcloud` and `lab` importable in this OpenStack service. Idempotent."""
-    for name in ROOMS:
+    for name in IMPORTABLE_PACKAGES:
         if name not in sys.modules:
             folder = ROOT / name
             file = folder / "__init__.py" if folder.is_dir() else ROOT / f"{name}.py"

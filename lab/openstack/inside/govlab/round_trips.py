@@ -1,6 +1,6 @@
 """Removes needless database round trips (pings, repeated rollbacks) from the OpenStack services."""
 
-# Saves 9 s in `make demo`, together with `neutron_lean.remember_reads`.
+# Saves 9 s in `make demo`, together with `neutron_lean.cache_repeated_reads`.
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from MySQLdb.cursors import BaseCursor
 from oslo_db.sqlalchemy import engines
 from sqlalchemy.dialects.mysql.mysqldb import MySQLDialect_mysqldb
 
-TRUSTED_S = 1.0
+PING_INTERVAL_S = 1.0
 """A connection that was pinged within this many seconds is not pinged again."""
 
 
@@ -27,8 +27,8 @@ class _WriteCounter(local):
 WRITTEN = _WriteCounter()
 
 
-def spare() -> None:
-    """Patch out the database calls and thread switches that cost time and have no effect."""
+def skip_needless_round_trips() -> None:
+    """Patch the database layer to skip redundant pings, empty commits and rollbacks, and thread switches."""
     _throttle_pings()
     _skip_empty_transactions()
     BaseCursor.nextset = _no_next_result_set
@@ -40,7 +40,7 @@ def _throttle_pings() -> None:
 
     def do_ping(self: Any, connection: Any) -> bool:
         now = monotonic()
-        if now - getattr(connection, "govlab_asked", -TRUSTED_S) >= TRUSTED_S:
+        if now - getattr(connection, "govlab_asked", -PING_INTERVAL_S) >= PING_INTERVAL_S:
             ping(self, connection)
             connection.govlab_asked = now
         return True

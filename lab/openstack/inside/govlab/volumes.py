@@ -11,7 +11,7 @@ from cinder.volume import configuration, driver
 from oslo_config import cfg
 
 OPTIONS = [
-    cfg.StrOpt("govlab_folder", help="where the volumes' files are"),
+    cfg.StrOpt("govlab_folder", help="the directory of the volume files"),
     cfg.IntOpt("govlab_capacity_gb", help="declared size of the pool in GiB"),
 ]
 cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)

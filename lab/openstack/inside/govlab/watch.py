@@ -11,7 +11,7 @@ from typing import BinaryIO
 CHANGED = select.EPOLLPRI | select.EPOLLERR
 
 
-class Watch:
+class HostStopWatcher:
     """A watcher of host cgroups that calls `ended` with the server UUID when a cgroup becomes empty."""
 
     def __init__(self, ended: Callable[[str], None]) -> None:

@@ -19,7 +19,7 @@ CLONE_NEWNET = 0x40000000
 
 
 @dataclass(frozen=True)
-class Seat:
+class ServiceProcessSpec:
     """The settings of one service process at one site; the process holds `lock` while it runs."""
 
     namespace: str
@@ -31,7 +31,7 @@ class Seat:
     log: str
 
 
-def hold(path: str) -> bool:
+def hold_lock(path: str) -> bool:
     """Lock `path` for the life of this process; return False if another process already holds it."""
     lock = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     for _ in range(20):
@@ -44,33 +44,33 @@ def hold(path: str) -> bool:
     return False
 
 
-def enter(seat: Seat) -> None:
+def enter_site(spec: ServiceProcessSpec) -> None:
     """Start a new session, redirect output to the log, and join the site's network namespace."""
     os.setsid()
-    log = os.open(seat.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+    log = os.open(spec.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     os.dup2(log, 1)
     os.dup2(log, 2)
     os.close(log)
-    namespace = os.open(f"/run/netns/{seat.namespace}", os.O_RDONLY)
+    namespace = os.open(f"/run/netns/{spec.namespace}", os.O_RDONLY)
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.setns(namespace, CLONE_NEWNET):
         code = ctypes.get_errno()
-        raise OSError(code, os.strerror(code), seat.namespace)
+        raise OSError(code, os.strerror(code), spec.namespace)
     os.close(namespace)
-    setproctitle.setproctitle(seat.title)
+    setproctitle.setproctitle(spec.title)
 
 
-def live(service: str, seat: Seat, ready: int) -> None:
+def run_service(service: str, spec: ServiceProcessSpec, ready: int) -> None:
     """Run an OpenStack service for one site until the process is killed.
 
     On failure, exit immediately: RPC threads would otherwise keep a half-started process alive.
     """
     try:
-        held = hold(seat.lock)
+        held = hold_lock(spec.lock)
         os.close(ready)
         if held:
-            enter(seat)
-            importlib.import_module(f"govlab.{service}_service").serve(seat)
+            enter_site(spec)
+            importlib.import_module(f"govlab.{service}_service").serve(spec)
     except BaseException:  # noqa: BLE001 - log any error before the process exits
         traceback.print_exc()
     finally:
@@ -81,16 +81,16 @@ def live(service: str, seat: Seat, ready: int) -> None:
 def main() -> None:
     """Import one OpenStack service, fork a child for each site listed in the JSON on stdin, and exit."""
     service = sys.argv[1]
-    seats = [Seat(**seat) for seat in json.load(sys.stdin)]
+    specs = [ServiceProcessSpec(**spec) for spec in json.load(sys.stdin)]
     sys.argv = [f"govlab-{service}"]
     gc.disable()  # re-enabled when serving starts; imports produce no garbage
-    importlib.import_module("govlab.lean").remember_signatures()  # before other modules import the original
+    importlib.import_module("govlab.lean").cache_signatures()  # before other modules import the original
     importlib.import_module(f"govlab.{service}_service")
-    importlib.import_module("govlab.round_trips").spare()
+    importlib.import_module("govlab.round_trips").skip_needless_round_trips()
     waiting, ready = os.pipe()
-    for seat in seats:
+    for spec in specs:
         if os.fork() == 0:
-            live(service, seat, ready)
+            run_service(service, spec, ready)
     os.close(ready)
     os.read(waiting, 1)  # returns once every child holds its lock, so a free lock then means that the child died
 
