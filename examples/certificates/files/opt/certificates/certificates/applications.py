@@ -33,7 +33,7 @@ class Application:
 
 @dataclass(frozen=True)
 class Receipt:
-    """The confirmation of a stored application. `site` and `time` say where and when it was received."""
+    """The receipt for a stored certificate application; `site` and `time` are where and when it was received."""
 
     number: str
     kind: str

@@ -19,7 +19,7 @@ It is longer than a healthy proxy needs to connect, and shorter than a user woul
 PAUSE_S = 0.3
 """The pause between two attempts at the nearest proxy; the others are retried less often."""
 RESTARTING_ERROR, RESTARTING_PAUSE_S = "the database system is ", 1.0
-"""After this error from a starting or stopping primary, only the nearest proxy is tried for this many seconds.
+"""The error prefix of a primary that is starting or stopping, and how long to try only the nearest proxy after it.
 
 All instances reconnect at that moment, and every attempt slows the primary down.
 """

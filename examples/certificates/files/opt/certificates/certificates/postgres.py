@@ -120,10 +120,10 @@ class Database:
             "autocommit": True,
             "seconds": settings.request_seconds,
         }
-        self._detours, self._to_replace = WeakSet[Connection](), WeakSet[Connection]()
+        self._remote_connections, self._to_replace = WeakSet[Connection](), WeakSet[Connection]()
         self.pool: AsyncConnectionPool[Connection] = AsyncConnectionPool(
             kwargs=self._parameters | {"entrances": settings.entrances},
-            configure=self._note_detour,
+            configure=self._track_remote_connection,
             connection_class=ProxyConnection,
             min_size=1,
             max_size=settings.connections,
@@ -136,17 +136,17 @@ class Database:
 
     async def open(self) -> None:
         await self.pool.open(wait=False)
-        self._ending_detours = asyncio.create_task(self._end_detours())
+        self._replacement_task = asyncio.create_task(self._replace_remote_connections())
 
     async def close(self) -> None:
-        self._ending_detours.cancel()
+        self._replacement_task.cancel()
         await self.pool.close()
 
-    async def _note_detour(self, connection: Connection) -> None:
+    async def _track_remote_connection(self, connection: Connection) -> None:
         if connection.info.host != self.settings.entrances[0].name:
-            self._detours.add(connection)
+            self._remote_connections.add(connection)
 
-    async def _end_detours(self) -> None:
+    async def _replace_remote_connections(self) -> None:
         """Replace connections that go through a remote proxy once the nearest proxy routes to the primary.
 
         After a failover, a remote proxy may be ready first. Staying on that proxy would affect users if its site
@@ -156,7 +156,7 @@ class Database:
             await asyncio.sleep(self.settings.probe_seconds)
             if detours := [
                 connection
-                for connection in self._detours
+                for connection in self._remote_connections
                 if not connection.closed and connection not in self._to_replace
             ]:
                 with suppress(psycopg.Error):
@@ -236,7 +236,7 @@ class Database:
         return await self._use(read)
 
     async def _use(self, work: Callable[[Connection], Awaitable[Result]], wanted: IsClientWaiting = always) -> Result:
-        """Run `work` on a connection, retrying transient errors on a new one until the request times out.
+        """Run `work` on a pooled connection, retrying transient errors on a new connection until the request times out.
 
         Work for a client that has disconnected is skipped, so the backlog from an outage does not delay new requests.
         Raises Unavailable.

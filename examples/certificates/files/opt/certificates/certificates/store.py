@@ -30,7 +30,7 @@ class KeyTaken(Exception):
 
 @dataclass(frozen=True)
 class Primary:
-    """The writable database that answered: its address and its latest schema migration."""
+    """The result of probing the database primary: its address and the id of its latest schema migration."""
 
     address: str
     step: int

@@ -86,7 +86,7 @@ class Guard:
 
 
 class BehindProxy:
-    """Middleware for an instance that only the local TLS proxy can reach, which names the client in `X-Real-IP`."""
+    """ASGI middleware for an instance behind the local TLS proxy: takes the client's address from `X-Real-IP`."""
 
     def __init__(self, app: ASGIApp) -> None:
         self.app = app
@@ -139,7 +139,7 @@ def watch_client(request: Request) -> IsClientWaiting:
 
 
 def read_key(request: Request) -> str:
-    """Return the idempotency key with which a client shows that it made a submission."""
+    """Return the request's idempotency key, which proves that the client submitted the certificate application."""
     return request.headers.get("idempotency-key") or request.query_params.get("key", "")
 
 
@@ -159,7 +159,7 @@ def status_of(refused: Refused) -> HTTPStatus:
 
 
 class Service:
-    """The request handlers of the service."""
+    """The HTTP request handlers of the certificate service, for its pages and its JSON API."""
 
     def __init__(self, store: Store, readiness: Readiness, settings: Settings, scans: Scans | None) -> None:
         self.store, self.readiness, self.settings = store, readiness, settings

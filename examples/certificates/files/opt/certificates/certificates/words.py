@@ -44,7 +44,7 @@ PAGE: dict[str, Words] = {
     ),
     "download": Words("下载扫描件（请保存此链接）", "Download your scan (keep this link)"),
     "send": Words("提交申请", "Send the application"),
-    "find": Words("查询回执", "Look a receipt up"),
+    "find": Words("查询回执", "Look up a receipt"),
     "number": Words("回执编号", "Receipt number"),
     "look": Words("查询", "Look up"),
     "receipt": Words("受理回执", "Receipt"),
@@ -74,7 +74,7 @@ REFUSALS: dict[str, Words] = {
         "申请人姓名须为 1 至 60 个字符，不含控制字符", "the name needs 1 to 60 characters, no control characters"
     ),
     "contact": Words(
-        "联系方式最多 60 个字符，不含控制字符", "the contact may have 60 characters, no control characters"
+        "联系方式最多 60 个字符，不含控制字符", "the contact may have up to 60 characters, no control characters"
     ),
     "key": Words(
         "申请标识须为 8 至 64 个字母、数字、下划线或连字符",
@@ -83,7 +83,7 @@ REFUSALS: dict[str, Words] = {
     "scan": Words("扫描件须为 PDF、JPEG 或 PNG 文件", "the scan must be a PDF, JPEG or PNG file"),
     "scan_size": Words("扫描件超过 10 MiB，请压缩后重新提交", "the scan is larger than 10 MiB; send a smaller one"),
     "incomplete": Words(
-        "上传中断，未保存任何内容，请重新提交", "the upload broke off and nothing was kept; send it again"
+        "上传中断，未保存任何内容，请重新提交", "the upload was interrupted and nothing was saved; send it again"
     ),
     "no_scans": Words("本服务不接收扫描件，请不带扫描件提交", "this service takes no scans; apply without one"),
     "scan_missing": Words("该回执编号与申请标识下没有扫描件", "there is no scan for this receipt number and key"),
@@ -96,6 +96,6 @@ REFUSALS: dict[str, Words] = {
     "unavailable": Words("系统暂时无法办理，请稍后再试", "the service cannot do this now; try again shortly"),
     "indeterminate": Words(
         "申请结果未能确认，请用同一申请标识再次提交",
-        "the application may or may not be received; send it again with the same key",
+        "receipt of the application could not be confirmed; send it again with the same key",
     ),
 }
