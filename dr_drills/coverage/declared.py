@@ -1,4 +1,4 @@
-"""Predicts, from the topology alone, which failures a declared drill rehearses for which subjects."""
+"""Predicts from the topology which kinds of failure a declared drill tests for each database and application."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from topology.model import Cloud, Drill
 
 
 def list_declared_coverage(cloud: Cloud, drill: Drill) -> set[tuple[Subject, str]]:
-    """Return the (subject, kind of failure) pairs that a run of a declared drill would add to the coverage."""
+    """Return each (database or application, kind of failure) pair that a drill in the topology would test."""
     if drill.level == "tabletop":
         return set()
     if drill.scenario == TEST_FAILOVER:
@@ -51,7 +51,7 @@ def _list_tested_applications(cloud: Cloud, drill: Drill) -> list[str]:
 
 
 def _list_faults(cloud: Cloud, drill: Drill, scenario: Scenario) -> Iterator[ActiveFault]:
-    """Yield a scenario's faults. Only links are named, because the other targets depend on where the primary is."""
+    """Yield a scenario's faults. Only link targets get a name; the others depend on where the primary is."""
     context = ResolutionContext(cloud, {}, {}, TargetSelection(link=drill.link or ""))
     for injection in scenario.faults:
         kind = KIND_BY_TARGET[injection.target]

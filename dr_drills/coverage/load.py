@@ -1,4 +1,4 @@
-"""Collects a cloud's rehearsals from the journals on this machine and from those that other machines wrote to etcd."""
+"""Computes a cloud's drill coverage from the run journals on this machine and those that others wrote to etcd."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ JournalEvents = Sequence[Event]
 def load_coverage(
     cloud: Cloud, home: StateDirectory, now: datetime, note: NoteCallback, topology: Path | None = None
 ) -> tuple[SubjectCoverage, ...]:
-    """Return the coverage of a cloud's databases and applications.
+    """Return which kinds of failure have been drilled, and when, for each of a cloud's databases and applications.
 
     With `topology`, the runs of other machines are fetched too, from the state backend and from the cloud's etcd. A
     source that cannot be read causes a warning.
@@ -51,7 +51,7 @@ def load_coverage(
 
 
 def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallback) -> Iterator[JournalEvents]:
-    """Yield the journals in etcd, except those of the `known` runs. Raises NoAnswer."""
+    """Yield the events of each run journal in etcd, skipping the runs named in `known`. Raises NoAnswer."""
     for run in map(parse_run_id, etcd.get_prefix(HEADS_PREFIX)):
         if run not in known:
             prefix = build_events_prefix(run)
@@ -81,13 +81,13 @@ def _list_all_rehearsals(cloud: Cloud, home: StateDirectory, journals: Iterable[
 
 def _describe_missing_runs(error: GovcloudError) -> Text:
     return Text(
-        f"the coverage may lack the runs of other machines: {error.say('en')}",
+        f"the drill coverage may be missing runs made on other machines: {error.say('en')}",
         f"演练覆盖情况可能缺少其他运维终端的执行记录：{error.say('zh')}",
     )
 
 
 def _describe_unreadable_run(error: GovcloudError) -> Text:
     return Text(
-        f"a run with an unreadable journal does not count: {error.say('en')}",
+        f"a run is left out of the drill coverage because its journal cannot be read: {error.say('en')}",
         f"日志无法读取的执行记录不予计入：{error.say('zh')}",
     )

@@ -1,4 +1,4 @@
-"""Works out which kind of failure a run has rehearsed, for which databases and applications, and with what result."""
+"""Reads from a drill's journal which kinds of failure it tested, for which databases and applications."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from topology.planning.steps import PlanKind
 
 SWITCHOVER = "switchover"
 FAILURE_KINDS = (TEST_FAILOVER, SWITCHOVER, "service", "host", "partition", "site")
-"""The kinds that `drills.allow` accepts, and the planned switchover, from the least disruptive to the most."""
+"""The kinds of drill that coverage tracks, least disruptive first: those of `drills.allow`, and the switchover."""
 SINGLE_HOST_KINDS = frozenset({"service", "host"})
 SWITCHOVER_PLANS = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER})
 PRODUCTION, LAB = "production", "lab"
@@ -29,7 +29,7 @@ _APPLICATION_RULE_IDS = frozenset(rule.id for rule in APPLICATION_RULES)
 
 
 class Subject(NamedTuple):
-    """What a drill measures: a database service, or an application by its permanent name."""
+    """A database service or an application whose drill coverage is tracked. An application has its original name."""
 
     kind: Literal["database", "application"]
     name: str
@@ -37,7 +37,7 @@ class Subject(NamedTuple):
 
 @dataclass(frozen=True)
 class Rehearsal:
-    """One failure that one run rehearsed for one subject.
+    """The result of testing one kind of failure for one database or application in one drill run.
 
     `result` is pass, fail or unknown. `environment` is production, lab, or unknown if the run did not record it.
     """
@@ -54,7 +54,10 @@ class Rehearsal:
 
 
 def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal]:
-    """Yield what the run with this journal has rehearsed; nothing if it stopped before its fault or switchover."""
+    """Yield a result for each kind of failure and each database or application that a drill run tested.
+
+    Yields nothing if the journal `events` end before the first fault or switchover.
+    """
     record = RunRecord(tuple(events))
     script, facts = record.facts.get("script"), record.facts
     if not script or record.fault_t is None:
@@ -79,7 +82,7 @@ def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal
 
 
 def list_test_failover_rehearsals(test: IsolatedFailoverResult) -> Iterator[Rehearsal]:
-    """Yield what an isolated test failover has rehearsed. An application passes only if the isolation was verified."""
+    """Yield each application's result in an isolated test failover. A pass counts only if isolation was verified."""
     for application in test.applications:
         is_known = application.verdict == "fail" or (test.ended is not None and test.isolation == "pass")
         subject, result = Subject("application", application.name), application.verdict if is_known else "unknown"
@@ -89,9 +92,10 @@ def list_test_failover_rehearsals(test: IsolatedFailoverResult) -> Iterator[Rehe
 def classify_failures(
     faults: Collection[ActiveFault], plans: Iterable[str], links: Mapping[str, Collection[str]]
 ) -> set[str]:
-    """Return the kinds of failure that a drill's faults and plans rehearse. `links` has the two sites of each link.
+    """Return the kinds of failure (see FAILURE_KINDS) that a drill's faults and plans test.
 
-    A slow link, an API outage or the loss of a redundant link is none of them, because nothing has to fail over.
+    `links` maps each WAN link to its two sites. A slow link, an API outage or the loss of a redundant link does not
+    count as any kind, because nothing has to fail over.
     """
     if not faults:
         return {SWITCHOVER} if SWITCHOVER_PLANS.intersection(plans) else set()
@@ -120,7 +124,7 @@ def list_dependent_subjects(cloud: Cloud, services: Collection[str]) -> set[Subj
 
 
 def list_needed_services(cloud: Cloud, application: DeclaredApplication) -> set[str]:
-    """Return an application's own name, and the services and applications that it needs, directly or not."""
+    """Return the names of an application and of all services and applications it depends on, directly or not."""
     names, pending = {application.name}, [application]
     while pending:
         for need in pending.pop().list_needs("database", "bucket", "folder", "application"):
@@ -154,6 +158,6 @@ def _judge_subjects(record: RunRecord, services: Iterable[str]) -> dict[Subject,
 
 
 def _judge_platform(ended: Mapping[str, Any]) -> str:
-    """Return a run's verdict without regard to the applications, so that a database does not fail with one of them."""
+    """Return a run's verdict for the databases, which is `pass` if only the checks of applications did not pass."""
     rules = {reason["rule"] for reason in ended.get("reasons", ())}
     return "pass" if rules and rules <= _APPLICATION_RULE_IDS else str(ended.get("verdict", "unknown"))

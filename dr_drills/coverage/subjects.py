@@ -1,4 +1,4 @@
-"""The coverage of each database and application: its last rehearsal of each failure, and what is overdue. No I/O."""
+"""Computes when each database and application was last drilled for each kind of failure, and what is overdue."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class FailureCoverage:
-    """How well one kind of failure is rehearsed for one subject.
+    """When one kind of failure was last drilled for one database or application, and when it is due again.
 
-    `production` is the last rehearsal on production and `elsewhere` the last of all others. `due` is when the last
-    pass on production becomes too old, or None if there is no such pass. `is_required` means that the subject allows
-    this kind of drill.
+    `production` is the last drill on production, and `elsewhere` the last one in a lab or an unknown environment. `due`
+    is when the last pass on production becomes too old, or None if there is no such pass. `is_required` means that the
+    database or application has opted in to this kind of drill.
     """
 
     production: Rehearsal | None
@@ -49,7 +49,7 @@ class FailureCoverage:
 
 @dataclass(frozen=True)
 class SubjectCoverage:
-    """The coverage of one database or application. `failures` has an entry for each of FAILURE_KINDS."""
+    """The drill history of one database or application. `failures` has an entry for each of FAILURE_KINDS."""
 
     subject: Subject
     current_name: str
@@ -64,7 +64,7 @@ class SubjectCoverage:
 
     @property
     def is_overdue(self) -> bool:
-        """Whether a required failure is overdue, or nothing at all has passed on production within the interval."""
+        """Whether a required kind of drill is overdue, or no drill has passed on production within `interval_s`."""
         return bool(self.overdue_failures) or not any(failure.is_current for failure in self.failures.values())
 
     def document(self) -> dict[str, Any]:
@@ -81,7 +81,7 @@ class SubjectCoverage:
 
 
 def compute_coverage(cloud: Cloud, rehearsals: Iterable[Rehearsal], now: datetime) -> tuple[SubjectCoverage, ...]:
-    """Return the coverage of each database and then each application, in the order of the topology."""
+    """Return the drill coverage of each database and then each application, in the order of the topology."""
     history: dict[tuple[Subject, str], list[Rehearsal]] = defaultdict(list)
     for rehearsal in sorted(rehearsals, key=lambda one: one.at):
         history[rehearsal.subject, rehearsal.failure].append(rehearsal)
@@ -92,7 +92,7 @@ def compute_coverage(cloud: Cloud, rehearsals: Iterable[Rehearsal], now: datetim
         if subject.kind == "database":  # A test failover measures applications only.
             allowed.discard("test-failover")
         failures = {
-            kind: _cover_failure(history[subject, kind], interval_s, now, is_required=kind in allowed)
+            kind: _compute_failure_coverage(history[subject, kind], interval_s, now, is_required=kind in allowed)
             for kind in FAILURE_KINDS
         }
         coverage.append(SubjectCoverage(subject, current_name, title, tier, interval_s, failures))
@@ -107,7 +107,7 @@ def _list_subjects(cloud: Cloud) -> Iterator[tuple[Subject, str, Text, str | Non
         yield Subject("application", one.name), one.current_name, one.title, one.spec.tier, one.spec.drills
 
 
-def _cover_failure(
+def _compute_failure_coverage(
     history: Sequence[Rehearsal], interval_s: int, now: datetime, *, is_required: bool
 ) -> FailureCoverage:
     on_production = [one for one in history if one.environment == PRODUCTION]

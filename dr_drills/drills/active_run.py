@@ -1,4 +1,4 @@
-"""A drill or recovery that holds the drill lock: connects it to the real cloud, executes it and writes its report."""
+"""Executes a drill or recovery against the real cloud while holding the drill lock, and writes its report."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.stop_conditions import ProductionSupervisor, watch_for_stop_request
 from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.evidence.journal.etcd_client import build_etcd_clients
-from dr_drills.evidence.journal.failover_agents import permit_agents
+from dr_drills.evidence.journal.failover_agents import allow_automatic_failover
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.report.files import REPORT_HTML, write_report
 from dr_drills.faults.injector import build_host_fault_injector
@@ -44,8 +44,8 @@ class DrillResult:
 class ActiveRun:
     """A drill or recovery that is ready to execute. It holds the cloud's drill lock and defers signals to its end.
 
-    `ends_at` is when its faults must be gone, because its window closes or a blackout begins. The stop switch
-    applies to a drill only if it `is_stoppable`.
+    `ends_at` is the deadline for undoing its faults: the end of the drill window or the start of a blackout. `govcloud
+    drill stop` can stop the run only if `is_stoppable` is true.
     """
 
     connection: CloudConnection
@@ -60,7 +60,7 @@ class ActiveRun:
         journal, page = self.journal, self.journal.folder / REPORT_HTML
         try:
             if self.resolved.scenario.recovery.by == "agent":
-                permit_agents(build_etcd_clients(self.connection.fleet, self.connection.credentials)[0])
+                allow_automatic_failover(build_etcd_clients(self.connection.fleet, self.connection.credentials)[0])
             with ExitStack() as lifetime:
                 environment = self._open_environment(lifetime, RunListener(on_event, note))
                 verdict = RunController(self.resolved, environment, journal, self.approvals).run()
@@ -81,7 +81,10 @@ class ActiveRun:
         return [host.name for host in self.connection.fleet.of_kind("monitoring")]
 
     def _open_environment(self, lifetime: ExitStack, listener: RunListener) -> RunEnvironment:
-        """Return what the run acts through. Nothing stops a real operation, and its alerts are real."""
+        """Return the run's driver, fault injector and other dependencies.
+
+        Unlike a drill, a real recovery or switchover ignores `drill stop`, and its alerts get no drill label.
+        """
         connection, resolved, name = self.connection, self.resolved, self.journal.folder.name
         environment = build_run_environment(connection, name, resolved.services, listener)
         if resolved.scenario.is_recovery or not self.is_stoppable:

@@ -1,7 +1,7 @@
-"""Tells the monitoring servers that a drill is running, so that they label the alerts that begin meanwhile.
+"""Publishes a "drill is running" metric on the monitoring servers, so that alerts during a drill get a label.
 
-The mark is a metric whose value is its expiry time. Prometheus ignores it after that time, so it ends without any
-action of the controller. The rules that use it are in playbooks/roles/monitoring/templates/alerts.yml.j2.
+This metric is called the drill mark. Its value is its expiry time, after which Prometheus ignores it, so the mark ends
+even if the controller dies. The alert rules that use it are in playbooks/roles/monitoring/templates/alerts.yml.j2.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ govcloud_drill_mark_expiry_timestamp_seconds "$2" $((now + $4)) >"$1.$$" && chmo
 
 
 class DrillMark:
-    """The mark of one drill run on a cloud's monitoring servers."""
+    """An expiring metric on the monitoring servers that makes Prometheus label new alerts with a drill's name."""
 
     def __init__(self, hosts: SshCommandRunner | None, monitors: Iterable[str], run: str) -> None:
         self._hosts, self._monitors, self._run = hosts, tuple(monitors), run
@@ -38,17 +38,17 @@ class DrillMark:
         self._renewer = Thread(target=self._renew, daemon=True)
 
     def start(self) -> dict[str, Text]:
-        """Set the mark and keep renewing it. Return, by server, why the mark could not be set there."""
+        """Write the drill metric and keep renewing it. Return the error for each server where the write failed."""
         failures = self._write(LIFETIME_S)
         self._renewer.start()
         return failures
 
     def stop_renewing(self) -> None:
-        """Let the mark expire. Until then it covers the alerts that Prometheus has not yet seen to be over."""
+        """Let the drill metric expire. Until then, Prometheus still labels the alerts that have yet to resolve."""
         self._is_ended.set()
 
     def clear(self) -> None:
-        """End the mark now, for example because a real failure has stopped the drill."""
+        """Expire the drill metric now, for example because a real failure has stopped the drill."""
         self._is_ended.set()
         self._renewer.join()  # A renewal that is under way must not overwrite the cleared mark.
         self._write(0)
@@ -74,13 +74,13 @@ def mark_drill(
 ) -> Iterator[DrillMark]:
     """Label the alerts that begin during the block with `drill=<run>`. An unreachable server causes only a warning.
 
-    After an exception the mark ends at once, because whatever is still wrong then needs attention.
+    If the block raises an exception, labelling ends at once, because any remaining problem then needs attention.
     """
     mark = DrillMark(hosts, monitors, run)
     for host, why in mark.start().items():
         note(
             Text(
-                f"the alerts of {host} may lack the drill's label: {why.en}",
+                f"alerts from {host} may not be labelled as caused by a drill: {why.en}",
                 f"{host} 发出的告警可能不带演练标签：{why.zh}",
             )
         )

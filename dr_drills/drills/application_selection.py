@@ -27,16 +27,17 @@ from topology.derived.protection import Protection, list_protection
 
 AGENT_TIMEOUTS = RequestTimeouts(0.5, 2.0)
 MAX_STEP_TIMEOUT_S = 30
-"""The longest timeout of a probe's step during a run, so that no department can hold up a recovery for long."""
+"""The cap on the timeout of each step of an application's probe, so that no probe delays a recovery for long."""
 NO_PROBE = Text("it has no probe", "没有配置探针")
 
 
 @dataclass(frozen=True)
 class DrilledApplication:
-    """A declared application with the objectives of its tier, in seconds.
+    """An application as a drill or recovery measures it, with the RTO and RPO of its tier in seconds.
 
-    `skip_reason` says why the run has no client for it. `database_services` are the services of the database clients
-    that use the same clusters, and `start_timeout_s` is how long its program may take to start.
+    `skip_reason` is set if the run has no test client for the application. `database_services` identifies the database
+    test clients that use the same PostgreSQL clusters as the application. `start_timeout_s` is how long its program may
+    take to start.
     """
 
     protection: Protection
@@ -67,7 +68,7 @@ class DrilledApplication:
 
 @dataclass(frozen=True)
 class ApplicationSelection:
-    """All applications of a cloud, and the workload of those that a run measures.
+    """All applications of a cloud, and the test clients for those that a drill or recovery measures.
 
     `is_starting` returns whether an instance of an application reports that its program is starting.
     """
@@ -80,7 +81,10 @@ class ApplicationSelection:
 def select_applications(
     connection: CloudConnection, services: Collection[str], folder: Path, note: Callable[[Text], None]
 ) -> ApplicationSelection:
-    """Return the applications of the run in `folder`, which covers the database services `services`."""
+    """Return the cloud's applications, with a test client for each one that the run can measure.
+
+    `services` are the database services that the run covers, and `folder` is the run's directory.
+    """
     fleet, receipts = connection.fleet, ReceiptLog(folder / RECEIPTS_FILE)
     deployed = {application.name: _limit_timeout(application) for application in fleet.list_applications()}
     targets = list_database_targets(fleet, connection.credentials, services)
@@ -102,7 +106,7 @@ def select_applications(
 
 
 def select_no_applications(folder: Path) -> ApplicationSelection:
-    """Return the selection of a cloud that has no applications."""
+    """Return an empty ApplicationSelection, for a cloud that has no applications."""
     workload = ApplicationWorkload((), ReceiptLog(folder / RECEIPTS_FILE), folder, lambda _: None)
     return ApplicationSelection((), workload, _is_starting)
 

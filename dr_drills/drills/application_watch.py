@@ -1,4 +1,4 @@
-"""Follows the departments' applications through the phases of a run. No application can stop the run."""
+"""Measures the departments' applications during a drill or recovery. Their failures raise no error here."""
 
 from __future__ import annotations
 
@@ -27,21 +27,21 @@ BASELINE_GATE = "applications"
 """The id of the `gate` event that names the applications that were down before the run changed anything."""
 BASELINE_S, BASELINE_LIMIT_S, RECOVERY_BASELINE_LIMIT_S = 3.0, 30.0, 5.0
 MIN_WAIT_S, RECOVERY_WAIT_S = 120.0, 60.0
-"""How long a drill waits at least, and a real recovery waits, for an application that shows no progress."""
+"""How long to wait for an application that stays down: at least MIN_WAIT_S in a drill, else RECOVERY_WAIT_S."""
 MAX_WAIT_S = 900.0
-"""The longest wait, so that an application with an RTO of hours cannot keep the faults active for that long."""
+"""The longest wait for an application, so that an RTO of hours does not keep the faults active for hours."""
 PROGRESS_GRACE_S, AGENT_INTERVAL_S, FINDINGS_INTERVAL_S = 30.0, 5.0, 2.0
 HOLD_MARGIN_S = 1.0
-"""Concurrent attempts end out of order, so the measured recovery can be a little later than the first success."""
+"""Added to the hold time: requests end out of order, so the measured recovery can follow the first success."""
 AWAITED_FINDING = re.compile(rf"{APPLICATION_PREFIX}(?!S3[7-9] )")
-"""Matches the applications' findings, except failed jobs, size limits and certificates, which waiting cannot clear."""
+"""Matches the applications' `status` findings that can clear with time: not jobs, size limits or certificates."""
 ABORT_LIMIT_S = 30.0
 """How long a stopped run may take to identify its test records, and again to delete them."""
-NEVER_ANSWERED = Text("it never answered during the run", "运行期间从未应答")
+NEVER_ANSWERED = Text("the application never responded during the run", "该应用在运行期间从未应答")
 
 
 class ApplicationWatch:
-    """Waits for the applications of one run and measures them."""
+    """Waits for the applications to recover during a drill or recovery, and measures their outage and data loss."""
 
     def __init__(
         self,
@@ -69,11 +69,11 @@ class ApplicationWatch:
             yield
 
     def check_baseline(self) -> None:
-        """Exclude from the run each application that fails although the databases work, and record that."""
+        """Stop measuring each application that already fails before the run changes anything, and journal its name."""
         limit_s = RECOVERY_BASELINE_LIMIT_S if self._resolved.scenario.is_recovery else BASELINE_LIMIT_S
         until_s = self._clock.monotonic() + limit_s
         pending = self._list_watched()
-        while (pending := [one for one in pending if not self._has_held(one, BASELINE_S)]) and (
+        while (pending := [one for one in pending if not self._has_been_up_for(one, BASELINE_S)]) and (
             self._clock.monotonic() < until_s
         ):
             self._clock.sleep(POLL_INTERVAL_S)
@@ -85,22 +85,29 @@ class ApplicationWatch:
                 self._runner.stop_client(name)
 
     def wait_for_recovery(self, since_s: float) -> None:
-        """Wait, with the faults still active, until the applications have been stable for the hold time since then."""
+        """Wait, with the faults still active, until the applications are stable again.
+
+        Each application must work for the scenario's `hold` time after `since_s`, or pass its deadline.
+        """
         fault_s = find_outage_start_s(self._log.events) or since_s
         able = [client for client in self._list_watched() if not self._has_lost_all_instances(client)]
         self._wait_until_stable({client: self._compute_deadline(client, fault_s) for client in able}, since_s)
-        self._unrecovered = {client.name for client in self._list_watched() if not self._has_held(client, 0.0)}
+        self._unrecovered = {client.name for client in self._list_watched() if not self._has_been_up_for(client, 0.0)}
 
     def count_before_rejoin(self, before_s: float) -> None:
-        """Read back the transactions acknowledged until `before_s`, if healing or a later plan can change them."""
+        """Check for lost test transactions before the lost sites return, since their return can change the data.
+
+        Only the transactions acknowledged until `before_s` are read back.
+        """
         if self._resolved.faults or self._resolved.afterwards:
-            serving = [client for client in self._list_watched() if self._has_held(client, 0.0)]
+            serving = [client for client in self._list_watched() if self._has_been_up_for(client, 0.0)]
             self._workload.count_before_rejoin({client.name: before_s for client in serving})
 
     def wait_after_rejoin(self, since_s: float, list_findings: Callable[[], Sequence[str]]) -> None:
-        """Wait until each application that has answered in this run has been stable for the hold time since then.
+        """Wait, after the lost sites have rejoined, until the applications are stable again.
 
-        A drill first waits for the servers that it took down, so that it leaves the cloud as healthy as it found it.
+        Each application that has responded during this run must work for the scenario's `hold` time after `since_s`. A
+        drill first waits for the application servers that it took down, so that the cloud ends as healthy as it began.
         """
         if self._declared and not self._resolved.scenario.is_recovery:
             self._wait_for_instances(list_findings)
@@ -112,7 +119,7 @@ class ApplicationWatch:
         self._wait_until_stable(deadlines, since_s)
 
     def measure(self, outages: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-        """Read the transactions back; return each application's entry for the journal. `outages` are the databases'."""
+        """Return each application's outage and data loss for the journal. `outages` are those of the databases."""
         if not self._declared:
             return {}
         self._workload.count_at_end()
@@ -130,7 +137,7 @@ class ApplicationWatch:
         return {"applications": entries, **digest}
 
     def delete_test_records(self, *, is_abort: bool) -> None:
-        """Delete the run's transactions. A run that was stopped has not read them back yet, and has little time."""
+        """Delete the run's test records from the applications. With `is_abort`, limit the time and count them first."""
         if is_abort:
             self._workload.count_at_end(ABORT_LIMIT_S)
         self._workload.delete_transactions(ABORT_LIMIT_S if is_abort else math.inf)
@@ -189,7 +196,7 @@ class ApplicationWatch:
         return max(now_s + MIN_WAIT_S, down_s + self._declared[client.name].rto_s + self._resolved.hold_s)
 
     def _wait_for_instances(self, list_findings: Callable[[], Sequence[str]]) -> None:
-        """Wait for the applications' `status` findings to clear, except those that the run began with."""
+        """Wait for the applications' `status` findings to clear, except findings that existed before the run."""
         gates = (event for event in self._log.events if event.kind == EventKind.GATE)
         known = {line.partition(": ")[0] for event in gates for line in event.data.get("remarks") or ()}
         start_s = max(application.start_timeout_s for application in self._declared.values())
@@ -199,21 +206,27 @@ class ApplicationWatch:
         ]:
             if self._clock.monotonic() > until_s:
                 lines = make_printable("; ".join(new))
-                self._note(Text(f"still unhealthy after the rejoin: {lines}", f"重新加入后仍有异常：{lines}"))
+                self._note(
+                    Text(
+                        f"some applications are still unhealthy after the sites rejoined: {lines}",
+                        f"各中心重新加入后仍有应用异常：{lines}",
+                    )
+                )
                 return
             self._clock.sleep(FINDINGS_INTERVAL_S)
 
     def _wait_until_stable(self, deadlines: dict[TransactionClient, float], since_s: float) -> None:
-        """Wait until each client has been served for the hold time since `since_s`, or has passed its deadline.
+        """Wait until each test client has succeeded for the hold time after `since_s`, or its deadline has passed.
 
-        A deadline is extended while the application is starting, and a streak that began in time may complete.
+        A deadline is extended while the application is starting. A series of successful requests that began before the
+        deadline may continue past it.
         """
         began_s = polled_s = self._clock.monotonic()
         awaited: list[TransactionClient] = []
         while pending := [one for one in deadlines if self._is_awaited(one, deadlines[one], since_s, began_s)]:
             now_s = self._clock.monotonic()
             if now_s - polled_s >= AGENT_INTERVAL_S:
-                polled_s, failing = now_s, [client for client in pending if not self._has_held(client, 0.0)]
+                polled_s, failing = now_s, [client for client in pending if not self._has_been_up_for(client, 0.0)]
                 if failing and failing != awaited:
                     self._note(_describe_wait(failing))
                 awaited = failing
@@ -233,12 +246,12 @@ class ApplicationWatch:
             return False
         return streak[1] - max(streak[0], since_s) < self._resolved.hold_s + HOLD_MARGIN_S
 
-    def _has_held(self, client: TransactionClient, seconds: float) -> bool:
+    def _has_been_up_for(self, client: TransactionClient, seconds: float) -> bool:
         streak = self._find_streak(client)
         return streak is not None and streak[1] - streak[0] >= seconds
 
     def _find_streak(self, client: TransactionClient) -> tuple[float, float] | None:
-        """Return the times of the first and last acknowledgement since the client's last failure; None if it fails."""
+        """Return the times of the first and last success since a client's last failure; None if it is failing now."""
         attempts, pause_s = self._list_attempts(client), self._workload.compute_max_pause_s(client)
         began_s = find_healthy_since(attempts, self._clock.monotonic(), pause_s)
         if began_s is None:

@@ -52,15 +52,16 @@ BY_CLUSTER = DecisionPolicy(
     "by-cluster",
     needs_observers=False,
     reason=Text(
-        "the etcd quorum decides when the leader lease expires, so no observers are needed",
-        "由 etcd 多数派依据主库租约自行决定，无须观察点确认",
+        "Patroni fails over by itself once its leader lease in etcd expires, so no observer has to confirm the loss",
+        "etcd 中的主库租约到期后由 Patroni 自行切换，无须观察点确认",
     ),
 )
 BY_PERSON = DecisionPolicy(
     "by-person",
     needs_observers=False,
     reason=Text(
-        "a person decided, regardless of observers: service may pause for seconds, and fencing prevents data loss",
+        "the operator started this plan without confirmation by observers; service may pause for a few seconds, "
+        "and fencing prevents data loss",
         "由人员决定，不论观察结果：可能中断数秒，但隔离保证不丢数据",
     ),
 )

@@ -110,7 +110,8 @@ def resume_run(
 ) -> Iterator[ActiveRun]:
     """Reopen a drill or recovery whose govcloud process died, and yield it so that it can continue.
 
-    Actions with an unknown outcome are not blindly repeated. No guard rail holds up `recover` (`for_recovery`).
+    Actions with an unknown outcome are not blindly repeated. With `for_recovery`, which `govcloud recover` sets, drill
+    windows, blackouts and the stop switch do not apply.
     """
     connection = connect_to_cloud(path, find_lab, note)
     with hold_drill_lock(connection.state_directory, "govcloud drill resume", note) as folder:
@@ -134,7 +135,10 @@ def resume_run(
 def _require_permitted_to_resume(
     connection: CloudConnection, recorded: RecordedRun, resolved: ResolvedScenario
 ) -> datetime | None:
-    """Apply the guard rails again to a drill that has yet to change anything; return when its faults must be gone."""
+    """Check again that a resumed drill is permitted, if it has not changed anything yet.
+
+    Returns the deadline for undoing its faults, or None if there is none.
+    """
     if resolved.scenario.is_recovery or has_made_changes(recorded.events) or has_run_ended(recorded.events):
         return None
     planned = plan_resolved_scenario(connection, connection.observer.observe_all(), resolved)
@@ -159,7 +163,7 @@ class HealResult:
 def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback, note: NoteCallback) -> HealResult:
     """Undo the injected faults of the named drill run, or of all unfinished runs, and mark those runs as ended.
 
-    Each run is healed through the injector that it used. A lab's runs need neither its network nor credentials.
+    Faults are undone with the fault injector that injected them. In a lab, this needs no network access or credentials.
     """
     cloud = load_cloud(path)
     hosts = build_host_registry(cloud, load_address_plan(cloud, path))

@@ -1,4 +1,4 @@
-"""Decides whether a run acts on a lab or on production, and says what a drill there leaves untested."""
+"""Decides whether a run acts on a lab or on production, and lists what a drill cannot test in that environment."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class FaultEnvironment(StrEnum):
 
 
 def read_requested_environment() -> FaultEnvironment | None:
-    """Return the environment that GOVCLOUD_FAULTS insists on, or None. Raises WrongUsage for an unknown value."""
+    """Return the environment set in GOVCLOUD_FAULTS, or None if unset. Raises WrongUsage for an unknown value."""
     value = os.environ.get(ENVIRONMENT_VARIABLE, "").strip()
     if value and value not in tuple(FaultEnvironment):
         raise WrongUsage(
@@ -49,11 +49,11 @@ def read_requested_environment() -> FaultEnvironment | None:
 
 
 def choose_environment(connection: CloudConnection) -> FaultEnvironment:
-    """Return LAB if this machine runs the cloud's lab and clouds.yaml points to no other cloud."""
+    """Return LAB if this machine runs the cloud's lab and clouds.yaml points to no other cloud, else PRODUCTION."""
     if connection.lab is None:
         return FaultEnvironment.PRODUCTION
     try:
-        is_foreign = any(find_foreign_url(site) for site in connection.lab.sites())
+        is_foreign = any(find_non_lab_auth_url(site) for site in connection.lab.sites())
     except InputInvalid:  # A recovery needs no clouds.yaml, and a drill with faults reports the mistake later.
         is_foreign = False
     return FaultEnvironment.PRODUCTION if is_foreign else FaultEnvironment.LAB
@@ -69,14 +69,14 @@ def read_auth_url(entry: str) -> str:
         return ""
 
 
-def find_foreign_url(site: LabSiteInfo) -> str:
-    """Return the Keystone URL that clouds.yaml has for a lab's site if it is not the lab's, else ""."""
+def find_non_lab_auth_url(site: LabSiteInfo) -> str:
+    """Return a lab site's Keystone URL from clouds.yaml if that URL points outside the lab, else ""."""
     url = read_auth_url(site.entry)
     return "" if url.rstrip("/") == site.auth_url.rstrip("/") else url
 
 
 def find_lab_only_refusal(cloud: Cloud, resolved: ResolvedScenario) -> GateRefused | None:
-    """Return why only a lab can run a scenario, with the nearest alternative; None if production can run it too."""
+    """Return an error, with a suggested alternative, if a scenario can only run in a lab; otherwise None."""
     faults = [fault.key for fault in resolved.faults]
     plans = [str(request.kind) for request in resolved.courses]
     if not faults or (obstacle := find_production_obstacle(cloud, faults, plans=plans)) is None:
@@ -85,7 +85,7 @@ def find_lab_only_refusal(cloud: Cloud, resolved: ResolvedScenario) -> GateRefus
 
 
 def find_production_refusal(connection: CloudConnection, resolved: ResolvedScenario) -> GateRefused | None:
-    """Return why a scenario's faults can only go to a lab, for a cloud that is not one; None if nothing forbids it."""
+    """Return the error that forbids injecting a scenario's faults into this production cloud, or None if allowed."""
     if not resolved.faults:
         return None
     if connection.cloud.rehearsals is not None and read_requested_environment() is not FaultEnvironment.LAB:
@@ -93,7 +93,7 @@ def find_production_refusal(connection: CloudConnection, resolved: ResolvedScena
             connection.cloud, resolved
         )
     for site in connection.lab.sites() if connection.lab else ():
-        if url := find_foreign_url(site):
+        if url := find_non_lab_auth_url(site):
             return GateRefused(
                 Text(
                     f"clouds.yaml points to {url}, which is not the lab, and faults on production are not enabled",
@@ -110,14 +110,14 @@ def find_production_refusal(connection: CloudConnection, resolved: ResolvedScena
 
 
 def _find_unwatched_databases(cloud: Cloud, resolved: ResolvedScenario) -> GateRefused | None:
-    """Refuse faults that hit a database without test clients, because no stop condition would protect its users."""
+    """Return an error if the faults affect a database without test clients, whose outage would go unnoticed."""
     hit = {name for fault in resolved.faults for name in list_target_services(cloud, fault.kind, fault.name)}
     names = ", ".join(name for name in cloud.of_kind("postgresql") if name in hit and name not in resolved.services)
     if not names:
         return None
     return GateRefused(
         Text(
-            f"the faults would hit databases that this drill neither watches nor fails over: {names}",
+            f"the faults would affect databases that this drill neither monitors nor fails over: {names}",
             f"故障会波及本次演练既不监测也不切换的数据库：{names}",
         ),
         code="drill-databases-unwatched",
@@ -127,7 +127,7 @@ def _find_unwatched_databases(cloud: Cloud, resolved: ResolvedScenario) -> GateR
 
 
 def list_untested(cloud: Cloud, resolved: ResolvedScenario, environment: FaultEnvironment) -> list[Text]:
-    """Return what a drill does not test, for its report. A real operation is not a test, so it has no such list."""
+    """Return the statements for a drill's report about what it did not test. A real recovery has none."""
     if resolved.scenario.is_recovery:
         return []
     texts = [] if resolved.faults else [NO_FAULT_NOT_TESTED]

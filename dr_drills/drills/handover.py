@@ -1,4 +1,4 @@
-"""Takes a cloud over from a drill for `govcloud recover`: a real failure always wins against a drill."""
+"""Stops running drills and cleans up interrupted ones, so that `govcloud recover` can handle a real failure."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from govcloud.text import Text
 from stacks.store.lease import LEASE_TTL_S
 
 STOP_REASON = "govcloud recover"
-STOP_PATIENCE_S = 30.0
-LOCK_PATIENCE_S = LEASE_TTL_S + 5
-"""Long enough for every lock of a controller that died on another machine to expire."""
+STOP_STALL_TIMEOUT_S = 30.0
+LOCK_TIMEOUT_S = LEASE_TTL_S + 5
+"""How long to wait for the drill lock: long enough for the locks of a dead process on another machine to expire."""
 LOOKUP_TIMEOUT_S, POLL_INTERVAL_S = 2.0, 1.0
 LOCK_ERROR_CODES = frozenset({"cloud-locked", "backend-lease-held", "drill-lock-held"})
 
@@ -38,9 +38,9 @@ def list_running_drills(connection: CloudConnection) -> list[str]:
 
 
 def find_member_with_drill_lock(etcd: EtcdClient) -> EtcdClient | None:
-    """Return a client of the first member that answers, if the drill lock is taken.
+    """Return a client for the first etcd member that responds, or None if no process holds the drill lock.
 
-    All members are asked at once, because a recovery must not wait for the one at a lost site.
+    All members are queried in parallel, so that a recovery does not wait for the member at a lost site.
     """
     members = {address: EtcdClient(etcd.name, (address,), etcd.keys) for address in etcd.addresses}
     calls = BackgroundCalls({address: partial(one.get_key, DRILL_LOCK_KEY) for address, one in members.items()})
@@ -60,9 +60,9 @@ def stop_running_drills(connection: CloudConnection, note: NoteCallback) -> None
         with hold_drill_lock(connection.state_directory, STOP_REASON, note):
             pass
 
-    stop_drills(connection.path, STOP_REASON, STOP_PATIENCE_S, note)
+    stop_drills(connection.path, STOP_REASON, STOP_STALL_TIMEOUT_S, note)
     allow = f"govcloud drill allow {connection.path}"
-    note(Text(f"no drill starts until you run: {allow}", f"在执行以下命令之前不会开始新的演练：{allow}"))
+    note(Text(f"new drills are blocked until you run: {allow}", f"在执行以下命令之前不会开始新的演练：{allow}"))
     _retry_while_locked(take_lock)
 
 
@@ -87,7 +87,7 @@ def close_interrupted_drills(
 
 
 def _retry_while_locked(act: Callable[[], object]) -> None:
-    for _ in poll(LOCK_PATIENCE_S, POLL_INTERVAL_S):
+    for _ in poll(LOCK_TIMEOUT_S, POLL_INTERVAL_S):
         try:
             act()
         except GateRefused as error:

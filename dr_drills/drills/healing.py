@@ -81,8 +81,8 @@ def heal_all_faults(
 ) -> tuple[ActiveFault, ...]:
     """Undo every injected fault that the journal shows may be active, and return the faults that could not be undone.
 
-    The `stopped` sites do not know that another site took over, so their databases are stopped first. If stopping them
-    fails, the faults stay active to prevent split-brain.
+    The databases at the `stopped` sites are stopped first, because another site has taken over and they could still
+    act as primaries. If stopping them fails, the faults stay active to prevent split-brain.
     """
     unhealed = list_unhealed_faults(log.events)
     if unhealed:

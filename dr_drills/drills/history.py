@@ -72,12 +72,15 @@ def should_skip_recovery(events: Sequence[Event], *, all_faults_active: bool) ->
 
 
 def is_production_run(events: Sequence[Event]) -> bool:
-    """Return whether a run took place on production. Versions that did not record it injected faults only into labs."""
+    """Return whether a run's journal records that it took place on production.
+
+    Older releases did not record the environment, but they could inject faults only into a lab.
+    """
     return bool(events) and events[0].data.get("environment") == "production"
 
 
-def has_held_faults(events: Sequence[Event]) -> bool:
-    """Return whether the drill completed its hold phase, so that its recovery plans were not interrupted."""
+def has_completed_hold_phase(events: Sequence[Event]) -> bool:
+    """Return whether a drill completed its `hold` phase, which means that its recovery plans were not interrupted."""
     return any(e.kind == EventKind.PHASE_ENDED and e.row == "hold" and e.data.get("verdict") == "pass" for e in events)
 
 
@@ -138,7 +141,7 @@ def _plans_takeover(events: Sequence[Event]) -> bool:
 
 
 def may_have_taken_over(events: Sequence[Event], may_be_primary: Callable[[], bool] = lambda: True) -> bool:
-    """Return whether a standby may have been promoted without the lost sites knowing.
+    """Return whether a standby may have been promoted while a lost site could still consider itself primary.
 
     If the journal may be incomplete, `may_be_primary` is called to check the surviving sites; the default assumes yes.
     """

@@ -19,7 +19,10 @@ from govcloud.text import Text
 
 
 class LossCounter:
-    """Reads back the test data of the run in `folder`. `objects` holds its uploading clients, if it has any."""
+    """Counts the test writes that a drill or recovery lost, by reading them back, and then deletes them.
+
+    `folder` is the run's directory. `objects` holds the test clients of the object store, if there are any.
+    """
 
     def __init__(
         self,
@@ -42,7 +45,10 @@ class LossCounter:
         return self._markers_read_s
 
     def count_losses(self, rejoin_s: float | None) -> None:
-        """Run the phase `count`. `rejoin_s` is how long the cloud took to become healthy after healing."""
+        """Measure outages and lost writes, record them in the journal, and delete the test data.
+
+        This is the run's `count` phase. `rejoin_s` is how long the cloud took to become healthy after the faults ended.
+        """
         with self._log.phase("count"):
             measurements = self._measure_outcome(self._read_markers(), rejoin_s)
             objects = self.objects.measure() if self.objects else {}
@@ -53,7 +59,7 @@ class LossCounter:
             self.delete_test_data()
 
     def delete_test_data(self) -> None:
-        """Delete the run's test rows and objects, and say what remains."""
+        """Delete the run's test rows and objects, and warn about any that could not be deleted."""
         try:
             self._workload.delete_markers()
         except GovcloudError as error:

@@ -1,4 +1,4 @@
-"""Hides from the planner what a real failure would take away, but a fault injected at the hosts leaves working."""
+"""Makes a site's OpenStack API appear unreachable during a drill, as it would be if the site had really failed."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ class MaskedPowerControl:
         if self._is_api_unreachable(site := self._sites[host]):
             raise NoAnswer(
                 Text(
-                    f"the OpenStack API of {site} counts as unreachable during this drill",
-                    f"演练期间 {site} 的 OpenStack API 视为不可达",
+                    f"the OpenStack API of {site} is treated as unreachable, because this drill simulates its failure",
+                    f"本次演练模拟 {site} 失效，其 OpenStack API 视为不可达",
                 ),
                 code="site-api-masked",
             )

@@ -21,7 +21,7 @@ from topology.model import Cloud
 
 HEALTH_CHECK_TIMEOUT_S = 5.0
 APPLICATION_PREFIX = "application "
-"""Begins each finding about a department's application or one of its servers. Those never block a run."""
+"""The prefix of health findings about a department's application or its servers. They never block a run."""
 
 
 class SiteObservers(Protocol):
@@ -88,7 +88,7 @@ class ProbingMonitor:
             self._skip_sites(lambda _: False)
 
     def _skip_sites(self, is_unreachable: Callable[[str], bool]) -> None:
-        """Tell the database poller and the fencer which sites are unreachable, so that they do not wait for them."""
+        """Make the database poller and the fencer skip unreachable sites instead of waiting for them."""
         self._connection.observer.is_site_unreachable = is_unreachable
         if self._connection.fencer:
             self._connection.fencer.is_site_unreachable = is_unreachable

@@ -17,13 +17,13 @@ FILE = f"{EXPORTER_FOLDER}/drills.prom"
 ATOMIC_WRITE_SCRIPT = 'printf %s "$2" >"$1.$$" && chmod 644 "$1.$$" && mv "$1.$$" "$1"'
 SSH_TIMEOUT_S = 10.0
 FILE_KIND_BY_OUTCOME = {"running": "running", "refused": "refused", "passed": "ended", "failed": "ended"}
-"""A refusal has a file of its own, so that it does not replace the result of the last run that took place."""
+"""The metrics file for each outcome of a scheduled drill. A refusal must not overwrite the last real result."""
 
 
 def publish_metrics(
     home: StateDirectory, hosts: SshCommandRunner, monitors: Iterable[str], note: Callable[[Text], None]
 ) -> None:
-    """Write the metrics file on each monitoring server. Unreachable ones are reported, and updated by the next run."""
+    """Write the drill metrics to each monitoring server. An unreachable server causes only a warning."""
     if names := list(monitors):
         _run_on_monitors(hosts, names, ("sh", "-c", ATOMIC_WRITE_SCRIPT, "sh", FILE, render_report_metrics(home)), note)
 

@@ -7,7 +7,7 @@ from functools import partial
 from typing import NamedTuple
 
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run_errors import build_blind_error, build_real_failure_error
+from dr_drills.drills.run_errors import build_monitoring_lost_error, build_real_failure_error
 from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
@@ -25,14 +25,14 @@ PROBE_TIMEOUT_S = 3.0
 MIN_FAILED_PROBES, MIN_FAILED_S = 3, 6.0
 """A probe must fail this often and this long, because the surviving hosts are busy during a failover."""
 STOPPED_STATES = frozenset({"stopped", "crashed", "start failed", "restart failed"})
-"""The states in which Patroni answers but its PostgreSQL is down."""
+"""The member states that Patroni reports when it is running but its PostgreSQL is down."""
 PLANS_WITHOUT_RESTARTS = frozenset(
     {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE, PlanKind.REPROTECT, PlanKind.SWITCHOVER}
 )
-"""Every other plan stops databases or etcd members on purpose."""
+"""The plans during which a stopped database or etcd member is a real failure. Other plans stop them on purpose."""
 
 LivenessProbes = Mapping[str, Callable[[], object]]
-"""Calls that raise if something is down, by the name of what they probe."""
+"""Liveness checks by the name of the host or service. Each raises an exception if its target is down."""
 
 
 class _FailureStreak(NamedTuple):
@@ -43,7 +43,7 @@ class _FailureStreak(NamedTuple):
 
 
 class RealFailureDetector:
-    """A stop condition that is met when something that should be unaffected by the drill stays down."""
+    """A condition that stops a drill when a host or service that its faults should not affect stays down."""
 
     def __init__(self, probes: LivenessProbes, seconds: Callable[[], float]) -> None:
         self._probes, self._seconds = probes, seconds
@@ -63,14 +63,16 @@ class RealFailureDetector:
         if not down:
             return None
         if len(failed) == len(self._probes):
-            return build_blind_error(Text("no server answers this machine", "没有任何服务器应答本机"))
+            return build_monitoring_lost_error(
+                Text("no server is reachable from this machine", "本机无法访问任何服务器")
+            )
         return build_real_failure_error(down)
 
 
 def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved: ResolvedScenario) -> LivenessProbes:
-    """Return probes for the platform's hosts that the drill's faults leave alone.
+    """Return liveness checks for the platform's hosts and services that the drill's faults do not target.
 
-    The hosts of applications are left out: their departments may restart them at any time, and clients watch them.
+    Application hosts are left out: their departments may restart them at any time, and test clients monitor them.
     """
     client = ProbeClient(credentials, PROBE_TIMEOUT_S)
     restarts = any(plan.kind not in PLANS_WITHOUT_RESTARTS for plan in (*resolved.courses, *resolved.afterwards))

@@ -63,8 +63,8 @@ def plan_recovery(
 ) -> RecoveryAssessment:
     """Diagnose each database service and return the diagnoses with the next recovery plan.
 
-    `to` is the site that gets the primary if the plan allows a choice. `is_needed` returns whether a plan has work to
-    do for a service, which the planner cannot always tell by itself.
+    `to` is the site that gets the primary if the plan allows a choice. `is_needed` returns whether a service really
+    needs a plan, which the cluster state alone does not always show.
     """
     diagnoses = {name: diagnose_service(state, to) for name, state in states.items()}
     for name, diagnosis in diagnoses.items():
@@ -149,7 +149,7 @@ def list_fenced_sites(connection: CloudConnection) -> frozenset[str]:
 def _ignore_unreachable_hosts(
     connection: CloudConnection, states: Mapping[str, ClusterState]
 ) -> dict[str, ClusterState]:
-    """Treat a site as not fenced if every responding host says so: an unreachable host does not indicate a fence."""
+    """Mark a site as not fenced if no responding host blocks it, even though some hosts are unreachable."""
     fences = connection.fencer.read_fences() if connection.fencer else {}
     adjusted = dict(states)
     for site in (site for site, hosts in fences.items() if set(hosts.values()) == {False, None}):

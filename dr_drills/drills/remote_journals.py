@@ -95,7 +95,7 @@ class EtcdUnavailable:
         )
 
     def build_error(self) -> OutsideFailed:
-        """Return the error that says that, without etcd, unfinished drills on other machines cannot be ruled out."""
+        """Return the error for when etcd has no quorum, so other machines' unfinished drills cannot be looked up."""
         what = Text(
             "this machine has no unfinished run, and other controllers cannot be checked because etcd has no quorum",
             "本机没有未结束的演练，而 etcd 没有多数派，无法确认其他运维终端是否留有未结束的演练",
@@ -207,7 +207,7 @@ def _read_first_event(path: Path, *, sites: bool) -> Mapping[str, Any]:
     except (ValueError, KeyError, TypeError) as error:
         raise InputInvalid(
             Text(
-                "the journal does not say where its head (the hash of its last event) is stored",
+                "the journal does not record where its head (the hash of its last event) is stored",
                 "日志未说明链头保存在何处",
             ),
             code="head-location-missing",

@@ -189,7 +189,7 @@ def _get_strictest_objectives(cloud: Cloud, services: Iterable[str]) -> tuple[fl
 
 
 def resolve_target(target: SymbolicTarget, context: ResolutionContext) -> tuple[str, ...]:
-    """Return the site, link or host names that a symbolic target such as `dr-site` stands for, in topology order."""
+    """Return the site, link or host names that a symbolic target such as `dr-site` refers to, in topology order."""
     return _TARGET_RESOLVERS[target](context)
 
 

@@ -18,7 +18,7 @@ from dr_drills.drills.gates import describe_active_faults, require_no_findings
 from dr_drills.drills.healing import HEAL_ATTEMPTS, adopt_unrecorded_faults, heal_all_faults, lift_fences
 from dr_drills.drills.history import (
     STOP_GATE,
-    has_held_faults,
+    has_completed_hold_phase,
     has_made_changes,
     has_run_ended,
     list_open_fences,
@@ -35,7 +35,7 @@ from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.run_errors import (
     build_baseline_error,
-    build_lapse_error,
+    build_fault_expired_error,
     build_rejoin_error,
     build_unhealed_error,
     build_verdict_reason,
@@ -134,7 +134,7 @@ class RunController:
         try:
             self._run_until_healing(waiter)
             self._heal()
-            with enforce_stop_conditions(self._supervisor.list_emergencies(waiter.clients)):
+            with enforce_stop_conditions(self._supervisor.list_abort_conditions(waiter.clients)):
                 self._rejoin(waiter)
         except BaseException as error:
             with allow_interrupts(0):  # Stopping the clients can take seconds, and healing must not wait for that.
@@ -142,18 +142,18 @@ class RunController:
             raise
 
     def _run_until_healing(self, waiter: ClientWaiter) -> None:
-        """Run the phases up to `hold`, unless a stop condition ends them early."""
+        """Run the phases from `baseline` through `hold`, unless a stop condition ends them early."""
         if self._supervisor.faults_expire and has_made_changes(self._log.events):
             if list_unhealed_faults(self._log.events):
-                self._cut_short(build_lapse_error(_CONTROLLER_DIED_TEXT))
-            self._is_cut_short = self._is_cut_short or not has_held_faults(self._log.events)
+                self._cut_short(build_fault_expired_error(_CONTROLLER_DIED_TEXT))
+            self._is_cut_short = self._is_cut_short or not has_completed_hold_phase(self._log.events)
             return
-        early_ends = self._supervisor.list_early_ends()
+        early_ends = self._supervisor.list_early_end_conditions()
         try:
-            # The inner limit gives the run back its one interrupt after an early end.
+            # A nested allowance, so that the run can still be interrupted once after an early end.
             with (
                 allow_interrupts(1),
-                enforce_stop_conditions(self._supervisor.list_emergencies(waiter.clients), early_ends),
+                enforce_stop_conditions(self._supervisor.list_abort_conditions(waiter.clients), early_ends),
             ):
                 self._run_fault_phases(waiter)
         except DrillStopped as stop:
@@ -299,7 +299,10 @@ class RunController:
                 self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
 
     def _choose_rejoin_plans(self) -> Sequence[PlanRequest]:
-        """Return the plans to run after healing. They wait for a failover, which a run cut short may never have had."""
+        """Return the plans to run after the faults are undone.
+
+        These plans assume a failover, so a drill that ended early runs them only if a site is still fenced.
+        """
         if not self._is_cut_short:
             return self._resolved.afterwards
         if not may_have_promoted(self._log.events):
@@ -314,7 +317,7 @@ class RunController:
         ]
 
     def _roll_back(self, error: BaseException) -> None:
-        """Undo the injected faults after an error, an interrupt or a stop condition, once."""
+        """Undo the injected faults after an error, an interrupt or a stop condition. Later calls do nothing."""
         if self._is_rolling_back:
             return
         self._is_rolling_back = True
@@ -347,7 +350,7 @@ class RunController:
         self._applications.delete_test_records(is_abort=True)
 
     def _delete_test_data_briefly(self) -> None:
-        """Give up on the test data after a few seconds, because `recover` may be waiting for the drill lock."""
+        """Try for a few seconds only to delete the test data, as `recover` may be waiting for the drill lock."""
         if isinstance(call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)["delete"], Unknown):
             self._note(_TEST_DATA_LEFT_TEXT)
 
@@ -363,8 +366,10 @@ class RunController:
         return verdict
 
 
-_STOPPING_TEXT = Text("stopping: healing the faults first", "正在停止：先撤除故障")
-_CONTROLLER_DIED_TEXT = Text("nothing renewed it while the run was interrupted", "演练中断期间故障未被续期")
+_STOPPING_TEXT = Text("stopping the drill: undoing its injected faults first", "正在停止演练：先撤除已注入的故障")
+_CONTROLLER_DIED_TEXT = Text(
+    "the fault's lease was not renewed while the drill was interrupted", "演练中断期间故障未被续期"
+)
 _TEST_DATA_LEFT_TEXT = Text(
     "test data may remain: the table drill_* in each database, and records and objects marked drill-",
     "可能留有测试数据：各数据库中的 drill_* 表，以及带 drill- 标记的记录和对象",

@@ -44,7 +44,7 @@ from topology.load import cloud_of, read
 
 @dataclass(frozen=True)
 class RunApprovals:
-    """Who runs a drill or recovery and, if given, a second person's verified approval of possible data loss."""
+    """The operator of a drill or recovery and, if given, a second person's verified approval of possible data loss."""
 
     operator: str
     approval: VerifiedApproval | None = None

@@ -54,7 +54,7 @@ def build_rejoin_error(findings: Sequence[str], waited_s: float, next_step: Text
 
 
 def build_real_failure_error(down: Mapping[str, Text]) -> OutcomeUnknown:
-    """Return the reason for stopping a drill because the things in `down` failed, each with its probe's error."""
+    """Return the error that stops a drill after a real failure. `down` has each failed host or service's error."""
     names, first = ", ".join(down), next(iter(down.values()))
     return OutcomeUnknown(
         Text(
@@ -78,7 +78,7 @@ def build_stop_limit_error(limits_s: Mapping[str, float]) -> OutcomeUnknown:
     )
 
 
-def build_blind_error(why: Text) -> OutcomeUnknown:
+def build_monitoring_lost_error(why: Text) -> OutcomeUnknown:
     return OutcomeUnknown(
         Text(
             f"the drill was stopped because it can no longer observe the cloud: {why.en}",
@@ -89,10 +89,10 @@ def build_blind_error(why: Text) -> OutcomeUnknown:
     )
 
 
-def build_lapse_error(why: Text) -> OutcomeUnknown:
+def build_fault_expired_error(why: Text) -> OutcomeUnknown:
     return OutcomeUnknown(
         Text(
-            f"the drill proves nothing, because a fault ended before it was healed: {why.en}",
+            f"the drill is inconclusive, because an injected fault expired too early: {why.en}",
             f"故障在撤除之前已自行结束，演练无法得出结论：{why.zh}",
         ),
         code="drill-fault-lapsed",

@@ -44,8 +44,8 @@ class RecordedRun:
     def blocks_recovery(self) -> bool:
         """Whether `recover` must wait for the run to be resumed or healed.
 
-        An ended drill on production never blocks it: a real failure may be the reason why a fault is not confirmed as
-        healed, and the fault has either expired or is a stopped server, which `recover` starts.
+        A drill on production that has ended never blocks `recover`, even if a fault is not confirmed as undone. A real
+        failure may have prevented that confirmation. The fault has expired, or `recover` starts the stopped server.
         """
         return self.is_open and not (is_production_run(self.events) and has_run_ended(self.events))
 

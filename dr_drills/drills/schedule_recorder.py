@@ -22,9 +22,10 @@ from topology.model import Cloud
 
 
 class ScheduleRecorder:
-    """Records one attempt to run the scheduled drills in `calendars`, which has their calendar expressions by name.
+    """Records the start and outcome of a scheduled drill. `calendars` has the matching drills' schedules by name.
 
-    A failure to record causes only a warning: it must not stop a drill, and the monitoring servers then raise an alert.
+    A failure to record causes only a warning, because it must not stop the drill. The monitoring servers then raise an
+    alert for the missing result.
     """
 
     def __init__(self, path: Path, cloud: Cloud, calendars: Mapping[str, str], note: Callable[[Text], None]) -> None:
@@ -39,7 +40,7 @@ class ScheduleRecorder:
                 )
 
     def record_start(self) -> None:
-        """Tell the monitoring servers that the run has started, so that they notice if it never ends."""
+        """Publish the start of the drill to the monitoring servers, so that an alert fires if it never ends."""
         self._publish()
 
     def record_outcome(self, outcome: ScheduledOutcome, code: str = "", message: Text = NOTHING) -> None:

@@ -1,4 +1,4 @@
-"""The records of scheduled runs. They exist also for a run that was refused before it had a journal."""
+"""Stores the outcome of each scheduled drill, including drills that were refused before they had a journal."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ ScheduledOutcome = Literal["running", "passed", "failed", "refused"]
 
 @dataclass(frozen=True)
 class Invocation:
-    """The arguments of `drill run` or `drill test-failover` that tell which declared drill the command runs.
+    """The command-line arguments that identify which of the topology's declared drills a command runs.
 
     `window` is the value of --window, which every timer passes. `targets` holds options such as --site.
     """
@@ -63,9 +63,9 @@ def get_drill_targets(drill: Drill) -> dict[str, str]:
 
 
 def find_scheduled_drills(cloud: Cloud, invocation: Invocation) -> dict[str, str]:
-    """Return the calendar expression, by name, of each scheduled drill that a command runs.
+    """Return the scheduled drills that match a command's arguments, as calendar expressions by drill name.
 
-    The arguments identify a drill, and not its name, because the units of earlier releases do not pass the name.
+    Drills are matched by their arguments, because the systemd units of earlier releases do not pass the drill's name.
     The first release did not add the cloud's time zone to the calendar expression.
     """
     given = invocation.window.partition("/")[2]
@@ -91,14 +91,14 @@ def _is_same_drill(cloud: Cloud, drill: Drill, invocation: Invocation) -> bool:
 
 
 def save_scheduled_run(home: StateDirectory, run: ScheduledRun) -> None:
-    """Store a record in a file of its own, so that controllers which share a state backend never conflict."""
+    """Save the record of a scheduled drill in its own file, so that machines sharing a state backend never conflict."""
     name = f"{run.drill}.{run.began:%Y%m%dT%H%M%SZ}.{run.controller}.json"
     home.make()
     write_atomically(home.folder / SCHEDULED_RUNS_FOLDER / name, run.model_dump_json(indent=1) + "\n")
 
 
 def read_scheduled_runs(home: StateDirectory) -> tuple[ScheduledRun, ...]:
-    """Return the stored records, oldest first, skipping unreadable ones."""
+    """Return the records of past scheduled drills, oldest first, skipping unreadable ones."""
     runs = []
     for path in (home.folder / SCHEDULED_RUNS_FOLDER).glob("*.json"):
         with suppress(OSError, ValidationError):
@@ -107,7 +107,10 @@ def read_scheduled_runs(home: StateDirectory) -> tuple[ScheduledRun, ...]:
 
 
 def select_last_runs(runs: tuple[ScheduledRun, ...]) -> dict[str, ScheduledRun]:
-    """Return each drill's last attempt. As in the alerts, a refusal does not hide a run for the same scheduled time."""
+    """Return the last attempt of each scheduled drill.
+
+    As in the alerts, a refused attempt is ignored if the drill has already run for the same scheduled time.
+    """
     last: dict[str, ScheduledRun] = {}
     for run in runs:
         before = last.get(run.drill)
@@ -119,7 +122,10 @@ def select_last_runs(runs: tuple[ScheduledRun, ...]) -> dict[str, ScheduledRun]:
 
 
 def render_scheduled_metrics(run: ScheduledRun) -> str:
-    """Return the Prometheus metrics of a record. The label `drill` is avoided, because it marks a drill's alerts."""
+    """Return the Prometheus metrics for one attempt to run a scheduled drill.
+
+    The drill's name is in the label `schedule`, because the label `drill` marks the alerts that a drill causes.
+    """
     labels = {"schedule": run.drill, **run.model_dump(include={"calendar", "controller", "outcome", "code"})}
     selector = ",".join(f"{name}={json.dumps(value)}" for name, value in labels.items())
     next_due = run.next_due.timestamp() if run.next_due else "+Inf"

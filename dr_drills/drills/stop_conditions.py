@@ -1,4 +1,4 @@
-"""The conditions that stop a drill: the stop switch everywhere, and the guard rails of faults on production."""
+"""The conditions that stop a running drill: `drill stop` and, on production, real failures and long outages."""
 
 from __future__ import annotations
 
@@ -9,12 +9,17 @@ from datetime import UTC, datetime
 from functools import cached_property
 from typing import Any
 
-from dr_drills.drills.client_limits import BLIND_AFTER_S, ClientOutageLimit
+from dr_drills.drills.client_limits import MAX_CLIENT_SILENCE_S, ClientOutageLimit
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.guards.stop_switch import open_stop_switch, watch_stop_switch
 from dr_drills.drills.real_failures import RealFailureDetector, build_liveness_probes
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run_errors import build_blind_error, build_lapse_error, build_stopped_error, build_window_error
+from dr_drills.drills.run_errors import (
+    build_fault_expired_error,
+    build_monitoring_lost_error,
+    build_stopped_error,
+    build_window_error,
+)
 from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.drills.watchdog import StopCondition
 from dr_drills.faults.active_fault import ActiveFault
@@ -28,19 +33,22 @@ from topology.derived.rehearsals import find_stop_limit_s
 
 @contextmanager
 def watch_for_stop_request(connection: CloudConnection, run: str, *, must_be_readable: bool) -> Iterator[StopCondition]:
-    """Poll the stop switch during the block, and yield the condition that is met once it is set."""
+    """Poll for a `drill stop` request during the block, and yield a stop condition that is met once there is one."""
     with watch_stop_switch(open_stop_switch(connection), run, production=must_be_readable) as watch:
 
         def find_request() -> GovcloudError | None:
             if watch.request is None:
                 return None
-            return (build_stopped_error if watch.request.id else build_blind_error)(watch.request.describe())
+            return (build_stopped_error if watch.request.id else build_monitoring_lost_error)(watch.request.describe())
 
         yield find_request
 
 
 class ProductionSupervisor(DrillSupervisor):
-    """Supervises a drill with faults on production. `ends_at` is when its window closes, if it ever does."""
+    """Provides the stop conditions for a drill that injects faults on production.
+
+    `ends_at` is when the drill window closes or a blackout begins, or None if there is no such deadline.
+    """
 
     faults_expire = True
 
@@ -64,20 +72,20 @@ class ProductionSupervisor(DrillSupervisor):
     def end_faults(self) -> None:
         self._injector.end_faults()
 
-    def list_emergencies(self, clients: RunningClients, /) -> Sequence[StopCondition]:
+    def list_abort_conditions(self, clients: RunningClients, /) -> Sequence[StopCondition]:
         probes = build_liveness_probes(self._connection.fleet, self._connection.credentials, self._resolved)
         return (
-            *super().list_emergencies(clients),
+            *super().list_abort_conditions(clients),
             RealFailureDetector(probes, time.monotonic),
             ClientOutageLimit(clients, self._map_service_limits, time.monotonic),
             *self._limit_application_outages(),
         )
 
-    def list_early_ends(self) -> Sequence[StopCondition]:
+    def list_early_end_conditions(self) -> Sequence[StopCondition]:
         return self._find_lapse, self._check_window
 
     def _map_service_limits(self) -> dict[str, float]:
-        """Return each client's limit. A client of an application's database also has the limit of that database."""
+        """Return the longest allowed outage of each test client: the lowest limit of its service and its database."""
         connection, runner = self._connection, self._connection.workload_runner
         limits = {}
         for client in runner.clients if runner else ():
@@ -90,7 +98,7 @@ class ProductionSupervisor(DrillSupervisor):
         return list_database_targets(self._connection.fleet, self._connection.credentials, self._resolved.services)
 
     def _limit_application_outages(self) -> Iterator[StopCondition]:
-        """Yield the condition for the applications that opted in. The drill does not affect the others."""
+        """Yield the stop condition that limits the outage of the applications that have opted in to drills."""
         cloud, workload = self._connection.cloud, self._connection.application_workload
         if workload is None or (runner := workload.runner) is None:
             return
@@ -99,11 +107,11 @@ class ProductionSupervisor(DrillSupervisor):
             runner,
             lambda: {client.name: limits[client.name] for client in runner.clients if client.name in limits},
             time.monotonic,
-            BLIND_AFTER_S + max(map(workload.compute_max_pause_s, workload.clients)),
+            MAX_CLIENT_SILENCE_S + max(map(workload.compute_max_pause_s, workload.clients)),
         )
 
     def _find_lapse(self) -> GovcloudError | None:
-        return next((build_lapse_error(lapse.reason) for lapse in self._injector.list_lapses()), None)
+        return next((build_fault_expired_error(lapse.reason) for lapse in self._injector.list_lapses()), None)
 
     def _check_window(self) -> GovcloudError | None:
         return build_window_error() if self._ends_at and datetime.now(UTC) >= self._ends_at else None

@@ -1,4 +1,4 @@
-"""The interface through which a run learns when it must stop early."""
+"""The base class that provides the conditions under which a drill must stop early."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from dr_drills.workloads.waiting import RunningClients
 
 
 class DrillSupervisor:
-    """Supervises a run in a lab or without faults: only the given `stop_requests` end it early.
+    """Provides the stop conditions for a drill in a lab or without faults: only the given `stop_requests`.
 
     `ProductionSupervisor` adds the guard rails for faults on production.
     """
 
     faults_expire = False
-    """Whether the faults end by themselves when their controller dies."""
+    """Whether the injected faults expire by themselves if the govcloud process dies."""
 
     def __init__(self, stop_requests: Sequence[StopCondition] = ()) -> None:
         self._stop_requests = stop_requests
@@ -30,12 +30,15 @@ class DrillSupervisor:
         return {}
 
     def end_faults(self) -> None:
-        """Start to undo all faults at once, if that is possible without waiting. Healing then confirms each."""
+        """Start undoing all faults without waiting for the result, if possible. The `heal` phase then confirms each."""
 
-    def list_emergencies(self, _clients: RunningClients, /) -> Sequence[StopCondition]:
-        """Return the conditions on which the run heals its faults, ends at once and leaves the rest to `recover`."""
+    def list_abort_conditions(self, _clients: RunningClients, /) -> Sequence[StopCondition]:
+        """Return the conditions that abort a drill: its faults are undone, and `recover` must restore redundancy."""
         return self._stop_requests
 
-    def list_early_ends(self) -> Sequence[StopCondition]:
-        """Return the conditions on which the run heals its faults early but still rejoins the sites. None may block."""
+    def list_early_end_conditions(self) -> Sequence[StopCondition]:
+        """Return the conditions that shorten a drill: its faults are undone early, and the sites rejoin as usual.
+
+        These conditions must return without blocking.
+        """
         return ()

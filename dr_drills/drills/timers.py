@@ -74,7 +74,10 @@ def render_drill_units(
 
 
 def is_drill_unit_of(cloud: Cloud, text: str) -> bool:
-    """Return whether `drill schedule` wrote a unit file for this cloud. File names are ambiguous between clouds."""
+    """Return whether `drill schedule` wrote a systemd unit for this cloud, judging by the unit file's text.
+
+    The file name is not enough, because the names of two clouds' units can look alike.
+    """
     return text.startswith(UNIT_HEADER) and bool(re.search(rf"^Description=.* of {cloud.name}$", text, re.MULTILINE))
 
 

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
-from dr_drills.drills.run_errors import build_blind_error
+from dr_drills.drills.run_errors import build_monitoring_lost_error
 from govcloud.errors import GovcloudError
 from govcloud.interrupts import raise_unless_deferred
 from govcloud.parallel import describe_exception
@@ -23,7 +23,7 @@ StopCondition = Callable[[], GovcloudError | None]
 class DrillStopped(BaseException):
     """Raised in the drill's thread when a stop condition is met.
 
-    It is not an Exception, so that the code that it interrupts does not take it for a failure of its own and retry.
+    It is not an Exception, so that `except Exception` handlers in the interrupted code do not catch it and retry.
     """
 
     def __init__(self, reason: GovcloudError, *, is_emergency: bool) -> None:
@@ -73,4 +73,4 @@ def _evaluate(condition: StopCondition) -> GovcloudError | None:
     try:
         return condition()
     except Exception as error:  # noqa: BLE001 - a drill must not continue without one of its stop conditions
-        return build_blind_error(describe_exception(error))
+        return build_monitoring_lost_error(describe_exception(error))

@@ -1,4 +1,4 @@
-"""Checks, just before a drill on production, that what its faults leave can carry the load and has all the data."""
+"""Checks before a drill on production that the surviving servers have enough capacity and current replicas."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from topology.model import Cloud, SiteRole
 from topology.planning.cluster_state import NO_SITE, UNKNOWN_SITE, ClusterState, Tristate
 
 READINESS_RULES = frozenset({"S31", "S32", "S33", "S34", "S35", "S36"})
-"""The status rules on whether an application's instances serve. A failed job or an old certificate is no obstacle."""
+"""The IDs of the `status` checks of application readiness. Failed jobs and old certificates are left out."""
 _RESOURCE_NAMES = {
     "vcpus": Text("vCPUs", "个 vCPU"),
     "ram_gb": Text("GiB of memory", "GiB 内存"),
@@ -27,7 +27,7 @@ def list_lost_sites(faults: Iterable[PlannedFault]) -> set[str]:
 
 
 def list_shortages(cloud: Cloud, faults: Sequence[PlannedFault]) -> Iterator[Text]:
-    """Yield what the faults would leave too little of: active sites, a service's servers, or free resources."""
+    """Yield a message for each shortage that the faults would cause: of active sites, servers or spare capacity."""
     lost = list_lost_sites(faults)
     active = {name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE}
     left, needed = len(active - lost), cloud.rules.min_active_sites
@@ -54,7 +54,7 @@ def list_shortages(cloud: Cloud, faults: Sequence[PlannedFault]) -> Iterator[Tex
 
 
 def list_stale_replicas(cloud: Cloud, states: Mapping[str, ClusterState], affected: Collection[str]) -> Iterator[Text]:
-    """Yield a line for each replica of an affected database that is not known to be current."""
+    """Yield a message for each replica of an `affected` database that is not confirmed to be in sync."""
     for name in (name for name in cloud.of_kind("postgresql") if name in affected):
         state = states.get(name)
         if state is None or state.holder in {NO_SITE, UNKNOWN_SITE} or state.quorum is not Tristate.YES:
@@ -66,7 +66,7 @@ def list_stale_replicas(cloud: Cloud, states: Mapping[str, ClusterState], affect
                 continue
             if node.streaming is not Tristate.YES:
                 yield Text(
-                    f"the standby of {name} at {site} is not known to follow the primary",
+                    f"the standby of {name} at {site} is not confirmed to be streaming from the primary",
                     f"无法确认 {name} 在 {site} 的备库正在跟随主库",
                 )
             elif is_sync_due and site not in (state.copies or ()):
@@ -78,7 +78,7 @@ def list_stale_replicas(cloud: Cloud, states: Mapping[str, ClusterState], affect
 def list_degraded_applications(
     cloud: Cloud, findings: Iterable[CheckResult], affected: Collection[str]
 ) -> Iterator[Text]:
-    """Yield a line for each finding of `status` that says that an affected application lacks ready instances."""
+    """Yield a message for each `status` finding that an `affected` application has instances that are not ready."""
     applications = [one for one in list_applications(cloud) if one.name in affected]
     names = {name for one in applications for name in (one.name, one.build_dns_name(cloud))}
     names |= {host for host, (service, _) in map_host_services(cloud).items() if service in names}

@@ -1,4 +1,4 @@
-"""Decides whether a drill may start: opt-in, windows, blackouts, capacity, the stop switch, and no loss of data."""
+"""Decides whether a drill may start, by checking opt-ins, windows, blackouts, capacity, data loss and `drill stop`."""
 
 from __future__ import annotations
 
@@ -42,16 +42,16 @@ __all__ = [
 RESERVE_S = 330.0
 """The time allowed beyond a drill's predicted steps: for the baseline, and for the healed servers to rejoin."""
 HEALTH_TIMEOUT_S = 5.0
-REPLICA_PATIENCE_S = 5.0
-"""Under load it takes more than one observation to see that a standby keeps up."""
+REPLICA_SYNC_WAIT_S = 5.0
+"""How long to keep polling for a standby to be in sync. Under load, one observation is not enough."""
 _LONGEST_RUN = timedelta(days=7)
 
 
 @dataclass(frozen=True)
 class Permit:
-    """The limits of a permitted drill. They are empty in a lab and for a drill without faults.
+    """The deadline and the outage limits of a drill that may start. Both are empty in a lab or without faults.
 
-    `ends_at` is when the window closes or a blackout begins. `stop_limits_s` has the longest outage that each
+    `ends_at` is when the drill window closes or a blackout begins. `stop_limits_s` has the longest outage that each
     affected service and application accepts.
     """
 
@@ -60,7 +60,7 @@ class Permit:
 
 
 def require_permitted(planned: PlannedDrill, *, production: bool, now: datetime | None = None) -> Permit:
-    """Return the limits of a drill that may start now. Raises GateRefused, for the first reason, if it may not.
+    """Check that a drill may start now, and return its limits. Raises GateRefused for the first failed check.
 
     A recovery is always permitted. In a lab only the stop switch applies.
     """
@@ -89,7 +89,10 @@ def list_refusals(planned: PlannedDrill, now: datetime | None = None) -> list[Ga
 def require_test_failover_permitted(
     connection: CloudConnection, applications: Sequence[str], *, production: bool, now: datetime | None = None
 ) -> None:
-    """Raise GateRefused if an isolated test failover may not start. No window applies, since it disturbs no client."""
+    """Raise GateRefused if an isolated test failover may not start.
+
+    Drill windows do not apply, because the test does not affect production clients.
+    """
     if production:
         cloud, now = connection.cloud, now or datetime.now(UTC)
         impact: DrillImpact = {"test-failover": list_test_failover_subjects(cloud, applications)}
@@ -105,7 +108,7 @@ def estimate_duration(planned: PlannedDrill) -> timedelta:
 
 
 def compute_impact(planned: PlannedDrill) -> DrillImpact:
-    """Return whom a drill's faults and plans affect, directly or through their needs."""
+    """Return the services and applications that a drill affects, directly or as dependents, by kind of failure."""
     cloud, direct = planned.connection.cloud, dict[DrillKind, set[str]]()
     for fault in planned.resolved.faults:
         names = direct.setdefault(classify_fault(fault.fault, fault.kind), set())
@@ -121,7 +124,7 @@ def _list_affected(impact: DrillImpact) -> set[str]:
 
 
 def _iter_refusals(planned: PlannedDrill, now: datetime) -> Iterator[GateRefused]:
-    """Yield the refusals, those that need no network first. The stop switch is last, so that its value is fresh."""
+    """Yield each reason to refuse a drill. Offline checks come first; the stop switch is read last, to be current."""
     cloud, end = planned.connection.cloud, now + estimate_duration(planned)
     yield from _check_data_loss(planned)
     yield from _check_blackouts(cloud, now, end)
@@ -208,7 +211,9 @@ def _check_window(cloud: Cloud, now: datetime, end: datetime) -> Iterator[GateRe
     closes, opens = _find_window(cloud, now)
     if closes and end <= closes:
         return
-    fix = Text("no window opens again; add one to the topology", "不会再有窗口开启；请在拓扑中添加")
+    fix = Text(
+        "there is no future window; add one to rehearsals.windows", "今后没有演练窗口；请在 rehearsals.windows 中添加"
+    )
     if opens:
         when = format_local_time(cloud, opens)
         fix = Text(f"the next window opens at {when}", f"下一个窗口于 {when} 开启")
@@ -229,7 +234,8 @@ def _check_capacity(planned: PlannedDrill, affected: Collection[str]) -> Iterato
     if shortages := list(list_shortages(cloud, planned.resolved.faults)):
         yield GateRefused(
             _add_details(
-                Text("too little would survive this drill's faults", "该演练的故障发生后，剩余资源不足"), shortages
+                Text("not enough capacity would remain during this drill's faults", "该演练的故障发生后，剩余资源不足"),
+                shortages,
             ),
             code="drill-capacity-short",
             where=planned.resolved.scenario.scenario,
@@ -238,7 +244,7 @@ def _check_capacity(planned: PlannedDrill, affected: Collection[str]) -> Iterato
                 "请增加服务器或容量（见 `govcloud assess`）、另选目标，或在实验环境中执行该演练",
             ),
         )
-    for _ in poll(REPLICA_PATIENCE_S, 1.0):
+    for _ in poll(REPLICA_SYNC_WAIT_S, 1.0):
         if not (problems := list(list_stale_replicas(cloud, connection.observer.observe_all(), affected))):
             break
     if any(one.name in affected for one in list_applications(cloud)):
@@ -247,7 +253,9 @@ def _check_capacity(planned: PlannedDrill, affected: Collection[str]) -> Iterato
         problems += list_degraded_applications(cloud, findings, affected)
     if problems:
         yield GateRefused(
-            _add_details(Text("the surviving side is not ready to take over", "接替的一方尚未就绪"), problems),
+            _add_details(
+                Text("the surviving replicas are not ready to take over", "其余副本尚未做好接管准备"), problems
+            ),
             code="drill-survivors-not-ready",
             where=cloud.name,
             fix=Text(

@@ -1,4 +1,4 @@
-"""Tells which drills are running or unfinished on any operator's machine, so that `drill stop` can wait for them."""
+"""Finds the drills that are running or unfinished on any operator's machine, so that `drill stop` can wait."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ RUNNING_PREFIX = f"{DRILLS_PREFIX}running/"
 RENEW_INTERVAL_S = 3.0
 RELEASE_TIMEOUT_S = 2.0
 _MARKS_FOLDER = "lock"
-"""A folder of this name is never shared through the state backend."""
+"""The folder for the lock files of running drills. Its name keeps it from being synced to the state backend."""
 
 
 @dataclass(frozen=True)
 class DrillActivity:
-    """The runs that have not ended, by name.
+    """The names of a cloud's unfinished drill and recovery runs, grouped by state.
 
     `running` drills have a live controller, and `interrupted` ones have none. `recoveries` are never stopped.
     `progress` changes whenever an unfinished run records an event. `is_complete` is false if etcd did not answer.
@@ -45,8 +45,8 @@ class DrillActivity:
 
 
 @contextmanager
-def announce_run(folder: Path, etcd: EtcdClient | None, run: str) -> Iterator[None]:
-    """Show a drill as running during the block, on this machine and in etcd. Both marks end if the process dies."""
+def register_running_drill(folder: Path, etcd: EtcdClient | None, run: str) -> Iterator[None]:
+    """Register a drill as running during the block, with a lock file and an etcd key. Both end if the process dies."""
     ended = Event()
     with ExitStack() as stack:
         with suppress(OSError):  # a drill must be able to heal its faults on a full disk
@@ -79,7 +79,7 @@ def _renew_mark(etcd: EtcdClient, run: str, ended: Event) -> None:
 
 
 def observe_drills(folder: Path, drills_folder: Path, etcd: EtcdClient | None) -> DrillActivity:
-    """Return the runs that have not ended. `folder` has this machine's marks, and `drills_folder` its journals."""
+    """Return the cloud's unfinished runs. `folder` has this machine's lock files, and `drills_folder` its journals."""
     # Liveness is read before the journals, so that a run which ends in between is not taken for an interrupted one.
     live = {mark.name for mark in folder.glob(f"{_MARKS_FOLDER}/*") if _is_locked(mark)}
     unfinished: dict[str, tuple[bool, object]] = {}
@@ -115,7 +115,7 @@ def _is_locked(mark: Path) -> bool:
 
 
 def _list_live_runs(etcd: EtcdClient) -> set[str]:
-    """Return the announced runs, and the one that holds the drill lock, which an older release may have started."""
+    """Return the runs registered as running in etcd, and the drill lock's holder: old releases do not register."""
     names = {parse_run_id(entry) for entry in etcd.get_prefix(RUNNING_PREFIX)}
     lock = etcd.get_key(DRILL_LOCK_KEY)
     holder = DrillLockHolder.parse(lock.text) if lock else None

@@ -1,4 +1,4 @@
-"""Sets a cloud's stop switch and waits for its drills to end. Needs neither the drill lock nor SSH to the hosts."""
+"""Implements `drill stop`: asks all drills to stop and waits for them. Needs neither the drill lock nor SSH."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Note = Callable[[Text], None]
 
 @dataclass(frozen=True)
 class StopResult:
-    """The result of `drill stop`. `unshared` says why other machines may not see the request, if that is so."""
+    """The result of `drill stop`. If the stop request could not be written to etcd, `unshared` has the reason."""
 
     request: StopRequest
     unshared: Text | None
@@ -39,7 +39,7 @@ class StopResult:
         problems: list[GovcloudError] = []
         if self.unshared:
             what = Text(
-                f"drills are stopped on this machine, but other machines may not know: {self.unshared.en}",
+                f"drills are stopped on this machine, but other machines may not have the request: {self.unshared.en}",
                 f"本机的演练已被停止，但其他运维终端可能尚未得知：{self.unshared.zh}",
             )
             fix = Text(
@@ -48,26 +48,32 @@ class StopResult:
             )
             problems.append(OutcomeUnknown(what, code="stop-not-shared", fix=fix))
         elif not self.activity.is_complete:
-            what = Text("etcd stopped answering, so a drill may still be running", "etcd 不再应答，可能仍有演练在进行")
+            what = Text(
+                "etcd stopped responding, so it is unknown whether all drills have ended",
+                "etcd 不再应答，无法确认演练是否均已结束",
+            )
             problems.append(OutcomeUnknown(what, code="stop-unconfirmed", fix=again))
         for run in sorted(self.activity.running):
             what = Text("this drill has not ended yet", "该演练尚未结束")
             problems.append(OutcomeUnknown(what, code="stop-unconfirmed", where=run, fix=again))
         for run in sorted(self.activity.interrupted):
-            what = Text("this drill is unfinished and its controller is gone", "该演练尚未结束，且其控制程序已不存在")
+            what = Text(
+                "this drill is unfinished, and the govcloud process that ran it has died",
+                "该演练尚未结束，且其控制程序已不存在",
+            )
             heal = f"govcloud drill heal {topology} {run}"
             problems.append(OutcomeUnknown(what, code="stop-run-interrupted", where=run, fix=Text(heal, heal)))
         return problems
 
 
 def connect_stop_switch(cloud: Cloud, path: Path, note: Note) -> StopSwitch:
-    """Return a cloud's stop switch. It has no etcd if this machine lacks the cloud's credentials."""
+    """Return a cloud's stop switch (the flag of `drill stop`). Without the cloud's credentials, it is local only."""
     hosts = build_host_registry(cloud, load_address_plan(cloud, path))
     return StopSwitch(get_state_directory(cloud.name, os.environ), load_journal_replicas(path, hosts, note).stores)
 
 
-def stop_drills(path: Path, reason: str, patience_s: float, note: Note) -> StopResult:
-    """Set the stop switch, and wait until no drill runs or none has made progress for `patience_s`."""
+def stop_drills(path: Path, reason: str, stall_s: float, note: Note) -> StopResult:
+    """Request that all drills stop, and wait until they have ended or made no progress for `stall_s` seconds."""
     cloud, request = load_cloud(path), StopRequest.create(reason)
     state_directory = get_state_directory(cloud.name, os.environ)
     drills_folder, local = get_drills_directory(state_directory), StopSwitch(state_directory, ())
@@ -83,16 +89,16 @@ def stop_drills(path: Path, reason: str, patience_s: float, note: Note) -> StopR
     if unshared and local_error:
         raise local_error
     etcd = None if unshared else switch.shared
-    ended, activity = wait_for_drills(lambda: observe_drills(switch.folder, drills_folder, etcd), patience_s, note)
+    ended, activity = wait_for_drills(lambda: observe_drills(switch.folder, drills_folder, etcd), stall_s, note)
     return StopResult(
         request, unshared, tuple(sorted((seen | ended) - activity.running - activity.interrupted)), activity
     )
 
 
 def wait_for_drills(
-    observe: Callable[[], DrillActivity], patience_s: float, note: Note
+    observe: Callable[[], DrillActivity], stall_s: float, note: Note
 ) -> tuple[frozenset[str], DrillActivity]:
-    """Wait while drills run and make progress. Return all that were seen running, and the last observation."""
+    """Wait until all drills end or stall. Return the names of the drills seen running, and the last observation."""
     seen: frozenset[str] = frozenset()
     progress, progressed_at, has_etcd_answered = None, time.monotonic(), False
     for _ in poll(float("inf"), POLL_INTERVAL_S):
@@ -105,6 +111,6 @@ def wait_for_drills(
         is_known = activity.is_complete or not has_etcd_answered
         if is_known and activity.progress != progress:
             progress, progressed_at = activity.progress, time.monotonic()
-        if (is_known and not activity.running) or time.monotonic() - progressed_at >= patience_s:
+        if (is_known and not activity.running) or time.monotonic() - progressed_at >= stall_s:
             break
     return seen, activity

@@ -1,7 +1,8 @@
-"""The stop switch: while it is set, running drills end and no drill starts, on any operator's machine.
+"""The stop switch, a flag that `drill stop` sets: running drills end and none starts, on any operator's machine.
 
-Each stop request has its own ID, and lifting records the IDs that it lifts. The switch is set while any request is
-not lifted. So the copies in etcd and on operators' machines can be merged in any order, without comparing clocks.
+Each stop request has its own ID, and `drill allow` records the IDs of the requests that it lifts. The switch is set
+while any request has not been lifted. The records in etcd and on operators' machines can therefore be merged in any
+order, without comparing clocks.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from threading import Event, Thread
 from typing import Any, Protocol
 from uuid import uuid4
 
-from dr_drills.drills.guards.running import announce_run
+from dr_drills.drills.guards.running import register_running_drill
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.clock import format_utc_now
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients, build_put_op
@@ -36,15 +37,15 @@ from inventories.fleet import Fleet
 STOP_PREFIX = f"{DRILLS_PREFIX}stop/"
 REQUESTS_PREFIX, LIFTS_PREFIX = f"{STOP_PREFIX}requests/", f"{STOP_PREFIX}lifts/"
 STOP_FOLDER = "drill-stop"
-ETCD_PATIENCE_S = 10.0
-"""Long enough for etcd to elect a leader after the loss of a site."""
+ETCD_RETRY_TIMEOUT_S = 10.0
+"""How long to retry etcd: long enough for it to elect a leader after the loss of a site."""
 MEMBER_TIMEOUT_S = 2.5
-"""Longer than for the journal: an operator stops drills when the cloud is in trouble, and perhaps slow."""
+"""The timeout for one etcd member. It exceeds the journal's, because a cloud in trouble may be slow."""
 ETCD_CALL_TIMEOUT_S = 13.0
-"""Enough to try five members in turn."""
+"""The timeout for a request to one etcd cluster: enough to try five members in turn."""
 POLL_INTERVAL_S = 1.0
 UNREADABLE_LIMIT_S = 30.0
-"""A drill on production stops when it could not read the switch for this long, since nobody could stop it."""
+"""A drill on production ends if the stop switch is unreadable this long, as `drill stop` could not reach it."""
 NO_ETCD = Text("this machine has no access to the cloud's etcd", "本机无法访问该云的 etcd")
 
 
@@ -64,7 +65,7 @@ class StopRequest:
 
     @classmethod
     def parse(cls, request_id: str, text: str) -> StopRequest:
-        """Read a stored request. A damaged one still stops drills, and can be lifted like any other."""
+        """Parse a stored stop request. A corrupt request still stops drills, and `drill allow` can lift it."""
         try:
             data = json.loads(text)
             return cls(request_id, *(make_printable(str(data[key])) for key in ("operator", "host", "at", "reason")))
@@ -89,14 +90,17 @@ class StopRequest:
 
 @dataclass(frozen=True)
 class SwitchReading:
-    """The stop requests in force, oldest first. `unknown` says why there may be others that could not be read."""
+    """The active requests to stop drills, oldest first. If etcd could not be read, `unknown` has the reason."""
 
     requests: tuple[StopRequest, ...]
     unknown: Text | None = None
 
 
 class StopSwitch:
-    """A cloud's stop switch. The first of `clusters` is the etcd that all sites share; the others hold spare copies."""
+    """A cloud's flag that stops all drills. `drill stop` sets it and `drill allow` clears it.
+
+    It is stored on this machine and in each of `clusters`. The first is the cross-site etcd; the others are fallbacks.
+    """
 
     def __init__(self, state_directory: StateDirectory, clusters: Sequence[EtcdClient]) -> None:
         self.cloud, self.folder = state_directory.cloud, state_directory.folder / STOP_FOLDER
@@ -107,24 +111,24 @@ class StopSwitch:
         return self.clusters[0] if self.clusters else None
 
     def store_locally(self, request: StopRequest) -> None:
-        """Set the switch on this machine. Raises OSError."""
+        """Save a stop request in this machine's state directory. Raises OSError."""
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(self.folder / f"{request.id}.json", json.dumps(request.document()))
 
     def share(self, requests: Iterable[StopRequest]) -> Text | None:
-        """Set the switch in etcd. Return None once the shared cluster has stored the requests, else the reason."""
+        """Write stop requests to etcd. Return None if the cross-site cluster stored them, else the error message."""
         return self._write([build_put_op(REQUESTS_PREFIX + one.id, json.dumps(one.document())) for one in requests])
 
-    def read(self, patience_s: float | None = None) -> SwitchReading:
-        """Return the requests in force. Tries for `patience_s` to reach the shared etcd."""
-        for _ in poll(ETCD_PATIENCE_S if patience_s is None else patience_s, POLL_INTERVAL_S):
+    def read(self, retry_s: float | None = None) -> SwitchReading:
+        """Return the active stop requests. Retries the cross-site etcd for `retry_s` seconds."""
+        for _ in poll(ETCD_RETRY_TIMEOUT_S if retry_s is None else retry_s, POLL_INTERVAL_S):
             reading = self._read_once()
             if reading.unknown is None or not self.clusters:
                 break
         return reading
 
     def lift(self) -> tuple[StopRequest, ...]:
-        """Lift all requests in force and return them. Raises OutsideFailed if the shared etcd cannot be used."""
+        """Cancel all stop requests and return them. Raises OutsideFailed if the cross-site etcd is unavailable."""
         reading = self.read()
         lifter = json.dumps({"operator": get_operator_name(), "host": socket.gethostname(), "at": format_utc_now()})
         for one in reading.requests if reading.unknown is None else ():
@@ -137,7 +141,7 @@ class StopSwitch:
         return reading.requests
 
     def find_refusal(self, *, production: bool) -> GateRefused | None:
-        """Return the error that refuses a drill if the switch is set or, on production, cannot be read."""
+        """Return the error that refuses a drill if `drill stop` is in effect or, on production, etcd is unreadable."""
         reading = self.read(None if production else 0.0)
         if reading.requests:
             return GateRefused(
@@ -145,7 +149,7 @@ class StopSwitch:
                 code="drills-stopped",
                 where=self.cloud,
                 fix=Text(
-                    "once the reason no longer applies: govcloud drill allow TOPOLOGY",
+                    "once the reason for the stop is resolved, allow drills again: govcloud drill allow TOPOLOGY",
                     "确认原因已消除后执行：govcloud drill allow 拓扑文件",
                 ),
             )
@@ -162,7 +166,7 @@ class StopSwitch:
         return None
 
     def require_not_set(self, *, production: bool) -> None:
-        """Raise GateRefused if the switch is set or, on production, cannot be read."""
+        """Raise GateRefused if `drill stop` is in effect or, on production, if etcd cannot be read to check that."""
         if refusal := self.find_refusal(production=production):
             raise refusal
 
@@ -187,7 +191,7 @@ class StopSwitch:
 
     def _write(self, operations: list[dict[str, Any]]) -> Text | None:
         calls = {index: partial(one.transact, [], operations) for index, one in enumerate(self.clusters)}
-        for _ in poll(ETCD_PATIENCE_S if calls else 0.0, POLL_INTERVAL_S):
+        for _ in poll(ETCD_RETRY_TIMEOUT_S if calls else 0.0, POLL_INTERVAL_S):
             shared = call_parallel(calls, ETCD_CALL_TIMEOUT_S).get(0, Unknown(NO_ETCD))
             if not isinstance(shared, Unknown):
                 return None
@@ -202,7 +206,10 @@ class StopSwitch:
 
     def _build_lift_error(self, reason: Text) -> OutsideFailed:
         return OutsideFailed(
-            Text(f"the stop cannot be lifted without etcd: {reason.en}", f"etcd 不可用，无法解除停止：{reason.zh}"),
+            Text(
+                f"drills stay stopped because etcd is unavailable: {reason.en}",
+                f"etcd 不可用，演练仍处于停止状态：{reason.zh}",
+            ),
             code="stop-switch-not-lifted",
             where=self.cloud,
             fix=Text("try again when `govcloud status` shows a quorum", "请在 `govcloud status` 显示有多数派后重试"),
@@ -235,7 +242,7 @@ def open_stop_switch(connection: ConnectedCloud) -> StopSwitch:
 
 @dataclass
 class StopWatch:
-    """What a running drill has seen of the stop switch. `request` is None until the drill must stop."""
+    """Holds the stop request that a running drill has received. `request` is None until the drill must stop."""
 
     request: StopRequest | None = None
 
@@ -244,7 +251,7 @@ class StopWatch:
 def watch_stop_switch(
     switch: StopSwitch, run: str, on_stop: Callable[[StopRequest], None] = lambda _: None, *, production: bool = False
 ) -> Iterator[StopWatch]:
-    """Poll the switch during the block, and let `drill stop` wait for the block to end.
+    """Poll for a `drill stop` request during the block, and register the run so that `drill stop` waits for it.
 
     `on_stop` is called once, from another thread. With `production`, a switch that stays unreadable counts as set.
     """
@@ -261,7 +268,7 @@ def watch_stop_switch(
                 on_stop(watch.request)
                 return
 
-    with announce_run(switch.folder, switch.shared, run):
+    with register_running_drill(switch.folder, switch.shared, run):
         Thread(target=follow, name="stop-switch", daemon=True).start()
         try:
             yield watch

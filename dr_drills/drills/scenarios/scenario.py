@@ -158,7 +158,7 @@ class Scenario(Strict):
 
     @property
     def is_recovery(self) -> bool:
-        """Whether the scenario is a real operation instead of a drill. Scenario files say so with the key `mends`."""
+        """Whether the scenario is a real recovery or switchover instead of a drill (`mends: true` in its file)."""
         return self.mends
 
     @model_validator(mode="after")

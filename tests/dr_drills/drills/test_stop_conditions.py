@@ -9,7 +9,7 @@ from typing import Any, cast
 
 import pytest
 
-from dr_drills.drills.client_limits import BLIND_AFTER_S, ClientOutageLimit
+from dr_drills.drills.client_limits import MAX_CLIENT_SILENCE_S, ClientOutageLimit
 from dr_drills.drills.masked_power import MaskedPowerControl
 from dr_drills.drills.real_failures import MIN_FAILED_S, RealFailureDetector, build_liveness_probes
 from dr_drills.drills.resolution import PlannedFault
@@ -85,7 +85,7 @@ def test_client_without_results_stops_the_drill(tmp_path: Path) -> None:
     cloud = SimulatedCloud(tmp_path)
     limit = ClientOutageLimit(cloud, lambda: {"writer": 3600.0}, cloud.monotonic)
     cloud.sleep(1.0)
-    cloud.now += BLIND_AFTER_S + 1
+    cloud.now += MAX_CLIENT_SILENCE_S + 1
 
     assert get_code(limit) == "drill-probes-blind"
 

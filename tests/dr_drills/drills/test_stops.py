@@ -15,7 +15,7 @@ from dr_drills.drills.environment import RunListener
 from dr_drills.drills.history import STOP_GATE, has_run_ended, list_unhealed_faults
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run import RunController
-from dr_drills.drills.run_errors import build_lapse_error, build_stopped_error
+from dr_drills.drills.run_errors import build_fault_expired_error, build_stopped_error
 from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.drills.watchdog import DrillStopped, StopCondition, enforce_stop_conditions
 from dr_drills.evidence.journal.event import Event, EventKind
@@ -30,7 +30,7 @@ from tests.dr_drills.error_codes import raises_code
 from topology.planning.steps import PlanContext, PlanStep
 
 __all__ = ["tmp_path"]
-STOPPED, LAPSED = build_stopped_error(Text("test", "测试")), build_lapse_error(Text("test", "测试"))
+STOPPED, LAPSED = build_stopped_error(Text("test", "测试")), build_fault_expired_error(Text("test", "测试"))
 LONG_WAIT_S = 20.0
 
 
@@ -62,10 +62,10 @@ class ScriptedSupervisor(DrillSupervisor):
     emergency: GovcloudError | None = None
     early_end: GovcloudError | None = None
 
-    def list_emergencies(self, _clients: object, /) -> Sequence[StopCondition]:
+    def list_abort_conditions(self, _clients: object, /) -> Sequence[StopCondition]:
         return (lambda: self.emergency,)
 
-    def list_early_ends(self) -> Sequence[StopCondition]:
+    def list_early_end_conditions(self) -> Sequence[StopCondition]:
         return (lambda: self.early_end,)
 
 

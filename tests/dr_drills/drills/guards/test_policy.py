@@ -54,7 +54,7 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     monkeypatch.setattr(StopSwitch, "read", lambda *_: observed.switch)
     monkeypatch.setattr(policy, "open_stop_switch", lambda _: StopSwitch(StateDirectory(tmp_path, "guardtown"), ()))
     monkeypatch.setattr(policy, "check_health", lambda *_: observed)
-    monkeypatch.setattr(policy, "REPLICA_PATIENCE_S", 0.0)
+    monkeypatch.setattr(policy, "REPLICA_SYNC_WAIT_S", 0.0)
     return observed
 
 

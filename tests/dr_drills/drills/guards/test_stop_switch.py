@@ -41,7 +41,7 @@ def open_switch(folder: Path, machine: str, *clusters: EtcdClient) -> StopSwitch
 
 
 def build_unreachable_etcd(monkeypatch: pytest.MonkeyPatch) -> EtcdClient:
-    monkeypatch.setattr(stop_switch, "ETCD_PATIENCE_S", 0.0)
+    monkeypatch.setattr(stop_switch, "ETCD_RETRY_TIMEOUT_S", 0.0)
     return EtcdClient("quorum", (), KEYS)
 
 
