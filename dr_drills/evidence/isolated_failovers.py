@@ -28,7 +28,7 @@ class StoredMessage(BaseModel):
 
 
 class IsolatedApplicationResult(BaseModel):
-    """The result for one application. A measurement is None if it was not made.
+    """One application's result in an isolated test failover. A measurement that was not made is None.
 
     `time_to_service_s` runs from the start of the test until the probe passed. `data_age_s` is the most that the
     application's databases were behind production when they were copied. `reason` explains any verdict but a pass.
@@ -43,7 +43,7 @@ class IsolatedApplicationResult(BaseModel):
 
 
 class CopiedData(BaseModel):
-    """A database, or the objects of a bucket or folder. `items` counts its tables or objects."""
+    """A database, bucket or folder that a test failover copied. `items` is the number of its tables or objects."""
 
     application: str
     need: str
@@ -55,7 +55,7 @@ class CopiedData(BaseModel):
 
 
 class IsolatedPhase(BaseModel):
-    """A phase of the test. `ended` is None if it did not finish."""
+    """The start and end of one phase of an isolated test failover. `ended` is None if it did not finish."""
 
     name: Literal["build", "isolate", "install", "copy", "start", "remove"]
     began: AwareDatetime
@@ -66,7 +66,7 @@ class IsolatedFailoverResult(BaseModel):
     """The record of one isolated test failover. It is saved after every phase, so `ended` is None after a crash.
 
     `resources` is `present` from before the first resource is created until the API has confirmed that all are gone.
-    `kept` means that they were left on purpose, until `deadline`. `applications` includes the needed ones.
+    `kept` means that they were left on purpose, until `deadline`. `applications` includes their dependencies.
     """
 
     format: Literal[1] = 1
@@ -91,12 +91,12 @@ class IsolatedFailoverResult(BaseModel):
     not_tested: list[StoredMessage] = []
 
     def is_removal_due(self, now: datetime) -> bool:
-        """Return whether resources may still exist although the deadline has passed."""
+        """Return whether the test's cloud resources may still exist although their deadline has passed."""
         return self.resources != "removed" and now >= self.deadline
 
 
 def locate_isolated_failover(home: StateDirectory, run: str) -> Path:
-    """Return the folder with a run's journal and report."""
+    """Return the folder that holds the journal and report of an isolated test failover."""
     return home.folder / ISOLATED_FAILOVERS_FOLDER / run
 
 

@@ -68,7 +68,7 @@ def find_approvers_file(topology: Path, home: Path) -> Path:
     )
     if path is None:
         raise GateRefused(
-            Text("there is no approvers file, so nobody can approve yet", "尚无批准人文件，因此无人可以批准"),
+            Text("there is no approvers file, so no approval can be verified", "尚无批准人文件，因此无人可以批准"),
             code="approvers-file-missing",
             where=str(next_to_topology),
             fix=Text(

@@ -83,7 +83,7 @@ def _read_each_member(etcd: EtcdClient, prefix: str) -> Iterator[tuple[str, int,
             yield address, *etcd.get_prefix_from_member(address, prefix)
 
 
-def digest_to_sign(run: str, last: Event | None) -> str:
+def compute_break_glass_digest(run: str, last: Event | None) -> str:
     """Return the digest that two people must sign to let a drill continue after event `last` without etcd quorum."""
     return sha256(encode_canonical_json({"break-glass": run, "after": last.digest if last else ""})).hexdigest()
 
@@ -100,7 +100,7 @@ def resume_without_quorum(
     The journal is local only: nothing is replicated to etcd until the run is resumed with quorum restored.
 
     Raises:
-        GateRefused: etcd has quorum, the run is unknown, or fewer than two people signed `digest_to_sign`.
+        GateRefused: etcd has quorum, the run is unknown, or fewer than two people signed `compute_break_glass_digest`.
         NoAnswer: no etcd member is reachable.
         InputInvalid: the stored journal is corrupt or was modified.
     """
@@ -119,7 +119,9 @@ def resume_without_quorum(
         raise
     journal = Journal(store, JournalSyncResult(None, joined, 0, JournalSyncStatus.UNREACHABLE), clock or JournalClock())
     details = {"store": etcd.name, "member": seen.address, "revision": seen.revision, "seen": len(seen.events)}
-    journal.append(EventKind.BREAK_GLASS, "", **details, signed=list(names), digest=digest_to_sign(run, joined.last))
+    journal.append(
+        EventKind.BREAK_GLASS, "", **details, signed=list(names), digest=compute_break_glass_digest(run, joined.last)
+    )
     journal.record_resume(joined.aside, torn, {**aside, **facts})
     return journal
 
@@ -146,7 +148,7 @@ def _require_two_signers(
             f"本地和可达的 etcd 成员上均没有演练 {run} 的记录",
         )
         raise GateRefused(what, code="break-glass-run-unknown", where=where)
-    digest = digest_to_sign(run, joined.last)
+    digest = compute_break_glass_digest(run, joined.last)
     valid = [signature for signature in signed if signature.digest == digest and signature.who]
     names = tuple(dict.fromkeys(signature.who for signature in valid))
     if min(len(names), len({signature.key for signature in valid})) < REQUIRED_SIGNATURES:

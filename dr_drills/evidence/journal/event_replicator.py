@@ -27,7 +27,10 @@ class JournalSyncStatus(StrEnum):
 
 
 class EventReplicator:
-    """Replicates journal events to etcd and renews the drill lock. etcd already has the first `kept` of `events`."""
+    """A background thread that copies a run's journal events to etcd and renews the drill lock.
+
+    `kept` is the number of `events` that etcd already has.
+    """
 
     def __init__(
         self, store: EtcdJournalStore, events: Sequence[Event], kept: int, reach: JournalSyncStatus, reason: Text
@@ -140,7 +143,7 @@ class EventReplicator:
         """Build the error to raise when another govcloud process holds the drill lock or has written to the journal.
 
         Normally the error is Superseded, which stops this process. If two people authorised this run to continue
-        without etcd (break-glass), the error is NoAnswer instead, and the run goes on.
+        without etcd (break-glass), the error is NoAnswer instead, and the run continues.
         """
         if any(event.kind == EventKind.BREAK_GLASS for event in self._events):
             what = Text(

@@ -15,7 +15,7 @@ from inventories.fleet import Fleet
 AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
 
 
-def permit_agents(etcd: EtcdClient) -> None:
+def allow_automatic_failover(etcd: EtcdClient) -> None:
     """Let the failover agents act although a drill holds the drill lock. Raises NoAnswer.
 
     The permit is an etcd key that shares the lock's lease, so it ends when the lock does.

@@ -47,8 +47,8 @@ _HEAD_COPY_EVENTS = frozenset({EventKind.PHASE_ENDED, EventKind.RUN_ENDED})
 class Journal:
     """The open journal (hash-chained event log) of one drill, recovery or restore run.
 
-    Create it with `begin` or `resume`; closing it or exiting releases its locks. Set `undoing` once only rollback
-    remains. From then on a full disk no longer stops the run.
+    Create it with `begin` or `resume`; closing it or exiting releases its locks. Set `undoing` when the run starts
+    to undo its faults; a full disk then no longer stops it.
     """
 
     def __init__(self, store: LocalJournalStore, sync: JournalSyncResult, clock: JournalClock) -> None:
@@ -161,7 +161,7 @@ class Journal:
             self.append(EventKind.FAULT_INTENT, event.row, **{**event.data, "set_aside": event.seq})
 
     def flush(self, wait_s: float = END_WAIT_S) -> tuple[str, ...]:
-        """Wait up to `wait_s` for replication; return the names of the locations that know of the newest event."""
+        """Wait up to `wait_s` for replication; return the off-site locations that have the last event or its hash."""
         kept = (self._replicator.name,) if self._replicator and self._replicator.flush(wait_s) else ()
         return kept + self._head_replicator.flush(wait_s)
 
@@ -278,7 +278,7 @@ def _sync_new_run(store: LocalJournalStore, targets: ReplicationTargets, run: st
 def _filter_corruption(findings: Iterable[JournalFinding]) -> Iterator[JournalFinding]:
     """Yield the findings that show a corrupt journal.
 
-    Two do not: no off-site copy of the last event's hash (V08), and a last line cut short by a crash (V09).
+    A missing off-site copy of the last event's hash (V08) and a last line cut short by a crash (V09) are ignored.
     """
     return (finding for finding in findings if finding.rule not in {"V08", "V09"})
 
@@ -288,7 +288,10 @@ def _build_exists_error(where: str) -> GateRefused:
         Text("this run already has a journal, and evidence is never overwritten", "该演练已有日志，证据不允许覆盖"),
         code="journal-already-exists",
         where=where,
-        fix=Text("resume or heal the run, or start a new one", "请继续该演练或撤除其故障，或开始新的演练"),
+        fix=Text(
+            "run `govcloud drill resume` or `govcloud drill heal`, or start a new run",
+            "请执行 `govcloud drill resume` 或 `govcloud drill heal`，或开始新的演练",
+        ),
     )
 
 

@@ -66,7 +66,7 @@ class HeadArchive:
     """Archives the journal heads (last event's number and hash) of a cloud's runs in append-only storage.
 
     The storage is opened on first use. A replica of the state backend is used only while it holds the cloud's state,
-    because nobody would find heads that were written to the mount point of an unmounted share.
+    so that heads are never written to the empty mount point of an unmounted share.
     """
 
     def __init__(self, address: str, cloud: str, *, is_state_backend: bool = False) -> None:

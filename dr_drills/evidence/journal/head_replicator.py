@@ -19,7 +19,7 @@ RETRY_DELAY_S = 0.3
 
 
 class HeadReplicator:
-    """Sends the journal head (the last event's hash) to off-site locations. One that fails does not delay the rest."""
+    """Copies a journal's head (its last event's hash) to off-site locations, with one thread for each location."""
 
     def __init__(self, destinations: Sequence[HeadDestination]) -> None:
         self._destinations = tuple(destinations)

@@ -12,7 +12,7 @@ from dr_drills.evidence.journal.event import Event, EventKind
 class MergedEvents:
     """The result of merging two copies of a journal.
 
-    `aside` holds the discarded events of the losing copy, which are kept as evidence. `same` is the length of the
+    `aside` holds the events that the merge discarded, which are kept as evidence. `same` is the length of the
     common prefix.
     """
 
@@ -26,10 +26,10 @@ class MergedEvents:
 
 
 def merge_events(local: Sequence[Event], remote: Sequence[Event]) -> MergedEvents:
-    """Merge the local and the etcd events. If one is a prefix of the other, the longer one wins.
+    """Merge a journal's local events with those in etcd. If one list is a prefix of the other, use the longer list.
 
-    If they diverged, etcd wins, because the local events came from a controller that was cut off. The exception is a
-    local break-glass event: two people authorised that branch, so it wins.
+    If they diverged, the events in etcd are used, because the local ones came from a govcloud process that was cut off.
+    The exception is a local break-glass event: two people authorised that branch, so it is used instead.
     """
     same = next(
         (n for n, (a, b) in enumerate(zip(local, remote, strict=False)) if a != b), min(len(local), len(remote))

@@ -53,12 +53,12 @@ class ReplicationTargets:
     def from_clusters(
         cls, stores: Sequence[EtcdClient], destinations: Sequence[HeadDestination] = ()
     ) -> ReplicationTargets:
-        """Send all events to the first etcd cluster, and only the last event's hash to the rest and `destinations`."""
+        """Return targets that send all events to the first etcd cluster, and only the last hash to the others."""
         copies = (*(EtcdHeadDestination(store) for store in stores[1:]), *destinations)
         return cls(stores[0] if stores else None, copies, stores=tuple(stores))
 
     def heads_only(self) -> ReplicationTargets:
-        """Return the same targets, but send each only the last event's hash. For runs never resumed elsewhere."""
+        """Return a copy in which all locations get only the last event's hash, for runs never resumed elsewhere."""
         shared = (EtcdHeadDestination(self.quorum),) if self.quorum else ()
         return replace(self, quorum=None, copies=(*shared, *self.copies))
 

@@ -41,13 +41,13 @@ class Held(GateRefused):
 
 
 class Superseded(GateRefused):
-    """Another govcloud process has taken over the drill. This process must change nothing more, nor undo faults."""
+    """Raised when another govcloud process has taken over the drill. This process must not even undo faults."""
 
     code = "controller-superseded"
 
     def __init__(self, holder: object, where: str) -> None:
         super().__init__(
-            Text(f"another controller has taken over: {holder}", f"另一个控制端已接管：{holder}"),
+            Text(f"another controller has taken over this drill: {holder}", f"另一个控制端已接管该演练：{holder}"),
             where=where,
             fix=Text(
                 "the other govcloud process continues the drill and undoes the faults; this process has stopped",

@@ -1,4 +1,4 @@
-"""The verdict rules for the departments' applications. Each application is judged against its own tier."""
+"""The pass/fail rules for applications in a drill. Each application is checked against its tier's RTO and RPO."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ COUNTED_PARTS = {"records": Text("records", "条记录"), "files": Text("files",
 
 @dataclass(frozen=True)
 class ApplicationRule:
-    """A requirement for each measured application. `judge` returns None for one to which it does not apply."""
+    """A pass/fail rule that a drill report applies to each application. `judge` returns None if it does not apply."""
 
     id: str
     aspect: str
@@ -31,7 +31,7 @@ class ApplicationRule:
 
 
 def evaluate_application_rules(record: RunRecord) -> Iterator[tuple[ApplicationRule, RuleResult]]:
-    """Yield the worst result of each rule that applies to a measured application, naming the applications with it."""
+    """Yield each rule with its worst result over all measured applications. The message names those applications."""
     measured = [entry for entry in record.measured.get("applications") or () if not entry["not_measured"]]
     for rule in APPLICATION_RULES:
         if results := [(entry, result) for entry in measured if (result := rule.judge(entry, record))]:
@@ -101,7 +101,7 @@ def _judge_losses(part: str, entry: Entry, record: RunRecord) -> RuleResult | No
     if counts is None:
         return None
     if not counts["acknowledged"]:
-        return _build_result(Verdict.UNKNOWN, "it acknowledged no write", "没有已确认的写入")
+        return _build_result(Verdict.UNKNOWN, "no test write was acknowledged", "没有已确认的写入")
     lost, acknowledged, unread, why = (counts[n] for n in ("lost", "acknowledged", "unverified", "unverified_reason"))
     text = Text(f"{lost} of {acknowledged} {noun.en} lost", f"{acknowledged} {noun.zh}中丢失 {lost}")
     result = _judge_allowed_loss(text, counts, entry, record) if lost else RuleResult(Verdict.PASS, text)
@@ -114,15 +114,17 @@ def _judge_losses(part: str, entry: Entry, record: RunRecord) -> RuleResult | No
         )
     if entry["control"] != "missing":
         return _build_result(
-            Verdict.UNKNOWN, f"{en}, but its probe is unproven (R17)", f"{zh}，但探针未通过检验（R17）"
+            Verdict.UNKNOWN,
+            f"{en}, but its probe was not shown to detect data loss (R17)",
+            f"{zh}，但未能证实其探针可发现数据丢失（R17）",
         )
     return result
 
 
 def _judge_allowed_loss(text: Text, counts: Mapping[str, JSON], entry: Entry, record: RunRecord) -> RuleResult:
-    """Judge a loss as R02 does for rows, against the application's own RPO.
+    """Check an application's lost records or files against its RPO, as rule R02 does for database rows.
 
-    A scenario that allows no loss speaks for the cloud's services, not for a department's own replication.
+    A scenario's limit of zero loss does not apply to an application that replicates its data itself.
     """
     en, zh = text
     if (record.facts.get("expect") or {}).get("rpo_rows") == 0 and entry["data"] != "own-replication":
@@ -148,16 +150,20 @@ def _judge_control(entry: Entry, _record: RunRecord) -> RuleResult | None:
 
 
 _CONTROL_RESULTS = {
-    "missing": _build_result(Verdict.PASS, "a mark that was never written is missing", "从未写入的标记确实不存在"),
+    "missing": _build_result(
+        Verdict.PASS,
+        "the probe correctly reported a test record that was never written as missing",
+        "探针正确地报告从未写入的测试记录不存在",
+    ),
     "found": _build_result(
         Verdict.UNKNOWN,
-        "the probe found a mark that was never written; its read steps must check stored data with `contains`",
-        "探针找到了从未写入的标记；其读取步骤须用 `contains` 核对已保存的数据",
+        "the probe found a test record that was never written; its read steps must check stored data with `contains`",
+        "探针找到了从未写入的测试记录；其读取步骤须用 `contains` 核对已保存的数据",
     ),
     "unknown": _build_result(
         Verdict.UNKNOWN,
-        "reading a mark that was never written gave no definite answer",
-        "读取从未写入的标记时未得到明确结果",
+        "the probe gave no definite answer when reading a test record that was never written",
+        "探针读取从未写入的测试记录时未得到明确结果",
     ),
 }
 APPLICATION_RULES: tuple[ApplicationRule, ...] = (

@@ -33,7 +33,7 @@ RUN_METADATA_KEYS = (
     "links",
 )
 OPTIONAL_METADATA_KEYS = ("environment", "not_tested")
-"""Runs of older versions lack these. Their reports must lack them too, or they would no longer verify."""
+"""Keys that journals of older releases lack. Their reports must omit them too, or verification would fail."""
 
 
 def build_drill_report(

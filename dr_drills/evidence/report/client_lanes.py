@@ -14,7 +14,7 @@ from dr_drills.workloads.attempts import Attempt
 MAX_ATTEMPT_GAP_S = 1.0
 """A client that makes no attempt for longer than this may have missed an outage."""
 MAX_APPLICATION_GAP_S = 10.0
-"""The longest gap between an application's attempts that the timeline does not show; its client is much slower."""
+"""The timeline shows a gap between an application's test requests only if it is longer than this."""
 
 
 def group_by_client(attempts: Iterable[Attempt]) -> dict[str, tuple[Attempt, ...]]:
@@ -56,7 +56,7 @@ def find_longest_attempt_gap(client_attempts: Sequence[Attempt], low_s: float, h
 def build_client_lanes(
     attempts: Iterable[Attempt], outages: Iterable[Mapping[str, JSON]], zero_s: float
 ) -> list[dict[str, JSON]]:
-    """Return one timeline lane, {client, service, kind, attempts, stretches}, for each client that made attempts."""
+    """Return a row of the report's timeline, {client, service, kind, attempts, stretches}, for each test client."""
     outage_by_client = {str(outage.get("client")): outage for outage in outages}
     return [
         {
@@ -73,7 +73,7 @@ def build_client_lanes(
 def build_application_lanes(
     attempts: Iterable[Attempt], applications: Iterable[Mapping[str, JSON]], zero_s: float
 ) -> list[dict[str, JSON]]:
-    """Return one timeline lane for each measured application."""
+    """Return a row of the report's timeline for each measured application."""
     kinds = {entry["name"]: entry["kind"] for entry in applications if not entry["not_measured"]}
     return [
         {

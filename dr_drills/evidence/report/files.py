@@ -36,14 +36,14 @@ DIGEST_KEYS = {
     OBJECT_ATTEMPTS_FILE: "objects_sha256",
     APPLICATION_ATTEMPTS_FILE: "applications_sha256",
 }
-"""The key under which the event `measured` holds the digest of each attempt log."""
+"""For each log of test requests, the field of the journal's `measured` event that holds the log's SHA-256."""
 VERIFY_RULES: dict[str, Text] = {
     "V10": Text("The client attempt logs match the digests in the journal.", "客户端尝试记录与日志中的摘要一致。"),
     "V11": Text("report.json matches the journal.", "report.json 与日志一致。"),
     "V12": Text("report.html matches report.json.", "report.html 与 report.json 一致。"),
     **signatures.REASONS,
     "V15": Text(
-        "No event that another site recorded was set aside when the run resumed.", "续跑时没有搁置其他中心记录的事件。"
+        "Resuming the run discarded no event that another site had recorded.", "续跑时没有搁置其他中心记录的事件。"
     ),
 }
 
@@ -107,7 +107,7 @@ def verify_run(
 def _read_external_head(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
     """Read an off-site copy of the journal head (the last event's hash) from a file.
 
-    The head.json next to the journal is ignored, because whoever can edit the journal can edit that file too.
+    The head.json next to the journal is ignored, because anyone who can edit the journal can edit that file too.
     """
     if head is None:
         return ()
@@ -138,7 +138,7 @@ def _explain_head_findings(
 
 
 def _find_set_aside_file(folder: Path, events: Sequence[Event], head: JournalHead) -> str:
-    """Return the name of the file of events discarded on resume that has the event named by `head`, or ""."""
+    """Return the name of the file that holds the event `head` refers to, if a resume discarded that event; else ""."""
     for recorded in (event.data.get("set_aside") for event in events):
         after, name = (recorded.get("after"), str(recorded.get("file"))) if isinstance(recorded, dict) else (None, "")
         file = folder / Path(name).name

@@ -77,6 +77,6 @@ def _render_application_lines(reports: Iterable[Report]) -> Iterator[str]:
 
 
 def _read_lost(entry: Report, part: str) -> int | None:
-    """Return the number of lost records or files. A zero that the run could not prove is omitted."""
+    """Return an application's number of lost records or files; None if no loss was found but the check did not pass."""
     counts = entry.get(part)
     return int(counts["lost"]) if counts and (counts["lost"] or entry["verdicts"][part] == "pass") else None

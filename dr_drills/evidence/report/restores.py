@@ -22,7 +22,7 @@ RULE_DESCRIPTIONS = {
 FAILING_EXIT_CODES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
 """Exit codes that make a restore's verdict "fail".
 
-A refused or interrupted restore says nothing about the backups, so its verdict is "unknown" instead.
+A refused or interrupted restore does not show whether the backups are usable, so its verdict is "unknown" instead.
 """
 RestoreRuleResult = tuple[str, Verdict, Text]
 

@@ -9,7 +9,7 @@ from health.verdicts import Verdict
 
 
 class RuleResult(NamedTuple):
-    """The result of one verdict rule, with the evidence for it."""
+    """The outcome (pass, fail or unknown) of one rule in a drill report, with a message that gives the evidence."""
 
     verdict: Verdict
     message: Text

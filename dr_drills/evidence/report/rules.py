@@ -57,7 +57,7 @@ class VerdictInput:
 
 @dataclass(frozen=True)
 class VerdictRule:
-    """One requirement of the verdict. `judge` is pure, and returns unknown if the evidence is insufficient."""
+    """One requirement that a drill must meet to pass. `judge` returns unknown if the evidence is insufficient."""
 
     id: str
     reason: Text
@@ -329,7 +329,7 @@ def _check_refused_rows(run: VerdictInput) -> RuleResult:
 
 
 def _check_objects(run: VerdictInput) -> RuleResult:
-    """Check that no acknowledged object was lost. Refused writes are no failure: a store without quorum must refuse."""
+    """Check that no acknowledged object was lost. Rejected uploads are expected while the store has no quorum."""
     stores = run.record.measured["objects"]
     acknowledged, lost, few, unverified, refused = (
         sum(store[name] for store in stores)
@@ -380,7 +380,9 @@ VERDICT_RULES: tuple[VerdictRule, ...] = (
         _check_second_person,
     ),
     VerdictRule(
-        "R11", Text("No refused write is in the database.", "被拒绝的写入没有出现在数据库中。"), _check_refused_rows
+        "R11",
+        Text("No write that was reported as failed is in the database.", "被拒绝的写入没有出现在数据库中。"),
+        _check_refused_rows,
     ),
     VerdictRule(
         "R12",

@@ -122,7 +122,7 @@ def change(entry: Mapping[str, Any]) -> Text:
 
 
 def list_application_notes(entry: Mapping[str, Any]) -> list[Text]:
-    """Return what a measured application's row in the report cannot show: more outages, and when data was lost."""
+    """Return the notes below an application's row in the report: further outages, lost data, and missing protection."""
     notes, outage = [], entry["outage"]
     if count := outage["other_interruptions"]:
         longest = "?" if outage["longest_high_s"] is None else f"{outage['longest_high_s']:.1f}"

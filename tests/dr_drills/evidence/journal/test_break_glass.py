@@ -7,7 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.break_glass import digest_to_sign, read_newest_member_journal, resume_without_quorum
+from dr_drills.evidence.journal.break_glass import (
+    compute_break_glass_digest,
+    read_newest_member_journal,
+    resume_without_quorum,
+)
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.local import JOURNAL
 from govcloud.errors import GateRefused
@@ -56,7 +60,7 @@ def test_break_glass_without_two_people_is_refused(
 ) -> None:
     """A repeated name or key counts once, and no journal is written."""
     with begin_journal(tmp_path / "a", trio) as journal:
-        digest = digest_to_sign(RUN, journal.events[-1])
+        digest = compute_break_glass_digest(RUN, journal.events[-1])
     trio.stop(0, 1)
 
     with raises_code(GateRefused, "break-glass-signatures-missing"):
@@ -73,7 +77,10 @@ def test_break_glass_resumes_from_the_surviving_member(trio: Trio, tmp_path: Pat
         head = journal.head
     trio.stop(0, 1)
     surviving = read_newest_member_journal(trio.quorum(), RUN)
-    signed = [Signature(who, digest_to_sign(RUN, surviving.events[-1]), f"key of {who}") for who in ("lin", "chen")]
+    signed = [
+        Signature(who, compute_break_glass_digest(RUN, surviving.events[-1]), f"key of {who}")
+        for who in ("lin", "chen")
+    ]
     with resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {"operator": "lin"}) as resumed:
         event = resumed.events[2]
         resumed.append(EventKind.STEP_DONE, "promote-dr", step="promote-dr")
@@ -96,7 +103,10 @@ def test_break_glass_supersedes_the_original_controller(trio: Trio, tmp_path: Pa
     assert journal.flush()
     trio.stop(0, 1)
     surviving = read_newest_member_journal(trio.quorum(), RUN)
-    signed = [Signature(who, digest_to_sign(RUN, surviving.events[-1]), f"key of {who}") for who in ("lin", "chen")]
+    signed = [
+        Signature(who, compute_break_glass_digest(RUN, surviving.events[-1]), f"key of {who}")
+        for who in ("lin", "chen")
+    ]
     resume_without_quorum(tmp_path / "b" / RUN, trio.quorum(), signed, {}).close()
     journal.append(EventKind.FAULT_INTENT, "cut-site", **CUT)
     trio.heal()
