@@ -38,7 +38,7 @@ ActionFunction = Callable[[ActionTools, ClusterState, PlanContext, PlanStep], No
 
 
 class ActionRequirement(StrEnum):
-    """A kind of access or a component that an action requires."""
+    """Something that a failover action needs in order to run, such as SSH access or a DR cluster."""
 
     BORDERS = "borders"
     HOSTS = "hosts"

@@ -30,7 +30,7 @@ from topology.planning.cluster_state import Tristate
 PROBE_TIMEOUT_S = 5.0
 UNUSED_RECEIPT = "0"
 ClientRoutes = Mapping[str, Callable[[], object]]
-"""The ways in which a client can reach a service: one probe function for each proxy, DNS server or database host."""
+"""The probes of one service, by the name of the proxy, DNS server or database host that each goes through."""
 
 
 def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | None) -> tuple[ClientImpact, ...]:
@@ -48,7 +48,7 @@ def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | N
 
 
 def _apply_database_outage(impact: ClientImpact, down: set[str]) -> ClientImpact:
-    """Count an application as down while its database is, because a readiness path need not use the database."""
+    """Mark an application as down if its database is down, since its readiness check may not use the database."""
     if not down:
         return impact
     names = ", ".join(sorted(down))
@@ -107,7 +107,8 @@ def _require_ready(
 ) -> None:
     if instance is None:
         raise NoAnswer(
-            Text("it is not an instance of the application", "该地址不是此应用的实例"), code="app-request-failed"
+            Text("this address is not an instance of the application", "该地址不是此应用的实例"),
+            code="app-request-failed",
         )
     # Clients do not need the agent, so a readiness path decides alone.
     reading = read_instance(client, replace(application, is_managed=not application.readiness_path), instance)

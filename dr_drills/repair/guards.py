@@ -11,7 +11,7 @@ from topology.planning.recovery import find_primary_site
 from topology.planning.steps import PlanKind
 
 BOOT_GUARD_S = 30.0
-"""How long the check that runs before Patroni at boot may delay it. After that, Patroni is not expected to start."""
+"""How long the split-brain check at boot may delay Patroni before `recover` assumes that Patroni will not start."""
 
 
 class StartBlocker(Enum):

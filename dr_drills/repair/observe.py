@@ -116,7 +116,7 @@ class CloudInspector:
         if error is None:
             try:
                 output = self.hosts.run(place.name, build_report_command(place), REPORT_TIMEOUT_S)
-                return HostState(place, limit_report(place, parse_host_report(output)))
+                return HostState(place, drop_untrusted_state(place, parse_host_report(output)))
             except OutsideFailed as failure:
                 error = failure.what
         server = call_parallel({place: partial(self.nova.read_status, place.name)}, NOVA_TIMEOUT_S)[place]
@@ -145,8 +145,8 @@ def parse_host_report(output: str) -> HostReport:
     )
 
 
-def limit_report(host: Host, report: HostReport) -> HostReport:
-    """Drop what an application's host says about Patroni or etcd: its department must not influence their repair."""
+def drop_untrusted_state(host: Host, report: HostReport) -> HostReport:
+    """Remove Patroni and etcd data from an application host's report, so that it cannot influence their repair."""
     if not host.runs(Component.APPLICATION):
         return report
     expected = list_units(host)

@@ -14,7 +14,7 @@ STALL_S = 120.0
 It is longer than the Patroni leader lease and than the intervals at which hosts report on links and backups.
 """
 BLOCKED_STALL_S = 30.0
-"""How long to wait without progress if an operator must act anyway: just enough for the repairs to take effect."""
+"""How long `recover` waits without progress when a problem needs an operator: enough for repairs to take effect."""
 BOOT_TIMEOUT_S = 300.0
 CONFIRM_S = 15.0
 RETRY_DELAY_S, MAX_REPAIR_ATTEMPTS = 20.0, 3

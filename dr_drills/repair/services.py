@@ -107,7 +107,7 @@ def _diagnose_database(
     if database.kept_down and unit.is_stopped:
         finding = build_finding(
             "database-kept-down",
-            "Patroni was stopped and disabled for a takeover; only a recovery plan starts it",
+            "Patroni was stopped and disabled because another site took over; only a recovery plan starts it",
             "Patroni 因接管而被停止并禁用；只有恢复方案可以启动它",
         )
         yield replace(finding, command="")

@@ -54,7 +54,10 @@ class DatabaseHostState:
 
 @dataclass(frozen=True)
 class HostReport:
-    """What a host reports over SSH. `free_bytes` is by mount point, `certificate_days` negative after expiry."""
+    """The state of a host's services, disks, certificate and database, collected over SSH.
+
+    `free_bytes` is by mount point. `certificate_days` is the time until the certificate expires, negative once it has.
+    """
 
     units: Mapping[str, UnitState]
     free_bytes: Mapping[str, int] = field(default_factory=dict)
@@ -110,7 +113,7 @@ class ClientImpact:
 
 @dataclass(frozen=True)
 class CloudState:
-    """One observation of a cloud.
+    """The observed state of a cloud's hosts, databases and clients, from which `govcloud recover` diagnoses it.
 
     `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host blocks,
     `api_errors` the OpenStack API errors by site, and `lag_bytes` how far each replica is behind.

@@ -99,7 +99,7 @@ def _run_on_hosts(tools: ActionTools, verb: str, history: TimelineHistory, names
             raise NoAnswer(output.reason, code="host-command-failed")
         if answers[host].get("busy"):
             raise NoAnswer(
-                Text(f"{host} is still saving its data that never reached the DR site", f"{host} 仍在保存数据"),
+                Text(f"{host} is still saving the writes that never reached the DR site", f"{host} 仍在保存数据"),
                 code="diverged-save-running",
             )
     return answers

@@ -69,7 +69,7 @@ def force_new_etcd_cluster(tools: ActionTools, state: ClusterState, context: Pla
         names = ", ".join(alive)
         raise Refused(
             Text(
-                f"cannot force a new etcd cluster: sites that are not declared lost still have members: {names}",
+                f"cannot force a new etcd cluster: these sites have etcd members and are not declared lost: {names}",
                 f"无法强制重建 etcd 集群：以下中心未被判定失联，且仍有 etcd 成员：{names}",
             ),
             code="etcd-force-unsafe",

@@ -76,7 +76,7 @@ INVARIANTS = (
     ),
     SafetyInvariant(
         "X04",
-        Text("The holder of the leader lease must be known before it is moved.", "转移主库租约之前须知道其持有者。"),
+        Text("The leader lease may be moved only if its current holder is known.", "转移主库租约之前须知道其持有者。"),
         frozenset({StepAction.SWITCH, StepAction.RELEASE_LEASE}),
         predicates.lease_is_known,
         allows_unknown=False,

@@ -18,7 +18,7 @@ MAX_PROBE_AGE_S = 2.0
 
 @dataclass(frozen=True)
 class ObserverKind:
-    """A kind of place from which sites are probed (such as the operator's machine), and why its result is useful."""
+    """A kind of location from which site reachability is probed, such as the operator's machine, with a description."""
 
     id: str
     reason: Text

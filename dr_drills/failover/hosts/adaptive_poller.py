@@ -14,7 +14,7 @@ TIMEOUT_FACTOR, MIN_TIMEOUT_S = 4.0, 0.5
 """The timeout is TIMEOUT_FACTOR times the slowest previous response, and at least MIN_TIMEOUT_S."""
 RECHECK_INTERVAL_S = 0.05
 """How often a poll checks whether the hosts it is still waiting for have been found unreachable."""
-NO_RESPONSE = Unknown(Text("the host did not respond to this poll or to the previous poll", "本次及上一次轮询均无应答"))
+NO_RESPONSE = Unknown(Text("the host responded to neither this poll nor the previous one", "本次及上一次轮询均无应答"))
 
 
 class AdaptivePoller:

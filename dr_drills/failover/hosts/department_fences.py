@@ -1,8 +1,8 @@
-"""Adds and removes fence rules on the hosts of managed applications, without ever depending on the result.
+"""Adds and removes best-effort fence rules on the hosts of managed applications. No failover depends on them.
 
-Root on such a host is the department's, so nothing that the host reports counts as evidence of a fence. The rules only
-make the application drop its connections to a lost site sooner. They therefore expire, so that a host that is
-unreachable when the fence is lifted does not block the site for ever.
+The department has root on such a host, so its output is not trusted as evidence of a fence. The rules only make the
+application drop its connections to a lost site sooner. They expire, so that a host that is unreachable when the fence
+is lifted does not block the site for ever.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ BLOCK_DURATION_S = 600
 BLOCK_SCRIPT = 'printf %s "$1" | nft -f - && { ss -HK "$2" >/dev/null 2>&1 || :; }'
 COMMAND_TIMEOUT_S = 10.0
 REMOVAL_WAIT_S = 1.5
-"""How long lifting a fence waits for these hosts. It is well below the timeout of the plan step."""
+"""How long unfencing waits for the application hosts. It is well below the timeout of the plan step."""
 
 
 class DepartmentFences:
-    """Runs the fence commands on the departments' hosts in the background."""
+    """Adds and removes the firewall rules that block a lost site on application hosts, in background threads."""
 
     def __init__(self, hosts: Sequence[Host], runner: CommandRunner, note: Callable[[Text], None]) -> None:
         self._hosts, self._runner, self._note = hosts, runner, note
@@ -45,7 +45,7 @@ class DepartmentFences:
 
     @contextmanager
     def remove_rules(self, site: str, argv: Sequence[str]) -> Iterator[None]:
-        """Lift the fence around a site while the block runs, then name the hosts that have not confirmed it."""
+        """Remove a site's fence rules while the `with` block runs, then warn about hosts that did not confirm it."""
         calls, until = self._start_commands(site, argv), time.monotonic() + REMOVAL_WAIT_S
         yield
         failed = {name for name, result in calls.collect(until - time.monotonic()).items() if result is not None}

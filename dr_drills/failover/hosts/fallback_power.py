@@ -25,7 +25,7 @@ class FallbackPowerControl:
         self._cloud, self._commands = cloud, commands
 
     def off(self, host: str) -> bool:
-        """Return whether a host's server is off, asking Nova and then the site's power query command.
+        """Return whether a host's server is off, according to Nova or else the site's power query command.
 
         Raises OutsideFailed if neither responds.
         """

@@ -25,7 +25,7 @@ RulesByHost = Mapping[Host, BlockedNetworks | Unknown]
 CRITICAL_COMPONENTS = (Component.PATRONI, Component.ETCD)
 """The components that elect the primary or acknowledge writes. A fence must cover every host that runs one."""
 FENCING_COMPONENTS = (*CRITICAL_COMPONENTS, Component.PROXY, Component.APP)
-"""The platform's components whose hosts get fence rules and confirm them: everything that a lost site connects to."""
+"""The components whose hosts get fence rules and must confirm them: all that a lost site can connect to."""
 COMMAND_TIMEOUT_S = 4.0
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
@@ -66,7 +66,7 @@ class HostFirewallFencer:
     def __init__(
         self, fleet: Fleet, hosts: CommandRunner, networks: SiteNetworks, note: Callable[[Text], None] = lambda _: None
     ) -> None:
-        """`note` is told about the hosts of managed applications on which a fence may remain."""
+        """`note` receives a warning if fence rules may remain on the host of a managed application."""
         self._places = fleet.running(*FENCING_COMPONENTS)
         self._departments = DepartmentFences(fleet.running(Component.APPLICATION), hosts, note)
         self._hosts, self._networks = hosts, networks
@@ -77,7 +77,7 @@ class HostFirewallFencer:
         self._change_count = 0
         self._reachable_sites = set(networks)
         self._cache: tuple[int, float, FenceStatusBySite] = (-1, 0.0, {})
-        """The cached fence status as (change count, time, status). It is stale once the change count has moved on."""
+        """The cached fence status as (change count, time, status). Any change to a fence makes it stale."""
 
     def fence(self, site: str) -> FenceStatus:
         """Block the site's networks on the hosts of every other site, and return which hosts confirm the rules.

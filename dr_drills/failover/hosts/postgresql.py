@@ -12,5 +12,5 @@ POSTGRESQL_PATHS_SCRIPT = (
 
 @cache
 def build_script_command(module: str) -> tuple[str, ...]:
-    """Return a `python3 -c` command that embeds a script of this package, so that a host can run it uninstalled."""
+    """Return a `python3 -c` command that contains the source of one of this package's scripts, to run on a host."""
     return ("python3", "-I", "-S", "-c", (Path(__file__).parent / f"{module}.py").read_text(encoding="utf-8"))

@@ -162,7 +162,7 @@ def _find_lease_holder(database: DatabaseTopology, city: PatroniKeys | None) -> 
 def _find_sync_sites(
     database: DatabaseTopology, city: PatroniKeys | None, *, has_leader: bool
 ) -> frozenset[str] | None:
-    """Return the sites that have every acknowledged write, according to Patroni's `sync` key; None if it is unread.
+    """Return the sites that have every acknowledged write, by Patroni's `sync` key; None if it could not be read.
 
     The set is empty if an earlier leader wrote the key. While there is no known leader, the set includes the site of
     the former primary that wrote the key, because that server has every write.

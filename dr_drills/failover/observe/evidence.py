@@ -71,7 +71,7 @@ class StepEvidence:
         return replace(self, off={**self.off, site: proof})
 
     def with_write(self, wrote: VerifiedWrite | None) -> StepEvidence:
-        """Return a copy that records a successful test write and clears the switchover preparation, now used up."""
+        """Return a copy that records a successful test write and no longer marks a switchover as prepared."""
         return replace(self, wrote=wrote, prepared="")
 
     def with_fork_result(self, *, forked: bool | None) -> StepEvidence:

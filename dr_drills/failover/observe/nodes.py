@@ -81,7 +81,7 @@ def _is_streaming(
     statuses: PatroniStatuses,
     before: WalPositions,
 ) -> Tristate:
-    """Return whether a server keeps up with its upstream, judged by WAL positions and not by the state it reports."""
+    """Return whether a server keeps up with its upstream, judged by WAL positions instead of its reported state."""
     status = statuses.get(server.name)
     if derive_role(status) is NodeRole.PRIMARY:
         return Tristate.YES

@@ -104,7 +104,7 @@ def _read_status(client: ProbeClient, server: Host) -> dict[str, Any]:
     return dict(client.get(f"https://{server.address}:{PORT}/patroni").parse_json())
 
 
-def take_sample(
+def sample_progress(
     client: ProbeClient, hosts: CommandRunner | None, servers: Sequence[Host], watched: Sequence[Host]
 ) -> ProgressSample:
     """Measure WAL replay and long-running work on the `watched` servers. All `servers` are read to compute lag."""
@@ -174,7 +174,7 @@ class ProgressWatch:
         return join_texts(descriptions) if descriptions else NOTHING
 
     def _compare_replays(self, sample: ProgressSample) -> Iterator[Text]:
-        """Yield the standbys that are catching up. Merely keeping pace with a busy primary is not progress."""
+        """Yield a message for each standby whose lag is shrinking. A constant lag does not count as progress."""
         for host, now in sample.replays.items():
             before, lowest = self._last.replays.get(host), self._lowest_lag.get(host, now.lag)
             self._lowest_lag[host] = min(lowest, now.lag)
@@ -206,7 +206,7 @@ def watch_servers(
     note: Callable[[Text], None],
 ) -> ProgressWatch:
     """Return a tracker that detects progress on the `watched` subset of a database service's `servers`."""
-    return ProgressWatch(partial(take_sample, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, servers, watched), note)
+    return ProgressWatch(partial(sample_progress, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, servers, watched), note)
 
 
 def _is_working(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:

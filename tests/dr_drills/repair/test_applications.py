@@ -8,7 +8,7 @@ import pytest
 
 from dr_drills.repair import client_probes
 from dr_drills.repair.diagnosis import diagnose_cloud
-from dr_drills.repair.observe import limit_report
+from dr_drills.repair.observe import drop_untrusted_state
 from dr_drills.repair.progress import STALL_S, RecoveryProgress
 from dr_drills.repair.state import (
     ETCD_UNIT,
@@ -89,8 +89,8 @@ def test_application_host_cannot_report_a_database_or_etcd() -> None:
     """A department may run its own etcd or Patroni there. A database host's report is unchanged."""
     report = HostReport({ETCD_UNIT: UnitState(), AGENT: UnitState()}, etcd_has_data=False, database=DatabaseHostState())
 
-    assert limit_report(get_host(), report) == HostReport({AGENT: UnitState()})
-    assert limit_report(build_cloud("one")[0].of_kind("postgresql")[0], report) == report
+    assert drop_untrusted_state(get_host(), report) == HostReport({AGENT: UnitState()})
+    assert drop_untrusted_state(build_cloud("one")[0].of_kind("postgresql")[0], report) == report
 
 
 def test_ready_application_is_not_served_without_its_database(monkeypatch: pytest.MonkeyPatch) -> None:
