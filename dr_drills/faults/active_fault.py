@@ -1,4 +1,4 @@
-"""The key by which drills and injectors refer to one injected fault."""
+"""The tuple that identifies an injected fault in drills and fault injectors."""
 
 from __future__ import annotations
 

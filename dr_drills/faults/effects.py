@@ -22,16 +22,16 @@ ALL_UNITS = (
     "prometheus-node-exporter.service",
     *("govcloud-*.service", "govcloud-*.timer", "govcloud-*.scope"),
 )
-"""Everything that govcloud runs on a host, except SSH, the firewall and the clock."""
+"""The systemd units that a simulated power loss or freeze affects. SSH, the firewall and the clock keep running."""
 PROBE_PORTS = (22, 53, 443, 2380, 8008, 9100)
 PROBED_HOSTS_PER_SITE = 3
 
 
 @dataclass(frozen=True)
 class HostEffect:
-    """What a fault does on one host: the traffic that it drops, and its action on the running ones of `units`.
+    """The effect of a fault on one host: which traffic is dropped, and what is done to its running systemd `units`.
 
-    `crash` and `freeze` act once. `kill` and `freeze-all` are repeated for whatever systemd restarts.
+    The actions `crash` and `freeze` are applied once. `kill` and `freeze-all` are repeated if systemd restarts a unit.
     """
 
     cut: TrafficCut | None = None
@@ -51,14 +51,14 @@ HOST_EFFECTS = {
 }
 
 
-def name_fault(fault: ActiveFault) -> str:
-    """Return a fault's ID on the hosts. It is a hash, so that no name from a topology reaches a rule or a path."""
+def compute_fault_id(fault: ActiveFault) -> str:
+    """Return a fault's ID on the hosts: a hash, so that topology names never appear in nftables rules or paths."""
     return sha256("/".join(fault).encode()).hexdigest()[:12]
 
 
 @dataclass(frozen=True)
 class FaultTargets:
-    """The hosts and networks of a cloud, as targets of faults. Site and link faults leave the `spared` hosts alone."""
+    """Maps a fault to the hosts and networks that it affects. Site and link faults skip the `spared` hosts."""
 
     cloud: Cloud
     fleet: Fleet
@@ -66,7 +66,7 @@ class FaultTargets:
     spared: Collection[str] = ()
 
     def map_effects(self, fault: ActiveFault) -> dict[str, HostEffect]:
-        """Return the effect on each affected host; none for a fault through Nova. Raises WrongUsage."""
+        """Return a fault's effect on each affected host; empty for a fault injected through Nova. Raises WrongUsage."""
         self._require_known(fault)
         if fault.kind == "host":
             return {fault.name: HOST_EFFECTS[fault.fault]} if fault.fault in HOST_EFFECTS else {}
@@ -80,21 +80,22 @@ class FaultTargets:
             for host in self._list_hosts(site)
         }
 
-    def list_witnesses(self, excluded: Collection[str] = ()) -> tuple[str, ...]:
-        """Return one platform host of each site. Witnesses keep a note of every fault, for other controllers to read.
-
-        With `excluded` hosts, the next host of their site is returned instead.
-        """
+    def pick_host_per_site(self, excluded: Collection[str] = ()) -> tuple[str, ...]:
+        """Return one platform host from each site, skipping the `excluded` hosts."""
         firsts = (self._list_platform_hosts(site, excluded)[:1] for site in self.fleet.sites)
         return tuple(host.name for hosts in firsts for host in hosts)
 
-    def list_note_keepers(self) -> tuple[str, ...]:
-        """Return the first two platform hosts of each site, so that a site has a note even if one is the target."""
-        witnesses = self.list_witnesses()
-        return (*witnesses, *self.list_witnesses(witnesses))
+    def list_fault_record_hosts(self) -> tuple[str, ...]:
+        """Return the hosts that keep a record of each active fault, so that other govcloud processes can find it.
+
+        These are two platform hosts per site, so that each site has a record even if one of the two is the fault's
+        target.
+        """
+        witnesses = self.pick_host_per_site()
+        return (*witnesses, *self.pick_host_per_site(witnesses))
 
     def map_peer_probes(self, fault: ActiveFault) -> dict[str, tuple[Host, ...]]:
-        """Return, by peer, the hosts that it must no longer reach during a fault; empty unless the fault is a cut."""
+        """Return, for each probing host, the hosts that a network cut must make unreachable; empty for other faults."""
         if fault.fault not in {"cut", "power"}:
             return {}
         if fault.kind == "link":
@@ -107,10 +108,10 @@ class FaultTargets:
         if fault.kind == "site":
             return dict.fromkeys(self._list_outside_peers(fault.name), self._list_probed_hosts(fault.name))
         monitors = [host.name for host in self.fleet.running(Component.MONITORING) if host.name not in affected]
-        return dict.fromkeys((*self.list_witnesses(affected), *monitors[:1]), (self.fleet.get_host(fault.name),))
+        return dict.fromkeys((*self.pick_host_per_site(affected), *monitors[:1]), (self.fleet.get_host(fault.name),))
 
     def _list_outside_peers(self, site: str) -> Iterable[str]:
-        return self.list_witnesses([host.name for host in self.fleet.hosts if host.site == site])
+        return self.pick_host_per_site([host.name for host in self.fleet.hosts if host.site == site])
 
     def _list_directions(self, fault: ActiveFault) -> tuple[tuple[str, str], ...]:
         one, other = link_names(self.cloud)[fault.name].between
@@ -123,7 +124,7 @@ class FaultTargets:
         return tuple(self._list_platform_hosts(site, self.spared)[:PROBED_HOSTS_PER_SITE])
 
     def _list_platform_hosts(self, site: str, excluded: Collection[str] = ()) -> list[Host]:
-        """Return a site's hosts, etcd and databases first. What a department's host reports is no evidence."""
+        """Return a site's hosts, etcd and database hosts first, without the untrusted application hosts."""
         hosts = (
             host
             for host in self.fleet.hosts

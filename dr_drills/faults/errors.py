@@ -13,11 +13,11 @@ from topology.model import Cloud
 MAX_HOSTS_SHOWN = 5
 STATUS_FIX = Text("check the hosts with `govcloud status`, then try again", "请用 `govcloud status` 检查主机后重试")
 Failures = Mapping[str, Text]
-"""What went wrong, by host."""
+"""Error messages by host name."""
 
 
-def require_possible(cloud: Cloud, faults: Iterable[ActiveFault], plans: Iterable[str] = ()) -> None:
-    """Raise GateRefused if a drill with these faults, and with these plans while they are active, needs a lab."""
+def require_faults_supported(cloud: Cloud, faults: Iterable[ActiveFault], plans: Iterable[str] = ()) -> None:
+    """Raise GateRefused if these faults, combined with these recovery plans, can only be drilled in a lab."""
     if obstacle := find_production_obstacle(cloud, faults, plans):
         raise GateRefused(obstacle.reason, code="fault-needs-lab", where=cloud.name, fix=obstacle.fix)
 
@@ -44,14 +44,16 @@ def build_unknown_target_error(fault: ActiveFault, known: Iterable[str]) -> Wron
 
 
 def build_unreachable_error(failures: Failures) -> GateRefused:
-    what = _describe("no fault was set, because some hosts do not answer", "部分主机没有应答，未注入任何故障", failures)
+    what = _describe(
+        "no fault was injected, because some hosts are unreachable", "部分主机没有应答，未注入任何故障", failures
+    )
     return GateRefused(what, code="fault-hosts-unreachable", fix=STATUS_FIX)
 
 
 def build_jump_host_error(fault: ActiveFault, host: str) -> GateRefused:
     return GateRefused(
         Text(
-            f"the fault would cut off {host}, through which this machine reaches the hosts",
+            f"the fault would cut off {host}, which this machine uses to reach the other hosts over SSH",
             f"该故障会切断 {host}，而本机正是经它访问各主机",
         ),
         code="fault-cuts-jump-host",
@@ -65,7 +67,7 @@ def build_jump_host_error(fault: ActiveFault, host: str) -> GateRefused:
 def build_unverifiable_error(fault: ActiveFault) -> GateRefused:
     return GateRefused(
         Text(
-            "no peer reaches the target even without the fault, so its effect could not be verified",
+            "the fault's effect could not be verified, because no other host can reach the target even without it",
             "即使没有故障，也没有其他主机能访问目标，因此无法验证故障效果",
         ),
         code="fault-unverifiable",
@@ -75,18 +77,20 @@ def build_unverifiable_error(fault: ActiveFault) -> GateRefused:
 
 
 def build_not_set_error(fault: ActiveFault, failures: Failures) -> OutsideFailed:
-    what = _describe("the fault could not be set on every host", "未能在所有主机上注入故障", failures)
+    what = _describe("the fault could not be injected on these hosts", "未能在以下主机上注入故障", failures)
     return OutsideFailed(what, code="fault-not-set", where=" ".join(fault), fix=STATUS_FIX)
 
 
 def build_not_effective_error(fault: ActiveFault, failures: Failures) -> OutsideFailed:
-    what = _describe("the fault was set, but its effect is not confirmed", "故障已注入，但未能确认其生效", failures)
+    what = _describe(
+        "the fault was injected, but its effect is not confirmed", "故障已注入，但未能确认其生效", failures
+    )
     return OutsideFailed(what, code="fault-not-effective", where=" ".join(fault), fix=STATUS_FIX)
 
 
 def build_unhealed_error(fault: ActiveFault, failures: Failures) -> OutcomeUnknown:
     return OutcomeUnknown(
-        _describe("not every host confirms that the fault is gone", "并非所有主机都确认故障已撤除", failures),
+        _describe("these hosts did not confirm that the fault is gone", "以下主机未确认故障已撤除", failures),
         code="fault-heal-unconfirmed",
         where=" ".join(fault),
         fix=Text(
@@ -97,7 +101,9 @@ def build_unhealed_error(fault: ActiveFault, failures: Failures) -> OutcomeUnkno
 
 
 def build_unknown_state_error(failures: Failures) -> OutsideFailed:
-    what = _describe("no host answers which faults are in force", "没有主机应答哪些故障仍然生效", failures)
+    what = _describe(
+        "cannot list the active faults, because no host responds", "没有主机应答，无法列出生效中的故障", failures
+    )
     return OutsideFailed(what, code="fault-state-unknown", fix=STATUS_FIX)
 
 

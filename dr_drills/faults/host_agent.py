@@ -1,7 +1,7 @@
 """Sets, renews and removes drill faults on a host. It is sent over SSH, so it uses only the standard library.
 
 Every fault has a lease. Firewall rules stop matching when their set elements time out, and a transient systemd timer
-runs this program with `expire` to undo the rest. Nothing of a leased fault outlives a reboot.
+runs this program with `expire` to restore the services. A reboot also removes a leased fault completely.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ RunTool = Callable[[Sequence[str], str], "subprocess.CompletedProcess[str]"]
 UNIT_PREFIX = "govcloud-fault-"
 DATABASE_UNIT = "patroni.service"
 BOOT_CHECK_MARKER = "run/patroni/started"
-"""Without this file, Patroni first checks that no other cluster took over, as it does after a boot."""
+"""A marker file. If it is missing, as after a boot, Patroni starts only after a check that no site took over."""
 PLAN_STOP_DROP_IN = "etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
 TOOL_TIMEOUT_S = 20.0
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
@@ -37,7 +37,7 @@ SUSPENDED_STATES = "TtDZX"
 
 
 class FaultRefused(Exception):
-    """A request cannot be carried out. The message goes to the controller."""
+    """Raised when the fault agent cannot carry out a request. The message is sent back to the govcloud process."""
 
 
 def run_tool(argv: Sequence[str], stdin: str) -> subprocess.CompletedProcess[str]:
@@ -67,7 +67,10 @@ def probe_endpoints(endpoints: Sequence[str], seconds: float) -> dict[str, float
 
 
 class HostFaults:
-    """The faults of one host. `connection` is $SSH_CONNECTION of the session, which firewall rules must exempt."""
+    """Injects, renews and removes faults on the local host.
+
+    `connection` is the $SSH_CONNECTION of the injector's session, which the firewall rules must not block.
+    """
 
     def __init__(self, connection: str = "", root: Path = Path("/"), run: RunTool = run_tool) -> None:
         self._connection, self._root, self._run = connection, root, run
@@ -94,7 +97,10 @@ class HostFaults:
         return {"connection": self._connection}
 
     def _set(self, record: Record, connection: str, rules: str, patterns: list[str], program: str) -> None:
-        """Set a fault. One without `lease_s` is only a note of a fault elsewhere, and stays until it is removed."""
+        """Inject a fault on this host.
+
+        A record without `lease_s` only documents a fault on another host, and stays until it is removed.
+        """
         if connection != self._connection:
             raise FaultRefused("the SSH session changed, so the rules would cut it off")
         for other in self._read_all():
@@ -103,7 +109,7 @@ class HostFaults:
             elif other["id"] == record["id"] and other["owner"] == record["owner"]:
                 return
             elif other["id"] == record["id"] or (other["action"] and record["action"]):
-                raise FaultRefused(f"another fault is in force: {' '.join(other['key'])}")
+                raise FaultRefused(f"another fault is already active: {' '.join(other['key'])}")
         record = {**record, "units": {}, "timer": f"{UNIT_PREFIX}{record['id']}-{os.urandom(3).hex()}"}
         self._extend_lease(record)
         if rules:
@@ -140,7 +146,7 @@ class HostFaults:
             self._run(("systemctl", "stop", "--no-block", "--", *units), "")
 
     def _renew(self, fault_id: str) -> None:
-        """Extend a lease. A fault whose lease has run out is never revived."""
+        """Extend a fault's lease. Raises FaultRefused if the lease has already expired."""
         record = self._require_live(fault_id)
         self._extend_lease(record)
         if record["renewal"]:
@@ -157,18 +163,23 @@ class HostFaults:
             raise FaultRefused(f"someone started {', '.join(started)}")
 
     def _inspect(self, fault_id: str) -> dict[str, Any]:
-        """Return what the fault has not affected yet, and how many packets it has dropped."""
+        """Return the parts of a fault that have not taken effect yet, and how many packets it has dropped."""
         record = self._require_live(fault_id)
         pending, dropped = self._list_unaffected(record), 0
         if record["renewal"]:
-            listed = json.loads(self._call("nft", "-j", "list", "table", "inet", name_table(fault_id)))["nftables"]
+            listed = json.loads(self._call("nft", "-j", "list", "table", "inet", build_table_name(fault_id)))[
+                "nftables"
+            ]
             dropped = sum(entry["counter"]["packets"] for entry in listed if "counter" in entry)
             if not any(entry.get("set", {}).get("elem") for entry in listed):
                 pending.append("firewall rules")
         return {"pending": pending, "dropped": dropped, "units": sorted(record["units"])}
 
     def _remove(self, fault_id: str, owner: str = "") -> list[str]:
-        """Undo a fault, unless it belongs to another `owner` than the one given. Return whatever remains of it."""
+        """Undo a fault; return the units, processes and nftables tables that are still affected.
+
+        If `owner` is given, a fault that another owner injected is left in place.
+        """
         record = self._read(fault_id)
         if record is None:
             self._delete_table(fault_id)
@@ -180,7 +191,7 @@ class HostFaults:
         remaining = [name for name, unit in self._read_units(started).items() if _is_stopped(unit)]
         remaining += [f"process {pid}" for pid in self._list_pids(record) if _read_process_state(pid) == "T"]
         return remaining + [
-            name for name in self._call("nft", "list", "tables").split() if name == name_table(fault_id)
+            name for name in self._call("nft", "list", "tables").split() if name == build_table_name(fault_id)
         ]
 
     def _expire(self, fault_id: str) -> None:
@@ -190,11 +201,11 @@ class HostFaults:
             self._undo(record)
 
     def _list(self) -> list[list[str]]:
-        """Return the faults in force. Stopped or frozen services count until they are really restored."""
+        """Return the active faults. An expired fault is still listed until its services have been restored."""
         return [record["key"] for record in self._read_all() if record["units"] or not _has_expired(record)]
 
     def _undo(self, record: Record) -> list[str]:
-        """Undo a fault and return the units that were started. The record goes last, so that a failure is retried."""
+        """Undo a fault and return the units that were started. Its record is deleted last, so a failure is retried."""
         self._delete_table(record["id"])
         started: list[str] = []
         if record["action"] in {"freeze", "freeze-all"}:
@@ -210,7 +221,7 @@ class HostFaults:
         return started
 
     def _may_start(self, name: str, before: dict[str, Any], now: dict[str, str]) -> bool:
-        """Return whether to start a unit again. One that a plan or an operator has switched off since stays off."""
+        """Return whether to restart a unit after a fault: not if a plan or an operator has disabled it since."""
         if name == DATABASE_UNIT and (self._root / PLAN_STOP_DROP_IN).exists():
             return False
         return bool(before["restarts"]) and now.get("UnitFileState") == before["enablement"]
@@ -267,7 +278,7 @@ class HostFaults:
             signalled |= pids
 
     def _delete_table(self, fault_id: str) -> None:
-        table = name_table(fault_id)
+        table = build_table_name(fault_id)
         self._call("nft", "-f", "-", stdin=f"add table inet {table}\ndelete table inet {table}\n")
 
     def _require_live(self, fault_id: str) -> Record:
@@ -316,8 +327,8 @@ class HostFaults:
             os.close(folder)
 
 
-def name_table(fault_id: str) -> str:
-    """Return the name of a fault's nftables table. It is never the table of a fence."""
+def build_table_name(fault_id: str) -> str:
+    """Return the name of a fault's nftables table. Its prefix differs from that of the tables used for fencing."""
     return f"govcloud_fault_{fault_id}"
 
 

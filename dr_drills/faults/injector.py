@@ -13,7 +13,7 @@ from typing import Any, Self, TypeVar
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.faults import errors, servers
 from dr_drills.faults.active_fault import ActiveFault
-from dr_drills.faults.effects import FaultTargets, HostEffect, name_fault
+from dr_drills.faults.effects import FaultTargets, HostEffect, compute_fault_id
 from dr_drills.faults.leases import LEASE_S, FaultLapse, LeaseRenewer
 from dr_drills.faults.peers import PeerBaseline
 from dr_drills.faults.rules import SessionAddresses, render_cut, render_renewal
@@ -32,24 +32,28 @@ LOGIN_TIMEOUT_S = 30.0
 EFFECT_TIMEOUT_S = 120.0
 """How long services may take to stop. It is longer than the 90 s that systemd allows Patroni."""
 POLL_INTERVAL_S = 0.3
-NOTE_REMOVAL_WAIT_S = 3.0
+RECORD_REMOVAL_WAIT_S = 3.0
 SLOW_HOST_GRACE_S = 1.0
-"""Once one host has listed its faults, the others get this long plus the time that the first one took."""
+"""Extra seconds to wait for slower hosts to list their faults, on top of the time that the fastest host took."""
 
 
 @dataclass
 class _PreparedFault:
-    """A fault whose hosts have answered. `renewer` exists from its injection until it is healed."""
+    """A fault whose hosts are reachable and ready for injection. `renewer` is set once it has been injected."""
 
     effects: Mapping[str, HostEffect]
-    note_keepers: tuple[str, ...]
+    record_hosts: tuple[str, ...]
     baseline: PeerBaseline | None
     renewer: LeaseRenewer | None = None
     evidence: dict[str, Any] = field(default_factory=dict)
 
 
 class HostFaultInjector:
-    """Implements `FaultInjector` with leases that the hosts enforce. It renews its faults until it is closed."""
+    """Injects faults on production hosts over SSH and through Nova. Implements `FaultInjector`.
+
+    A fault injected over SSH has a lease, which this object renews until it is closed. The host undoes the fault when
+    the lease expires.
+    """
 
     def __init__(
         self, targets: FaultTargets, sessions: AgentSessions, power: servers.ServerPower, lease_s: float = LEASE_S
@@ -68,35 +72,38 @@ class HostFaultInjector:
         self.close()
 
     def close(self) -> None:
-        """Stop renewing and close the sessions. Faults that were not healed expire within one lease."""
+        """Stop renewing the faults' leases and close the SSH sessions. Remaining faults expire with their leases."""
         for renewer in self._renewers:
             renewer.stop()
         self._sessions.close()
 
     def prepare(self, faults: Iterable[ActiveFault]) -> None:
-        """Log in to the hosts of all of a drill's faults, and measure what their peers reach. Changes nothing.
+        """Log in to the hosts that a drill's faults affect, and record which are reachable. Injects nothing yet.
 
         Raises GateRefused if a fault needs a lab, a host does not answer, or the effect could not be verified.
         """
         faults = tuple(dict.fromkeys(faults))
-        errors.require_possible(self._targets.cloud, faults)
+        errors.require_faults_supported(self._targets.cloud, faults)
         effects = {fault: self._targets.map_effects(fault) for fault in faults if fault not in self._prepared}
         if not effects:
             return
-        affected, keepers = {host for hosts in effects.values() for host in hosts}, self._targets.list_note_keepers()
+        affected, keepers = (
+            {host for hosts in effects.values() for host in hosts},
+            self._targets.list_fault_record_hosts(),
+        )
         failures = _list_failures(_call_hosts({*affected, *keepers}, self._log_in, LOGIN_TIMEOUT_S))
         keepers = tuple(host for host in keepers if host not in failures)
         if affected & failures.keys() or not keepers:
             raise errors.build_unreachable_error(failures)
         for fault, by_host in effects.items():
-            self._require_own_route(fault, by_host)
+            self._require_ssh_route_unaffected(fault, by_host)
             if fault.fault == servers.SERVER_FAULT:
                 servers.require_running(self._power, fault.name)
             others = tuple(host for host in keepers if host not in by_host and host != fault.name)
             self._prepared[fault] = _PreparedFault(by_host, others, self._measure_baseline(fault))
 
     def inject(self, fault: str, kind: str, name: str) -> None:
-        """Set a fault on all its hosts and verify its effect. If either fails, undo it and raise OutsideFailed."""
+        """Inject a fault on its hosts and verify its effect. If either fails, undo it and raise OutsideFailed."""
         key = ActiveFault(fault, kind, name)
         if key not in self._prepared:
             self.prepare([key])
@@ -113,17 +120,18 @@ class HostFaultInjector:
                 self._verify(key, prepared)
         except GovcloudError:
             with suppress(GovcloudError):  # A host that does not answer undoes the fault when its lease runs out.
-                self._remove(key, owner=self._owner, patience_s=0.0)
+                self._remove(key, owner=self._owner, retry_s=0.0)
             raise
 
     def heal(self, fault: str, kind: str, name: str) -> None:
-        """Undo a fault, whoever set it, and verify that it is gone. Raises OutcomeUnknown if a host does not confirm.
+        """Undo a fault and verify that it is gone. Raises OutcomeUnknown if a host does not confirm that.
 
-        A host that another process has cut off accepts no login, so this waits for its lease to run out.
+        The fault may come from another govcloud process. A host that such a process has cut off accepts no login, so
+        this waits for the fault's lease to expire.
         """
         key = ActiveFault(fault, kind, name)
         if find_fault_support(fault, kind).is_possible:
-            self._remove(key, owner="", patience_s=self._lease_s * 1.5 if self._may_be_locked_out(key) else 0.0)
+            self._remove(key, owner="", retry_s=self._lease_s * 1.5 if self._may_be_locked_out(key) else 0.0)
 
     def end_faults(self) -> None:
         """Start to undo all of this injector's leased faults at once, without waiting. `heal` then confirms each."""
@@ -135,7 +143,7 @@ class HostFaultInjector:
                 )
 
     def in_force(self) -> set[ActiveFault]:
-        """Return the faults that the hosts report, whoever set them. Raises OutsideFailed if no host answers."""
+        """Return the active faults that any process has injected. Raises OutsideFailed if no host responds."""
         found = self._read_faults()
         return {
             fault
@@ -144,7 +152,7 @@ class HostFaultInjector:
         }
 
     def list_lapses(self) -> tuple[FaultLapse, ...]:
-        """Return each host on which a fault of this injector ended before it was healed."""
+        """Return an entry for each host on which one of this injector's faults ended before the drill undid it."""
         return tuple(lapse for renewer in self._renewers for lapse in renewer.lapses)
 
     def get_evidence(self, fault: ActiveFault) -> dict[str, Any]:
@@ -160,7 +168,7 @@ class HostFaultInjector:
         )
 
     def is_api_unreachable(self, site: str) -> bool:
-        """Return whether the real failure would take a site's OpenStack API with it. No plan may use that API then."""
+        """Return whether an active fault simulates the loss of a site, so that plans must not use its OpenStack API."""
         return any((fault.kind, fault.name) == ("site", site) for fault, _ in self._list_injected())
 
     def _list_injected(self) -> list[tuple[ActiveFault, _PreparedFault]]:
@@ -182,8 +190,8 @@ class HostFaultInjector:
         SessionAddresses.parse(connection)
         self._connections[host] = connection
 
-    def _require_own_route(self, fault: ActiveFault, effects: Mapping[str, HostEffect]) -> None:
-        """Refuse to cut off a host that the sessions come from: it is this machine or its jump host."""
+    def _require_ssh_route_unaffected(self, fault: ActiveFault, effects: Mapping[str, HostEffect]) -> None:
+        """Raise GateRefused if a fault would cut off this machine or its jump host, where the SSH sessions start."""
         clients = {str(SessionAddresses.parse(connection).client) for connection in self._connections.values()}
         cut = {host for host, effect in effects.items() if effect.cut and fault.kind != "link"}
         cut |= {fault.name} if fault.fault == servers.SERVER_FAULT else set()
@@ -206,13 +214,13 @@ class HostFaultInjector:
             self._set_on_host(fault, prepared.effects.get(host, HostEffect()), self._lease_s, host)
             renewer.start(host, began_s, is_affected=host in prepared.effects)
 
-        notes = BackgroundCalls({host: partial(set_and_renew, host) for host in prepared.note_keepers})
+        notes = BackgroundCalls({host: partial(set_and_renew, host) for host in prepared.record_hosts})
         if failures := _list_failures(_call_hosts(prepared.effects, set_and_renew, self._request_timeout_s)):
             raise errors.build_not_set_error(fault, failures)
         notes.collect(SLOW_HOST_GRACE_S)
 
     def _set_on_host(self, fault: ActiveFault, effect: HostEffect, lease_s: float, host: str) -> None:
-        fault_id, connection = name_fault(fault), self._connections[host]
+        fault_id, connection = compute_fault_id(fault), self._connections[host]
         record = {
             "id": fault_id,
             "key": fault,
@@ -247,41 +255,46 @@ class HostFaultInjector:
         """Wait until a host reports the fault in full effect, and return how many packets it has dropped."""
         pending = ""
         for _ in poll(EFFECT_TIMEOUT_S, POLL_INTERVAL_S):
-            report = self._sessions.call(host, "inspect", self._request_timeout_s, fault_id=name_fault(fault))
+            report = self._sessions.call(host, "inspect", self._request_timeout_s, fault_id=compute_fault_id(fault))
             if not (pending := ", ".join(report["pending"])):
                 return int(report["dropped"])
-        raise NoAnswer(Text(f"not affected: {pending}", f"未受影响：{pending}"), code="fault-not-effective")
+        raise NoAnswer(
+            Text(f"the fault has not taken effect on: {pending}", f"故障尚未对以下对象生效：{pending}"),
+            code="fault-not-effective",
+        )
 
     def _stop_server(self, fault: ActiveFault, prepared: _PreparedFault) -> None:
-        """Leave a lasting note first: only a server with such a note is started again."""
+        """Record the fault on other hosts, then shut the server down. Without that record it is never restarted."""
         servers.require_running(self._power, fault.name)
         leave_note = partial(self._set_on_host, fault, HostEffect(), 0.0)
-        results = _call_hosts(prepared.note_keepers, leave_note, self._request_timeout_s)
+        results = _call_hosts(prepared.record_hosts, leave_note, self._request_timeout_s)
         if len(failures := _list_failures(results)) == len(results):
             raise errors.build_not_set_error(fault, failures)
         servers.stop_server(self._power, fault)
         prepared.evidence = {"hosts": [fault.name], "lease_s": None, "nova_status": servers.SHUT_OFF}
 
-    def _remove(self, fault: ActiveFault, *, owner: str, patience_s: float) -> None:
+    def _remove(self, fault: ActiveFault, *, owner: str, retry_s: float) -> None:
         effects = self._targets.map_effects(fault)
         if (prepared := self._prepared.get(fault)) and prepared.renewer:
             prepared.renewer.stop()
         if fault.fault == servers.SERVER_FAULT and fault in self._read_faults():
             servers.start_server(self._power, fault)
-        keepers = [host for host in self._targets.list_note_keepers() if host not in effects and host != fault.name]
+        keepers = [
+            host for host in self._targets.list_fault_record_hosts() if host not in effects and host != fault.name
+        ]
         notes = BackgroundCalls({host: partial(self._remove_on_host, fault, owner, 0.0, host) for host in keepers})
-        remove = partial(self._remove_on_host, fault, owner, patience_s)
-        failures = _list_failures(_call_hosts(effects, remove, patience_s + self._request_timeout_s))
-        notes.collect(NOTE_REMOVAL_WAIT_S)
+        remove = partial(self._remove_on_host, fault, owner, retry_s)
+        failures = _list_failures(_call_hosts(effects, remove, retry_s + self._request_timeout_s))
+        notes.collect(RECORD_REMOVAL_WAIT_S)
         if failures:
             raise errors.build_unhealed_error(fault, failures)
 
-    def _remove_on_host(self, fault: ActiveFault, owner: str, patience_s: float, host: str) -> None:
-        until_s = time.monotonic() + patience_s
-        for _ in poll(patience_s, POLL_INTERVAL_S):
+    def _remove_on_host(self, fault: ActiveFault, owner: str, retry_s: float, host: str) -> None:
+        until_s = time.monotonic() + retry_s
+        for _ in poll(retry_s, POLL_INTERVAL_S):
             try:
                 left = self._sessions.call(
-                    host, "remove", self._request_timeout_s, fault_id=name_fault(fault), owner=owner
+                    host, "remove", self._request_timeout_s, fault_id=compute_fault_id(fault), owner=owner
                 )
             except NoAnswer:
                 if time.monotonic() >= until_s:
@@ -292,8 +305,8 @@ class HostFaultInjector:
             return
 
     def _read_faults(self) -> set[ActiveFault]:
-        """Ask the note keepers, without waiting long for those that are cut off. A department's host is not asked."""
-        began_s, keepers = time.monotonic(), self._targets.list_note_keepers()
+        """Return the active faults from the hosts that record them, waiting only briefly for unreachable hosts."""
+        began_s, keepers = time.monotonic(), self._targets.list_fault_record_hosts()
         calls = BackgroundCalls({host: partial(self._list_on_host, host) for host in keepers})
         results: dict[str, set[ActiveFault] | Unknown] = {}
         while finished := calls.take_next(began_s + LOGIN_TIMEOUT_S + 1 - time.monotonic()):

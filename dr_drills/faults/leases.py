@@ -1,4 +1,4 @@
-"""Renews the lease of one fault on each of its hosts, and records the hosts on which it has lapsed."""
+"""Renews the lease of an injected fault on each of its hosts, and records the hosts on which it expired early."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from threading import Event, Thread
 
 from dr_drills.faults.active_fault import ActiveFault
-from dr_drills.faults.effects import name_fault
+from dr_drills.faults.effects import compute_fault_id
 from dr_drills.faults.sessions import AgentSessions
 from govcloud.parallel import NoAnswer, describe_exception
 from govcloud.text import Text, make_printable
@@ -18,7 +18,7 @@ RENEWALS_PER_LEASE = 5
 
 @dataclass(frozen=True)
 class FaultLapse:
-    """A fault that ended on a host before the drill healed it. The drill's measurements are then worthless."""
+    """A fault that ended on a host before the drill undid it, which invalidates the drill's measurements."""
 
     fault: ActiveFault
     host: str
@@ -26,7 +26,7 @@ class FaultLapse:
 
 
 class LeaseRenewer:
-    """Renews a fault until `stop`. Each host has its own thread, so that a slow host delays no other."""
+    """Renews an injected fault's lease until `stop` is called, with one thread per host so that none delays another."""
 
     def __init__(self, sessions: AgentSessions, fault: ActiveFault, lease_s: float) -> None:
         self._sessions, self._fault, self._lease_s = sessions, fault, lease_s
@@ -34,7 +34,10 @@ class LeaseRenewer:
         self.lapses: list[FaultLapse] = []
 
     def start(self, host: str, set_s: float, *, is_affected: bool) -> None:
-        """Begin to renew on a host whose lease began no earlier than `set_s`. A witness's note is never a lapse."""
+        """Start renewing the lease on one host. `set_s` is the earliest time at which that lease can have begun.
+
+        A failed renewal is recorded in `lapses` only if `is_affected`; other hosts merely keep a record of the fault.
+        """
         Thread(target=self._renew_and_report, args=(host, set_s, is_affected), daemon=True).start()
 
     def stop(self) -> None:
@@ -63,7 +66,7 @@ class LeaseRenewer:
             sent_s = time.monotonic()
             left_s = max(renewed_s + self._lease_s - sent_s, interval_s)
             try:
-                self._sessions.call(host, "renew", left_s, fault_id=name_fault(self._fault))
+                self._sessions.call(host, "renew", left_s, fault_id=compute_fault_id(self._fault))
             except NoAnswer:
                 if time.monotonic() + interval_s >= renewed_s + self._lease_s:
                     raise

@@ -1,4 +1,4 @@
-"""Verifies a cut from outside: what peers and the controller reached before the fault, they must no longer reach."""
+"""Verifies a network cut: endpoints that other hosts and this machine reached before must now be unreachable."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ ANSWER_TIMEOUT_S = 10.0
 
 @dataclass(frozen=True)
 class PeerBaseline:
-    """The endpoints that each peer reached before a fault, with the time that each connection took."""
+    """The endpoints that each probing host (peer) could reach before a fault, with each connection time."""
 
     sessions: AgentSessions
     reached: Mapping[str, Mapping[str, float]]
@@ -43,7 +43,10 @@ class PeerBaseline:
         return {peer: len(endpoints) for peer, endpoints in self.reached.items()}
 
     def find_leaks(self) -> dict[str, Text]:
-        """Return, by peer, what it still reaches. If no peer answers, return why: silence is no proof of a cut."""
+        """Return a message for each peer that can still reach a target despite the network cut.
+
+        If no peer responds, the cut is unconfirmed, and the peers' errors are returned instead.
+        """
         slowest_s = max(taken for times in self.reached.values() for taken in times.values())
         endpoints = {peer: list(times) for peer, times in self.reached.items()}
         results = _probe(self.sessions, endpoints, max(MIN_TIMEOUT_S, SLOWDOWN_FACTOR * slowest_s))

@@ -1,4 +1,4 @@
-"""Renders the nftables rules of a cut. They match only while the elements of their `lease` set have not timed out."""
+"""Renders the nftables rules that simulate a network cut. They stop matching once their `lease` set times out."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, ip_address
 from typing import Literal, Self
 
-from dr_drills.faults.host_agent import name_table
+from dr_drills.faults.host_agent import build_table_name
 
 PRIORITY = -350
-"""Before connection tracking, so that established connections are cut too."""
+"""The nftables hook priority. It precedes connection tracking, so that established connections are cut too."""
 RULES_TEMPLATE = """\
 add table inet {table}
 delete table inet {table}
@@ -39,7 +39,7 @@ KEEP_ADDRESS_RULES = (
     "icmpv6 type packet-too-big accept",
     "icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert } accept",
 )
-"""DHCP, path MTU and neighbour discovery go on, or the host could lose its address and with it the exempt session."""
+"""Rules that allow DHCP, path MTU and neighbour discovery, so that a cut host keeps its address and SSH session."""
 DROP = "counter name dropped drop"
 
 
@@ -66,7 +66,7 @@ class SessionAddresses:
 
 @dataclass(frozen=True)
 class TrafficCut:
-    """The traffic that a host drops.
+    """The traffic that a host drops to simulate a network failure.
 
     The scope is `all`, `outside` (all but `networks`), `networks` (only those) or `ssh` (only other SSH sessions).
     """
@@ -76,9 +76,9 @@ class TrafficCut:
 
 
 def render_cut(fault_id: str, cut: TrafficCut, session: SessionAddresses, lease_s: float) -> str:
-    """Return the `nft -f` script that starts a cut, in one transaction. Only `session` is exempt."""
+    """Return the `nft -f` script that atomically starts dropping traffic, except that of the SSH `session`."""
     rules = RULES_TEMPLATE.format(
-        table=name_table(fault_id),
+        table=build_table_name(fault_id),
         priority=PRIORITY,
         incoming="\n    ".join(_list_rules(cut, session, remote="s", local="d")),
         outgoing="\n    ".join(_list_rules(cut, session, remote="d", local="s")),
@@ -87,8 +87,8 @@ def render_cut(fault_id: str, cut: TrafficCut, session: SessionAddresses, lease_
 
 
 def render_renewal(fault_id: str, lease_s: float) -> str:
-    """Return the `nft -f` script that restarts a cut's lease. It fails if the table is gone."""
-    lease, timeout = f"inet {name_table(fault_id)} lease", f"timeout {round(lease_s * 1000)}ms"
+    """Return the `nft -f` script that renews the lease of a network cut. It fails if the table no longer exists."""
+    lease, timeout = f"inet {build_table_name(fault_id)} lease", f"timeout {round(lease_s * 1000)}ms"
     return f"flush set {lease}\nadd element {lease} {{ ipv4 {timeout}, ipv6 {timeout} }}\n"
 
 

@@ -18,7 +18,7 @@ POLL_INTERVAL_S = 1.0
 
 
 class ServerPower(Protocol):
-    """The power of servers in Nova. The implementation is `NovaPower`."""
+    """Reads and changes the power state of Nova servers. The implementation is `NovaPower`."""
 
     def read_status(self, host: str) -> str: ...
     def shut_off(self, host: str) -> bool: ...
@@ -26,7 +26,7 @@ class ServerPower(Protocol):
 
 
 def require_running(power: ServerPower, host: str) -> None:
-    """Refuse a server that someone else has stopped, because healing would start it."""
+    """Raise GateRefused if a server is not running, because undoing the fault would then start it unexpectedly."""
     if (status := power.read_status(host)) != RUNNING:
         raise build_server_not_running_error(host, status)
 

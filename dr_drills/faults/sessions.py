@@ -1,4 +1,4 @@
-"""The injector's own SSH sessions. They carry only the requests of the fault agent, so no plan can use them."""
+"""The fault injector's SSH sessions to the hosts. They are separate from those that recovery plans use."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from inventories.connections import is_forwarded, resolve_endpoint
 from playbooks.controller.readiness import ssh_command
 
 KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3")
-"""A cut host accepts no new session, so ssh must not give this one up before the lease has run out."""
+"""SSH options that keep a session open until a fault's lease ends, since a cut-off host accepts no new login."""
 
 
 class AgentSessions(Protocol):
-    """Sends requests to the fault agents on the hosts."""
+    """Sends requests to the fault agent (host_agent.py), the script that injects and undoes faults on each host."""
 
     def call(self, host: str, operation: str, seconds: float, /, **arguments: Any) -> Any:
         """Return the agent's result. Raises NoAnswer if there is none in time, OutsideFailed if the agent refuses."""
