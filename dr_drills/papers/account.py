@@ -1,4 +1,4 @@
-"""What the record and the summary say about one run, whichever kind of run it was."""
+"""The data printed in the record and summary documents of a drill, recovery or test failover."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from govcloud.text import Text
 
 
 class RunKind(StrEnum):
-    """A `recovery` is a real operation, such as `govcloud recover` or `govcloud switchover`, and not a drill."""
+    """The kind of a run. `recovery` is a real operation, such as `govcloud recover` or `govcloud switchover`."""
 
     DRILL = "drill"
     RECOVERY = "recovery"
@@ -37,7 +37,7 @@ ENVIRONMENTS = {
 
 @dataclass(frozen=True)
 class LogEntry:
-    """One line of a record. `is_unexpected` marks what did not go as planned."""
+    """One line in the chronological log of a printed drill record. `is_unexpected` marks a deviation from the plan."""
 
     stage: RecordStage
     at: datetime
@@ -48,11 +48,11 @@ class LogEntry:
 
 @dataclass(frozen=True)
 class RunAccount:
-    """The facts of one run, taken from its journal.
+    """The content of the printed record and summary of one run, taken from its journal.
 
-    `verdict` is the recorded one, which only `Verification.qualify` may turn into a pass. `environment` is a key of
-    ENVIRONMENTS. `problems` are the reasons why the run did not pass. `references` are facts for the evaluators, by
-    item of the evaluation form.
+    `verdict` is the verdict in the journal; pass it through `Verification.qualify` before showing it. `environment` is
+    a key of ENVIRONMENTS. `problems` are the reasons why the run did not pass. `references` are facts for the
+    evaluators, by item of the evaluation form.
     """
 
     kind: RunKind
@@ -69,7 +69,7 @@ class RunAccount:
     log: list[LogEntry]
     results: list[PaperBlock]
     criteria: list[tuple[Text, Text, str]]
-    """Each requirement, with what was found and its recorded verdict."""
+    """(requirement, finding, recorded verdict) for each rule that the run was checked against."""
     problems: list[Text]
     not_tested: list[Text]
     references: Mapping[str, Text]

@@ -1,4 +1,4 @@
-"""Lays out, for the yearly plan, what is overdue, what no drill covers, and when each failure was last rehearsed."""
+"""Builds the coverage tables of the yearly drill plan: overdue drills, unplanned drills, and the latest results."""
 
 from __future__ import annotations
 
@@ -31,15 +31,19 @@ _GAP_COLUMNS = [
     (Text("Not covered by this plan", "本计划未覆盖"), 26),
 ]
 _RULE = Text(
-    "Note: only a pass on production with verified evidence counts. An application without a probe cannot be "
-    "covered. Cutting hosts off tests neither routers nor power, so those need drills of their own.",
+    "Note: a drill counts only if it passed on production and its evidence is verified. An application without a "
+    "probe cannot be measured, so it is never covered. Blocking traffic on the hosts does not test routers or the "
+    "power supply, which need separate drills.",
     "注：仅在生产环境通过且证据经核验的演练予以计入；未配置探针的应用无法测量，不计为已覆盖。"
     "在主机上切断网络不能检验路由器和供电，须另行组织演练。",
 )
 
 
 def list_coverage_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
-    """Yield the gaps, with one row for all subjects that have the same, and then the latest rehearsals."""
+    """Yield the table of overdue and unplanned drills, and then the table of the latest drill of each kind.
+
+    Databases and applications with the same gaps share one row of the first table.
+    """
     groups: dict[tuple[int, StyledText, Text], list[Text]] = {}
     for one in plan.coverage:
         unplanned = capitalize(join_names(FAILURE_LABELS[kind] for kind in plan.list_unplanned_failures(one.subject)))
@@ -65,7 +69,7 @@ def list_coverage_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
 
 
 def _name_subject(one: SubjectCoverage, plan: YearPlan) -> Text:
-    """Return a subject's title, with its name if another subject has the same title."""
+    """Return the title of a database or application, adding its name if another has the same title."""
     is_unique = sum(other.title.en == one.title.en or other.title.zh == one.title.zh for other in plan.coverage) == 1
     return (
         one.title
@@ -78,7 +82,7 @@ def _describe_overdue(one: SubjectCoverage) -> StyledText:
     if one.overdue_failures:
         return StyledText(capitalize(join_names(FAILURE_LABELS[kind] for kind in one.overdue_failures)), "fail")
     if one.is_overdue:
-        return StyledText(Text("No drill of any kind counts", "周期内没有可计入的演练"), "fail")
+        return StyledText(Text("No qualifying drill within the interval", "周期内没有可计入的演练"), "fail")
     return StyledText(NONE, "plain")
 
 

@@ -1,4 +1,4 @@
-"""Builds the account of a drill or a real recovery from its journal and the report that is derived from it."""
+"""Builds the content of the printed record and summary of a drill or recovery from its journal and report."""
 
 from __future__ import annotations
 
@@ -57,11 +57,11 @@ _NO_LIMITS_RECORDED = Text(
 def build_drill_account(
     cloud: Cloud, events: Sequence[Event], report: Report, verification: Verification
 ) -> RunAccount:
-    """Build the account of a run from its intact events and the report that was derived from them."""
+    """Return the content of a run's printed record and summary, from its journal events and its JSON report."""
     facts = events[0].data
     script = facts.get("script") or {}
     measured = [entry for entry in report.get("applications", ()) if not entry["not_measured"]]
-    # A run that was stopped has measured nobody, but has still affected everyone who needs its databases.
+    # A stopped run has no measurements, but it still affected every application that depends on its databases.
     affected = add_dependents(cloud, {"service": script.get("services", ())})["service"]
     names = {*affected, *(one["service"] for one in report["outages"])}
     # The versions that did not record the environment could inject faults only into a lab.
@@ -107,7 +107,7 @@ def _describe_problem(reason: Report) -> Text:
 
 
 def _build_indicator_table(report: Report, verification: Verification) -> GridTable:
-    """Show the findings of the verdict rules themselves, so that no figure can disagree with its verdict."""
+    """Return the table of objectives and results (RTO, RPO and so on). It quotes the verdict rules' own findings."""
     rules, expect = {one["rule"]: one for one in report["reasons"]}, report["expect"] or {}
     if expect.get("outage") == "none":
         rto = Text("No interruption", "业务无中断")
@@ -144,7 +144,7 @@ def _list_application_blocks(measured: Sequence[Report], verification: Verificat
     if not measured:
         return
     yield Text(
-        "Each application was used through its own interface, and is judged against its own tier.",
+        "Each application was tested through its own interface, and checked against the objectives of its tier.",
         "各应用均通过其自身接口测量，并按其所属等级的目标判定。",
     )
     rows: list[list[PaperCell]] = [

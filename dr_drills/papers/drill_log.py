@@ -24,7 +24,7 @@ STAGE_BY_FIRST_PHASE = {
     "rejoin": RecordStage.RESTORE,
     "count": RecordStage.RESTORE,
 }
-"""The stage that a phase opens, unless the run is in a later stage already."""
+"""The stage of the printed record that each drill phase starts. A run never returns to an earlier stage."""
 FAULT_LABELS = {
     "cut": Text("network cut", "网络中断"),
     "power": Text("power loss", "断电"),
@@ -67,7 +67,7 @@ PHASE_DESCRIPTIONS = {
     "rejoin": Text("Wait for all members to rejoin and be healthy", "等待各节点重新加入并恢复健康"),
     "count": Text("Read back the acknowledged writes", "读回并清点已确认的写入"),
 }
-"""The phases that get a line of their own, because no other event describes them."""
+"""The drill phases that get their own line in the printed record, because no other event describes them."""
 GATE_DESCRIPTIONS = {
     "gate": Text("Check the cloud's health before the start", "开始前检查云平台健康状况"),
     "applications": Text("Check the applications before the start", "开始前检查各应用"),
@@ -87,7 +87,10 @@ class _Line(NamedTuple):
 
 
 def list_log_entries(cloud: Cloud, events: Sequence[Event]) -> Iterator[LogEntry]:
-    """Yield a line for each check, action and incident. An action is shown at its start, with its result."""
+    """Yield a line of the printed record for each check, action and incident in a run's journal.
+
+    An action is listed at its start time, together with its result.
+    """
     stages, stage = list(RecordStage), RecordStage.PREPARE
     for event in events:
         if event.kind == EventKind.PHASE_BEGAN:
@@ -106,7 +109,10 @@ def name_fault(cloud: Cloud, fault: Mapping[str, Any]) -> Text:
 
 
 def _find_result(intent: Event, later: Sequence[Event], kinds: set[EventKind], *keys: str) -> Event | None:
-    """Return the last event of `kinds` that agrees with `intent` in `keys`, before the action is attempted again."""
+    """Return the event that records the result of the action announced by `intent`, or None.
+
+    This is the last event of `kinds` that has the same values for `keys`, before the action is attempted again.
+    """
     result = None
     for event in later:
         if all(event.data.get(key) == intent.data.get(key) for key in keys):

@@ -1,4 +1,4 @@
-"""The parts of the papers that people fill in, after annex A of GB/T 38645-2020."""
+"""The fields of the printed drill documents that people fill in by hand, modelled on annex A of GB/T 38645-2020."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from topology.model import Cloud
 TABLETOP, HANDS_ON = Text("Tabletop", "桌面推演"), Text("Hands-on", "实操演练")
 DEMONSTRATION = Text("Demonstration", "示范演练")
 BREADTH = TickBoxes((Text("Comprehensive", "综合演练"), Text("Specialised", "专项演练")))
-"""Left to people, because it depends on how many roles and procedures take part, which no journal shows."""
+"""Tick boxes for a drill's breadth. People tick them, as the journal does not show which roles took part."""
 REACH = TickBoxes(
     (
         Text("One department", "部门内部"),
@@ -33,7 +33,7 @@ REACH = TickBoxes(
 )
 STANDARD_NOTE = StyledText(
     Text(
-        "Note: govcloud produced this paper, modelled on annex A of GB/T 38645-2020. People fill in the blank fields.",
+        "Note: govcloud generated this document, following annex A of GB/T 38645-2020. Fill in the blanks by hand.",
         "注：本文由 govcloud 参照 GB/T 38645—2020 附录 A 生成，空白栏目由有关人员填写。",
     ),
     "note",
@@ -82,7 +82,7 @@ def describe_drill_form(form: Text) -> list[CellPart]:
 
 
 def list_duty_rows(cloud: Cloud) -> list[list[tuple[Text, PaperCell]]]:
-    """Return the supervising and the operating organisation, or blank fields if the topology names none."""
+    """Return table rows that name the supervising and operating organisations; blank if the topology has none."""
     duties = (
         (Text("Supervised by", "监管单位"), list_party_titles(cloud.duties.supervise)),
         (Text("Operated by", "运营单位"), list_party_titles(cloud.duties.operate)),
@@ -91,7 +91,7 @@ def list_duty_rows(cloud: Cloud) -> list[list[tuple[Text, PaperCell]]]:
 
 
 def build_evaluation_form(run: str, account: RunAccount) -> PaperSection:
-    """Return the evaluation form with facts from the journal, and without any score."""
+    """Return a drill's evaluation form, prefilled with facts from its journal. The scores are left blank."""
     columns = [
         (SERIAL_NUMBER, 7),
         (Text("Item", "评估项目"), 15),

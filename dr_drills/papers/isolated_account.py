@@ -1,4 +1,4 @@
-"""Builds the account of an isolated test failover from its stored result."""
+"""Builds the content of the printed record and summary of an isolated test failover from its stored result."""
 
 from __future__ import annotations
 
@@ -47,8 +47,9 @@ _COLUMNS = [
     (RESULT, 16),
 ]
 _MEASUREMENT_NOTE = Text(
-    "Note: an application passes if its probe does. The time to service includes creating the servers and copying the "
-    "data, so it is not the RTO of a takeover. The age is how far the copied databases were behind production at most.",
+    "Note: an application passes if its probe succeeds. The time to service includes creating the servers and copying "
+    "the data, so it is not the RTO of a real failover. The age of the data is the maximum lag of the copied databases "
+    "behind production.",
     "注：应用通过探测即为通过。恢复服务用时包含创建云服务器和复制数据的时间，不等同于实际接管的 RTO；"
     "数据滞后时间是所复制的数据库落后于生产库的最长时间。",
 )
@@ -59,7 +60,7 @@ _NO_LIMITS_RECORDED = Text(
 
 
 def build_isolated_account(cloud: Cloud, result: IsolatedFailoverResult, verification: Verification) -> RunAccount:
-    """Build the account of a test failover. A test that has not ended has no verdict."""
+    """Return the content of a test failover's printed record and summary. An unfinished test has no verdict."""
     titles = {one.name: _name_application(cloud, one.name) for one in result.applications}
     removal, verdicts = _describe_removal(cloud, result), [one.verdict for one in result.applications]
     problems = [
@@ -112,9 +113,9 @@ def build_isolated_account(cloud: Cloud, result: IsolatedFailoverResult, verific
 
 
 _ISOLATION = {
-    "pass": Text("The checks found no way out", "经检查，未发现对外通路"),
+    "pass": Text("The checks found no route out of the test network", "经检查，未发现对外通路"),
     "fail": Text("The checks found a defect in the isolation", "经检查，隔离存在缺陷"),
-    "unknown": Text("Not established", "未能确认"),
+    "unknown": Text("Could not be confirmed", "未能确认"),
 }
 
 
@@ -129,7 +130,9 @@ def _name_application(cloud: Cloud, name: str) -> Text:
 
 def _describe_removal(cloud: Cloud, result: IsolatedFailoverResult) -> Text:
     if result.resources == "removed":
-        return Text("The OpenStack API confirmed that they are gone", "已通过 OpenStack 接口确认全部清除")
+        return Text(
+            "The OpenStack API confirmed that all test resources are deleted", "已通过 OpenStack 接口确认全部清除"
+        )
     if result.resources == "kept":
         deadline = format_time(cloud, result.deadline)
         return Text(

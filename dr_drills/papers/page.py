@@ -1,4 +1,4 @@
-"""Renders a paper in one language as a self-contained HTML page for A4 printing, without scripts."""
+"""Renders a printable drill document in one language as a self-contained A4 HTML page, without scripts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ TEMPLATES = Environment(
 
 
 def render_paper_html(paper: Paper, lang: str) -> str:
-    """Render a paper in `lang` ("zh" or "en")."""
+    """Return a printable drill document as HTML in `lang` ("zh" or "en")."""
 
     def localize(text: Text | str) -> str:
         chosen = text.say(lang) if isinstance(text, Text) else text
@@ -43,5 +43,5 @@ def render_paper_html(paper: Paper, lang: str) -> str:
 
 
 def _escape_for_css(text: str) -> str:
-    """Escape every character but letters and digits, so that the text can end neither a CSS string nor the style."""
+    """Escape all characters except letters and digits, so that text cannot break out of a CSS string or <style>."""
     return "".join(one if one.isalnum() else f"\\{ord(one):x} " for one in text)

@@ -1,4 +1,4 @@
-"""The content of a printable paper, in both languages and independent of its layout."""
+"""The building blocks of a paper: a printable, bilingual drill document such as a plan, record or summary."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Tone = Literal["pass", "fail", "unknown", "note", "refused", "code", "plain"]
 
 @dataclass(frozen=True)
 class StyledText:
-    """Text with an emphasis. The emphasis never carries meaning alone, because papers are printed in black."""
+    """Text with a style, such as pass or fail. The text must be clear without it, as printing may be monochrome."""
 
     text: Text | str
     tone: Tone
@@ -20,14 +20,14 @@ class StyledText:
 
 @dataclass(frozen=True)
 class BlankSpace:
-    """Space for people to write in, `lines` high."""
+    """An empty area in a printed document, `lines` high, to be filled in by hand."""
 
     lines: int = 1
 
 
 @dataclass(frozen=True)
 class TickBoxes:
-    """Options with a box each. People tick them, unless the topology or the evidence decides: see `ticked`."""
+    """A row of check boxes in a printed document. `ticked` is the preselected option; if None, people tick one."""
 
     options: tuple[Text, ...]
     ticked: Text | None = None
@@ -40,7 +40,7 @@ PaperCell = CellPart | list[CellPart]
 
 @dataclass(frozen=True)
 class FieldTable:
-    """Labelled fields. A row has one or two of them."""
+    """A form-style table of (label, value) pairs in a printed document, with one or two pairs per row."""
 
     rows: list[list[tuple[Text, PaperCell]]]
 
@@ -64,7 +64,7 @@ class NumberedList:
 
 @dataclass(frozen=True)
 class SignatureLines:
-    """A line for a signature and a date for each role."""
+    """The lines in a printed document on which each of `roles` signs and writes the date."""
 
     roles: tuple[Text, ...]
 
@@ -74,7 +74,7 @@ PaperBlock = Text | StyledText | FieldTable | GridTable | NumberedList | Signatu
 
 @dataclass(frozen=True)
 class PaperSection:
-    """A numbered section, or an attachment that starts on a new page."""
+    """A numbered section of a printed document, or an attachment that starts on a new page."""
 
     title: Text
     blocks: list[PaperBlock]
@@ -83,7 +83,7 @@ class PaperSection:
 
 @dataclass(frozen=True)
 class Paper:
-    """One document. `footer` identifies it on every page, and `notices` are shown in boxes below the title."""
+    """A printable drill document. `footer` appears on every page, and `notices` in boxes below the title."""
 
     issuer: Text
     title: Text

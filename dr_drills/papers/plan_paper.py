@@ -1,4 +1,4 @@
-"""Lays out the yearly drill plan."""
+"""Lays out the yearly drill plan as a printable document."""
 
 from __future__ import annotations
 
@@ -56,10 +56,10 @@ _ITEM_COLUMNS = [
     (Text("Form", "演练方式"), 13),
     (Text("Time", "演练时间"), 11),
     (Text("Departments", "参演部门"), 12),
-    (Text("Course", "过程安排"), 16),
+    (Text("Procedure", "过程安排"), 16),
     (Text("In the budget", "经费是否纳入预算"), 6),
 ]
-_COURSES = {
+_PROCEDURES = {
     "tabletop": Text(
         "Print the plan; walk through it; write the summary; update the plan.",
         "打印方案，逐步推演，总结评估，修订预案。",
@@ -80,7 +80,7 @@ _COURSES = {
 
 
 def build_plan_paper(plan: YearPlan) -> Paper:
-    """Return the paper of a yearly plan."""
+    """Return the printable document for a yearly drill plan."""
     cloud, year = plan.cloud, plan.year
     roles = (Text("Prepared by", "编制人"), Text("Reviewed by", "审核人"), Text("Approved by", "批准人"))
     approval = FieldTable(
@@ -111,7 +111,7 @@ def _list_notices(plan: YearPlan) -> Iterator[StyledText]:
     if blocked := sum(bool(item.obstacles) for item in plan.items):
         yield StyledText(
             Text(
-                f"Drills that production would refuse on every date: {blocked} of {len(plan.items)}. See section 3.",
+                f"Drills that cannot run on production on any date: {blocked} of {len(plan.items)}. See section 3.",
                 f"本计划 {len(plan.items)} 个演练项目中，有 {blocked} 个目前不具备在生产环境执行的条件，详见第三部分。",
             ),
             "unknown",
@@ -152,7 +152,7 @@ def _list_item_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
             [TickBoxes((TABLETOP, HANDS_ON), TABLETOP if item.drill.level == "tabletop" else HANDS_ON), BREADTH],
             list(_describe_times(item)),
             _describe_departments(item.departments),
-            _describe_course(item),
+            _describe_procedure(item),
             TickBoxes((Text("Yes", "是"), Text("No", "否"))),
         ]
         for number, item in enumerate(plan.items, 1)
@@ -188,7 +188,7 @@ def _describe_times(item: PlanItem) -> Iterator[CellPart]:
     if not item.drill.schedule:
         yield Text("Not scheduled", "未排期")
     elif item.is_truncated:
-        yield Text(f"More than {MAX_STARTS} starts; only those are listed", f"全年超过 {MAX_STARTS} 次，其后各次从略")
+        yield Text(f"More than {MAX_STARTS} starts; later ones are omitted", f"全年超过 {MAX_STARTS} 次，其后各次从略")
     else:
         yield Text(f"Starts: {count}", f"全年 {count} 次")
     if 0 < len(clock_times := sorted({f"{start.at:%H:%M}" for start in item.starts})) <= 4:
@@ -219,12 +219,12 @@ def _list_department_tables(plan: YearPlan) -> Iterator[GridTable]:
         )
 
 
-def _describe_course(item: PlanItem) -> Text:
+def _describe_procedure(item: PlanItem) -> Text:
     if item.drill.level == "tabletop":
-        return _COURSES["tabletop"]
+        return _PROCEDURES["tabletop"]
     if item.scenario is None:
-        return _COURSES["test-failover"]
-    return _COURSES["faults" if item.scenario.faults else "switchover"]
+        return _PROCEDURES["test-failover"]
+    return _PROCEDURES["faults" if item.scenario.faults else "switchover"]
 
 
 def _list_calendar_blocks(plan: YearPlan) -> Iterator[PaperBlock]:

@@ -1,4 +1,4 @@
-"""Lays out the record and the summary of one run."""
+"""Lays out the two printable documents of a drill or recovery: its record and its summary."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ from topology.language.time_zones import to_local_time
 
 @dataclass(frozen=True)
 class _Terms:
-    """The words that differ between the papers of a drill and those of a real recovery."""
+    """The labels that differ between the printed documents of a drill and those of a real recovery."""
 
     record: Text
     summary: Text
@@ -88,13 +88,14 @@ _ENVIRONMENT_NOTICES = {
         "本次在实验环境中执行，其结果不能证明生产环境具备相应的恢复能力。",
     ),
     "unknown": Text(
-        "The journal does not say whether this run took place on production or in a lab.",
+        "The journal does not record whether this run took place on production or in a lab.",
         "日志未记录本次是在生产环境还是实验环境中执行。",
     ),
 }
 _RECOVERY_NOTICE = Text("This was a real operation, not a drill.", "本次为实际操作，不是演练。")
 _UNCONFIRMED_NOTICE = Text(
-    "The evidence could not be fully verified, so nothing in this paper counts as passed. See the section on evidence.",
+    "The evidence could not be fully verified, so no result in this document counts as a pass. See "
+    "the section on evidence.",
     "证据尚未完成核验，本文所列各项均不得视为通过，详见“证据核验”部分。",
 )
 _INVALID_NOTICE = Text(
@@ -102,8 +103,8 @@ _INVALID_NOTICE = Text(
     "本次执行的证据已被改动或无法读取，不能据以出具任何结论。",
 )
 _PEOPLE_NOT_TESTED = Text(
-    "The journal holds only what the software did and measured. It does not show how people were alerted, reported or "
-    "took decisions.",
+    "The journal records only the software's actions and measurements. It does not show how people received alerts, "
+    "reported the incident or made decisions.",
     "日志仅记载程序的操作和测量结果，不反映人员接警、报告和指挥决策的情况。",
 )
 _BASICS, _EVIDENCE = Text("Basic information", "基本情况"), Text("Evidence", "证据核验")
@@ -112,7 +113,7 @@ _BY, _DATE = Text("By whom, when", "确认人及时间"), Text("Due date", "完�
 
 
 def build_run_papers(run: StoredRun) -> dict[str, Paper]:
-    """Return a run's `record` and `summary`. If its evidence is invalid, both say only that and why."""
+    """Return a run's printable `record` and `summary`. If its evidence is invalid, they only list the problems."""
     issuer, account = get_title(run.cloud.title, run.cloud.name), run.account
     terms = _RECOVERY_TERMS if account and account.kind is RunKind.RECOVERY else _DRILL_TERMS
     if account is None:
@@ -143,14 +144,14 @@ def _list_record_sections(run: StoredRun, account: RunAccount, terms: _Terms) ->
     before: list[list[tuple[Text, PaperCell]]] = [
         [(Text("Backups checked", "已确认备份可用"), _YES_NO), (_BY, BlankSpace())],
         [(Text("Go-ahead given", "已批准开始"), _YES_NO), (_BY, BlankSpace())],
-        [(Text("State report on the next day", "次日已书面报告系统状态"), _YES_NO), (_BY, BlankSpace())],
+        [(Text("Status reported in writing the next day", "次日已书面报告系统状态"), _YES_NO), (_BY, BlankSpace())],
     ]
     count = sum(entry.is_unexpected for entry in account.log)
     unexpected = Text(f"{count}, marked ▲ above", f"共 {count} 项，见上表标注“▲”的各项") if count else NONE
     incidents = FieldTable(
         [
             [(Text("In the journal", "日志记载"), unexpected)],
-            [(Text("Seen by people", "现场补充"), BlankSpace(3))],
+            [(Text("Observed by participants", "现场补充"), BlankSpace(3))],
         ]
     )
     signatures = SignatureLines((Text("Recorded by", "记录人"), Text("Person in charge", "现场负责人")))
@@ -243,7 +244,7 @@ def _list_problem_blocks(account: RunAccount) -> Iterator[PaperBlock]:
     ]
     if not account.problems:
         yield Text(
-            "The software recorded no problem. Enter those that people noticed below.",
+            "The software recorded no problems. Enter any problems that participants noticed in the table below.",
             "程序未记录问题。参加人员发现的问题请填入下表。",
         )
     rows: list[list[PaperCell]] = [[str(number), one, "", "", ""] for number, one in enumerate(problems, 1)]

@@ -32,7 +32,7 @@ RUN_TIME_PATTERN = re.compile(r"\d{8}T\d{6}Z")
 
 @dataclass(frozen=True)
 class StoredRun:
-    """A run's directory. Its evidence is verified on first use, because that reads every client attempt."""
+    """A drill, recovery or test failover stored on disk. Its evidence is verified lazily, because that is slow."""
 
     cloud: Cloud
     folder: Path
@@ -56,7 +56,7 @@ class StoredRun:
 
     @cached_property
     def began(self) -> datetime:
-        """When the run began. Without a readable journal, the time in its name, or else that of its directory."""
+        """When the run began, taken from its journal, or else from its name or its directory's mtime."""
         for text in (*(event.at for event in self.events[:1]), *RUN_TIME_PATTERN.findall(self.name)):
             with suppress(ValueError):
                 return datetime.fromisoformat(text).astimezone(UTC)
@@ -68,12 +68,12 @@ class StoredRun:
 
     @property
     def account(self) -> RunAccount | None:
-        """The facts of the run, or None if its evidence is invalid."""
+        """The content of the run's printed record and summary, or None if its evidence is invalid."""
         return self._reading[1]
 
     @property
     def result(self) -> str:
-        """The run's result as the papers show it: a key of RESULT_LABELS."""
+        """The run's result as the printed documents show it: a key of RESULT_LABELS."""
         return self.verification.qualify(self.account.verdict if self.account else "unknown")
 
     @cached_property
@@ -152,7 +152,7 @@ def _check_drill(folder: Path, heads: Sequence[JournalHead]) -> Sequence[Journal
 
 
 def _check_test_failover(folder: Path, heads: Sequence[JournalHead]) -> Iterator[JournalFinding]:
-    """Verify the journal alone, which is all that is printed if it holds the result."""
+    """Verify a test failover's journal. If the journal lacks the result, report that report.json is unverified."""
     yield from verify_run(folder / JOURNAL, remote_heads=heads)
     if _find_journaled_result(read_intact_prefix((folder / JOURNAL).read_bytes())) is None:
         yield JournalFinding("V11", Verdict.UNKNOWN, 0, _RESULT_NOT_JOURNALED)

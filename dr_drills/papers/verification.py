@@ -1,4 +1,4 @@
-"""Verifies a run's evidence before any of it is printed, and words a verdict according to how far it is verified."""
+"""Verifies a run's journal before its documents are printed, so that an unverified pass is never shown as a pass."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ HeadReader = Callable[[str], Iterable[JournalHead | None]]
 
 @dataclass(frozen=True)
 class Verification:
-    """The result of verifying a run's evidence. `confirmed_by` names the places that hold the hash of its end."""
+    """The result of verifying a run's evidence. `confirmed_by` lists the off-site locations with its last hash."""
 
     state: EvidenceState
     problems: tuple[Text, ...] = ()
@@ -58,7 +58,7 @@ class Verification:
 
 
 class OffSiteHeads:
-    """Reads the off-site copies of journal heads. A place that fails is reported once and not queried again."""
+    """Reads the off-site copies of journal heads (last event hashes). A location that fails is not queried again."""
 
     def __init__(self, targets: ReplicationTargets, note: Callable[[Text], None]) -> None:
         self._note = note
@@ -72,7 +72,7 @@ class OffSiteHeads:
         }
 
     def fetch(self, run: str) -> dict[str, list[JournalHead]]:
-        """Return the heads that each place holds for a run."""
+        """Return the journal heads (last event hashes) stored for a run, by off-site location."""
         heads = {}
         for place, read in list(self._readers.items()):
             try:
@@ -90,9 +90,9 @@ EvidenceCheck = Callable[[Path, Sequence[JournalHead]], Iterable[JournalFinding]
 
 
 def verify_evidence(folder: Path, events: Sequence[Event], heads: OffSiteHeads, check: EvidenceCheck) -> Verification:
-    """Verify a run against its off-site heads. `events` are the intact events of its journal.
+    """Verify a run's journal against the event hashes (heads) stored off-site. `events` are its intact events.
 
-    A head vouches only for the events up to its own, so one of them must reach the last event that holds a result.
+    A head confirms only the events up to the one that it names, so at least one head must cover the run's final result.
     """
     by_place = heads.fetch(str(events[0].data["run"])) if events else {}
     findings = list(check(folder, [head for held in by_place.values() for head in held]))
@@ -112,6 +112,6 @@ def _describe_finding(finding: JournalFinding) -> Text:
 
 _REPLICATION_EVENTS = frozenset({"store-lost", "store-back"})
 _HEADS_TOO_OLD = Text(
-    "the off-site copies of the journal head do not reach the end of the run",
+    "the journal hashes stored off-site do not cover the last events of the run",
     "异地留存的链头未覆盖到本次执行的末尾",
 )

@@ -1,4 +1,4 @@
-"""Formats dates, durations, lists and names as the papers show them in each language."""
+"""Formats dates, durations, lists and names for the printed drill documents, in English and Chinese."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def format_period(cloud: Cloud, began: datetime, ended: datetime | None) -> Text
 
 
 def describe_time_zone(cloud: Cloud, time: datetime) -> Text:
-    """Name the time zone of the papers, with its offset at `time`."""
+    """Return the name of the cloud's time zone, with its UTC offset at `time`."""
     offset = f"{to_local_time(cloud, time):%z}"
     offset = f"UTC{offset[:3]}:{offset[3:5]}"
     if cloud.time_zone == "Asia/Shanghai":
@@ -93,7 +93,7 @@ def get_title(titles: Titles, name: str) -> Text:
 
 
 def name_site(cloud: Cloud, site: str) -> Text:
-    """Return a site's title, or its name if it has none or has left the topology."""
+    """Return a site's title, or its name if it has no title or is no longer in the topology."""
     return get_title(cloud.sites[site].title, site) if site in cloud.sites else Text(site, site)
 
 

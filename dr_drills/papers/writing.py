@@ -1,4 +1,4 @@
-"""Selects the papers that a command asks for, and writes each in both languages."""
+"""Writes the requested printable drill documents (yearly plan, records and summaries) in English and Chinese."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ PAPER_MODE = 0o644
 
 @dataclass(frozen=True)
 class PaperRequest:
-    """Which papers to write: those of the named `runs`, or else the plan and the runs of `year` (default: this year).
+    """Which drill documents to write: those of the named `runs`, or else the plan and all runs of `year`.
 
-    `is_offline` forbids contacting the places that hold copies of the journal heads.
+    `year` defaults to the current year. With `is_offline`, the off-site copies of the journals' hashes are not fetched.
     """
 
     folder: Path
@@ -47,7 +47,7 @@ class PaperRequest:
 
 @dataclass(frozen=True)
 class WrittenPapers:
-    """The files that were written, by paper and language. `runs` are all that the papers list, oldest first."""
+    """The paths of the written drill documents, by document and language, and the runs they list, oldest first."""
 
     plan: YearPlan | None
     plan_files: Mapping[str, str]
@@ -75,7 +75,7 @@ class WrittenPapers:
 
 
 def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callable[[Text], None]) -> WrittenPapers:
-    """Write the requested papers of the topology at `path`. Raises WrongUsage for an unknown run."""
+    """Write the requested drill documents for the topology at `path`. Raises WrongUsage for an unknown run."""
     cloud, targets = load_cloud(path), ReplicationTargets()
     home = get_state_directory(cloud.name, os.environ)
     if not request.is_offline:

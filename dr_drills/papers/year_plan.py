@@ -26,10 +26,11 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class YearPlan:
-    """The plan of one year. `coverage` is as of `as_of`, and counts a pass only if its evidence is verified.
+    """The content of a yearly drill plan: the declared drills, the drill coverage, and the runs so far.
 
-    `planned` holds each subject and kind of failure that a permitted start of the year would rehearse. `runs` began
-    in the year, and `refusals` are its scheduled starts that were refused.
+    `coverage` is as of `as_of`, and counts a pass only if its evidence is verified. `planned` holds each (database or
+    application, kind of failure) pair that a permitted drill of the year would test. `runs` began in the year, and
+    `refusals` are its scheduled drills that were refused.
     """
 
     cloud: Cloud
@@ -42,7 +43,7 @@ class YearPlan:
     refusals: tuple[ScheduledRun, ...]
 
     def list_unplanned_failures(self, subject: Subject) -> tuple[str, ...]:
-        """Return the kinds of failure that no drill of the year rehearses for a subject."""
+        """Return the kinds of failure that no drill planned for the year tests for this database or application."""
         kinds = (kind for kind in FAILURE_KINDS if subject.kind == "application" or kind != TEST_FAILOVER)
         return tuple(kind for kind in kinds if (subject, kind) not in self.planned)
 
@@ -62,7 +63,7 @@ class YearPlan:
 def build_year_plan(
     cloud: Cloud, year: int, runs: Sequence[StoredRun], attempts: Sequence[ScheduledRun], now: datetime
 ) -> YearPlan:
-    """Build the plan of a year from the topology, the runs and the timers' attempts, which are oldest first."""
+    """Build a year's drill plan from the topology, the stored runs and the scheduled attempts (both oldest first)."""
     start, end = find_year_start(cloud, year), find_year_start(cloud, year + 1)
     items, earlier = tuple(list_plan_items(cloud, year)), [run for run in runs if run.began < end]
     as_of = min(now, end - datetime.resolution)
@@ -79,9 +80,9 @@ def build_year_plan(
 
 
 def _list_verified_rehearsals(runs: Sequence[StoredRun]) -> Iterator[Rehearsal]:
-    """Yield the rehearsals with results that say how far they are verified.
+    """Yield the results of past drills for the coverage, downgrading each one whose evidence is not verified.
 
-    Verifying takes time, so a run is skipped if newer runs already decide everything that it rehearsed.
+    Verification is slow, so a run is skipped if newer runs already determine the coverage of everything that it tested.
     """
     decided: set[tuple[Subject, str, bool]] = set()
     for run in reversed(runs):

@@ -1,4 +1,4 @@
-"""Expands the declared drills into the start times of one year, and finds those that production would refuse."""
+"""Computes the start times of the declared drills in one year, and which of them are not permitted on production."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ MAX_STARTS = 3 * ITERATIONS
 
 @dataclass(frozen=True)
 class PlannedStart:
-    """A scheduled start in the cloud's time zone. `refused_by` is empty unless a guard rail forbids that time."""
+    """One scheduled start of a drill, in the cloud's time zone. `refused_by` names the rule that forbids it, if any."""
 
     at: datetime
     refused_by: Literal["", "blackout", "window"]
@@ -35,7 +35,7 @@ class PlannedStart:
 
 @dataclass(frozen=True)
 class PlanItem:
-    """A declared drill in one year. `obstacles` are the reasons why production refuses it at any time.
+    """One drill in the yearly plan, with its start times. `obstacles` are reasons why it can never run on production.
 
     `scenario` is None for a test failover.
     """
@@ -50,7 +50,7 @@ class PlanItem:
 
     @property
     def permitted_count(self) -> int:
-        """How many of the starts the topology permits on production."""
+        """How many of the drill's scheduled starts the topology permits on production."""
         return 0 if self.obstacles else sum(not start.refused_by for start in self.starts)
 
     def document(self) -> dict[str, Any]:
@@ -73,7 +73,7 @@ def find_year_start(cloud: Cloud, year: int) -> datetime:
 
 
 def list_plan_items(cloud: Cloud, year: int) -> Iterator[PlanItem]:
-    """Yield the declared drills in file order. Raises InputInvalid or OutsideFailed if a schedule has no meaning."""
+    """Yield each declared drill for the yearly plan. Raises InputInvalid or OutsideFailed for an unusable schedule."""
     for name, drill in cloud.drills.items():
         scenario = None if drill.scenario == TEST_FAILOVER else load_named_scenario(drill.scenario)
         times = _expand_schedule(cloud, name, drill.schedule, year) if drill.schedule else []
@@ -114,7 +114,10 @@ def _list_next_times(cloud: Cloud, name: str, schedule: str, after: datetime) ->
             Text(f"not a systemd calendar expression: {schedule}", f"不是有效的 systemd 日历表达式：{schedule}"),
             code="drill-schedule-invalid",
             where=where,
-            fix=Text("correct it; `govcloud validate` shows its line", "请予更正；`govcloud validate` 会指出其所在行"),
+            fix=Text(
+                "correct the schedule; `govcloud validate` shows its line",
+                "请予更正；`govcloud validate` 会指出其所在行",
+            ),
         )
     return evaluated[schedule].times
 
@@ -122,7 +125,7 @@ def _list_next_times(cloud: Cloud, name: str, schedule: str, after: datetime) ->
 def _check_starts(
     cloud: Cloud, drill: Drill, scenario: Scenario | None, times: list[datetime]
 ) -> Iterator[PlannedStart]:
-    """Apply the blackouts to every drill that touches the cloud, and the windows to those that inject faults."""
+    """Yield each start time, marked as refused if in a blackout or, for a drill with faults, outside all windows."""
     touches_cloud = drill.level != "tabletop" and not (scenario and scenario.is_recovery)
     needs_window = touches_cloud and scenario and scenario.faults
     for time, window_end in zip(times, find_window_ends(cloud, times) if needs_window else times, strict=True):
@@ -133,7 +136,7 @@ def _check_starts(
 
 
 def _list_departments(cloud: Cloud, drill: Drill) -> list[Text]:
-    """Return the departments whose services or applications the drill affects, or would if it were not on paper."""
+    """Return the departments that a drill affects. A tabletop drill is treated as if it really ran."""
     impact = compute_declared_impact(cloud, drill.model_copy(update={"level": "full"}))
     if not impact:
         databases = list(cloud.of_kind("postgresql"))
