@@ -19,10 +19,10 @@ Part = Literal["record", "file"]
 
 @dataclass(frozen=True)
 class RunTimes:
-    """The moments of a run by which an application's outage is measured, on the monotonic clock.
+    """The times in a run from which an application's outage is measured, on the monotonic clock.
 
     `begun_s` is the first action, `fault_s` the start of the outage, and `last_fault_s` the last injected fault (or
-    `fault_s`). By `recover_by_s`, when the faults are healed, an application must have recovered by itself.
+    `fault_s`). `recover_by_s` is when the faults are undone; an application must have recovered before then.
     """
 
     begun_s: float

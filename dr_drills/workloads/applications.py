@@ -1,4 +1,4 @@
-"""Runs the test clients of the departments' applications, reads their transactions back and deletes them."""
+"""Runs the applications' test clients, then reads their test records back to count losses, and deletes them."""
 
 from __future__ import annotations
 
@@ -22,22 +22,22 @@ from health.probes.step_values import list_placeholders
 from health.probes.transaction import Presence, WriteReceipt
 
 ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND = 1.0, 20.0
-"""The rate of one application's client, and of all of them together."""
+"""The request rate of one application's test client, and the limit for all of them together."""
 MAX_CONCURRENT_ATTEMPTS = 3
-"""A slow application gets fewer attempts, so that the drill does not overload it."""
+"""The limit on concurrent test requests to one application, so that a drill does not overload a slow one."""
 MAX_SHUTDOWN_WAIT_S = 15.0
 READ_WORKERS, TOTAL_READ_WORKERS = 3, 24
 FIRST_COUNT_STALL_S, FINAL_COUNT_STALL_S, CLEANUP_STALL_S = 15.0, 60.0, 20.0
-"""How long each kind of work continues without a definite answer from an application."""
+"""How long the first count, the final count and the cleanup keep retrying an application without progress."""
 PROGRESS_INTERVAL_S = 10.0
 READING, DELETING = Text("reading back", "正在读回"), Text("deleting", "正在删除")
 
 
 class ApplicationWorkload:
-    """The test transactions of the run in `folder`.
+    """Writes, reads back and deletes the applications' test records for the drill or recovery in `folder`.
 
-    The clients have their own runner and attempt log, because each application is judged against its own tier, and its
-    failures do not count towards the databases' outage.
+    The test clients have their own runner and attempt log, because each application is checked against its own tier,
+    and its failures do not count towards the databases' outage.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class ApplicationWorkload:
                 self.runner = None
 
     def compute_max_pause_s(self, client: TransactionClient) -> float:
-        """Return the longest time between two answers that is normal for a client."""
+        """Return the longest gap between two responses to an application's test client that is not an outage."""
         return client.attempt_limit_s + 1 / self.hz
 
     def read_attempts(self) -> dict[str, list[Attempt]]:
@@ -73,7 +73,10 @@ class ApplicationWorkload:
         return found
 
     def count_before_rejoin(self, before_s: Mapping[str, float]) -> None:
-        """Read back the transactions that each application acknowledged until its time in `before_s`, once per run."""
+        """Read back each application's test records before the lost sites rejoin. This is done only once per run.
+
+        `before_s` has a time for each application; only the records acknowledged until then are read.
+        """
         attempts = self.read_attempts()
 
         def count(reader: TransactionReader) -> None:
@@ -88,11 +91,11 @@ class ApplicationWorkload:
         self._run_for_each_application(count, READING, FIRST_COUNT_STALL_S)
 
     def count_at_end(self, limit_s: float = math.inf) -> None:
-        """Read back every transaction that has no definite result yet, and run the negative control."""
+        """Read back the test records whose state is still unknown, and check that each probe can detect a loss."""
         self._run_for_each_application(self._count_transactions, READING, FINAL_COUNT_STALL_S, limit_s)
 
     def delete_transactions(self, limit_s: float = math.inf) -> None:
-        """Delete the transactions that `count_at_end` found, and say how many remain in each application."""
+        """Delete the test records that `count_at_end` found, and warn about any that remain in an application."""
         attempts = self.read_attempts()
         self._run_for_each_application(partial(self._delete_found, attempts), DELETING, CLEANUP_STALL_S, limit_s)
         for client in self.clients:
@@ -102,7 +105,7 @@ class ApplicationWorkload:
             if left := len((known.receipts.keys() | in_doubt) - lost - known.deleted):
                 self._note(
                     Text(
-                        f"up to {left} test records remain in {title.en}; their marks begin with `drill-`",
+                        f"up to {left} test records remain in {title.en}; each has a marker starting with `drill-`",
                         f"{title.zh}中最多留有 {left} 条测试记录，其标记以 `drill-` 开头",
                     )
                 )
@@ -120,7 +123,7 @@ class ApplicationWorkload:
         self.receipts.add_final_count(name, found, control)
 
     def _delete_found(self, attempts: Mapping[str, Sequence[Attempt]], reader: TransactionReader) -> None:
-        """Delete only what is proven to be the drill's own: after a loss, a user's record can have the same id."""
+        """Delete only records that are certainly the drill's: after data loss, a user's record may reuse an ID."""
         client = reader.client
         known = self.receipts.get_receipts(client.name)
         names = {name for step in client.steps.cleanup for name in list_placeholders(step)}

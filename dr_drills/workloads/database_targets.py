@@ -14,10 +14,10 @@ from inventories.fleet import Fleet, Host
 
 @dataclass(frozen=True)
 class DatabaseTarget:
-    """A database as the test clients of one active site reach it.
+    """A database and the logins with which the test clients of one active site connect to it.
 
-    `service` names the clients: it is the demo application's service or, for the built-in SQL probe, the database
-    service `cluster`. The logins of the local site come first.
+    `cluster` is the database service. `service` is the prefix of the clients' names: the demo application's service
+    or, for the built-in SQL probe, the same as `cluster`. The logins of the local site come first.
     """
 
     service: str
@@ -41,7 +41,7 @@ def list_database_targets(
 
 
 def list_usable_probe_databases(fleet: Fleet, credentials: ProbeCredentials) -> tuple[ProxiedDatabase, ...]:
-    """Return the databases of the built-in SQL probe that have a password; an older deployment has created none."""
+    """Return the built-in SQL probe's databases that have a password. Deployments by older releases have none."""
     return tuple(one for one in fleet.list_probe_databases() if one.secret_name in credentials.passwords)
 
 

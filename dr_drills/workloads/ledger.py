@@ -14,7 +14,7 @@ MAX_LISTED_MARKERS = 20
 
 @dataclass(frozen=True)
 class WriteLedger:
-    """Counts of a drill's test writes, by what the client was told and whether the row is in the database.
+    """Counts of a drill's test writes, by the response that the client got and whether the row is in the database.
 
     `lost`: acknowledged, but missing at the end. `missing_before`: acknowledged, but missing before the site rejoined.
     `recovered`: missing before the rejoin, present after it. `unexpected`: refused, but present. `lost_since_s`: when

@@ -23,7 +23,7 @@ CERTAINTY = {Presence.UNKNOWN: 0, Presence.MISSING: 1, Presence.PRESENT: 2}
 
 
 class ControlResult(StrEnum):
-    """What the negative control, a read of a mark that was never written, found."""
+    """The result of reading a test record that was never written. A probe that can detect data loss gives MISSING."""
 
     MISSING = "missing"
     FOUND = "found"
@@ -69,7 +69,7 @@ class TransactionReader:
     workers: int
 
     def read_transactions(self, receipts: Sequence[WriteReceipt]) -> dict[str, ReadResult]:
-        """Return what the application has of each transaction, by mark.
+        """Read test records back from the application; return whether each exists, by its unique marker.
 
         A missing record is read a second time. Unknown results are retried for as long as the reads make progress, and
         so is the missing file of an existing record, because object stores converge after the databases.
@@ -90,9 +90,10 @@ class TransactionReader:
         return found
 
     def run_negative_control(self, present: WriteReceipt | None) -> ControlResult:
-        """Read a mark that was never written, using the other values of a transaction that is `present`.
+        """Check that the application's probe can detect a lost record, by reading one that was never written.
 
-        A probe that finds it would also find a lost record, or mistake another record with the same id for it.
+        The read uses a new marker with the other values of `present`, an existing test record. A probe that finds such
+        a record would also report a lost record as present.
         """
         if present is None:
             return ControlResult.UNKNOWN
@@ -107,7 +108,7 @@ class TransactionReader:
         return ControlResult.MISSING if answers == {Presence.MISSING} else ControlResult.UNKNOWN
 
     def delete_transactions(self, receipts: Sequence[WriteReceipt], on_deleted: Callable[[str], None]) -> None:
-        """Run the probe's cleanup steps for each transaction, and pass the mark of each deleted one to `on_deleted`."""
+        """Delete test records with the probe's cleanup steps, and call `on_deleted` with the marker of each."""
 
         def delete(receipt: WriteReceipt) -> bool:
             try:
@@ -141,7 +142,7 @@ class TransactionReader:
         return known
 
     def _repeat_until_done(self, work: Callable[[WriteReceipt], bool], receipts: Sequence[WriteReceipt]) -> None:
-        """Call `work` for each receipt, and again for those for which it returned False, until the progress ends."""
+        """Call `work` for each test record, and retry those for which it returns False until progress stalls."""
 
         def needs_retry(receipt: WriteReceipt) -> bool:
             if self.progress.should_stop or not work(receipt):
@@ -159,12 +160,15 @@ class TransactionReader:
 
 
 def is_undecided(result: ReadResult) -> bool:
-    """Return whether a result is unknown and worth another read. The file of a lost record cannot be requested."""
+    """Return whether a test record should be read again: it is unknown whether the record, or its file, exists.
+
+    The file of a lost record does not count, because it cannot be requested.
+    """
     return result.record is Presence.UNKNOWN or (result.record is Presence.PRESENT and result.file is Presence.UNKNOWN)
 
 
 def list_present(receipts: Iterable[WriteReceipt], found: Mapping[str, ReadResult]) -> list[WriteReceipt]:
-    """Return the receipts of the transactions whose record was found."""
+    """Return the write receipts of the test records that were found when they were read back."""
     return [one for one in receipts if one.mark in found and found[one.mark].record is Presence.PRESENT]
 
 

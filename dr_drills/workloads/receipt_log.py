@@ -1,4 +1,4 @@
-"""Keeps the receipts of a run's test transactions on disk, so that a resumed run can read them back and delete them."""
+"""Saves the marker and IDs (receipt) of each test record, so that a resumed run can read it back and delete it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ RECEIPTS_FILE = "receipts.jsonl"
 
 @dataclass
 class ApplicationReceipts:
-    """What a run knows about the test transactions of one application, by mark.
+    """The test records that a run wrote to one application, and the results of reading them back, by marker.
 
     `before` has the read results from before the lost sites rejoined, for the transactions acknowledged until
     `before_s`. `final` has the read results at the end of the run, and `control` the result of the negative control.
@@ -49,7 +49,7 @@ class ReceiptLog:
                     self._apply(json.loads(line))
 
     def get_receipts(self, application: str) -> ApplicationReceipts:
-        """Return a copy of what is known about an application's transactions."""
+        """Return a copy of an application's write receipts and read results."""
         with self._lock:
             one = self._applications.get(application, ApplicationReceipts())
             return ApplicationReceipts(
@@ -60,11 +60,11 @@ class ReceiptLog:
         self._append({"application": application, "mark": receipt.mark, "kept": dict(receipt.kept)})
 
     def add_first_count(self, application: str, found: Mapping[str, ReadResult], before_s: float) -> None:
-        """Record what was found before the lost sites rejoined."""
+        """Record which of an application's test records existed before the lost sites rejoined."""
         self._append({"application": application, "before": _encode_results(found), "before_s": before_s})
 
     def add_final_count(self, application: str, found: Mapping[str, ReadResult], control: str) -> None:
-        """Record what was found at the end of the run, and the result of the negative control."""
+        """Record which test records existed at the end of the run, and whether the probe can detect a lost record."""
         self._append({"application": application, "final": _encode_results(found), "control": control})
 
     def add_deletion(self, application: str, mark: str) -> None:

@@ -21,11 +21,11 @@ CONNECT_TIMEOUT_S = 1.0
 LOOKUP_ALLOWANCE_S = 3.0
 """The time that an attempt may spend on DNS servers and addresses that do not respond."""
 MARK_PREFIX = "drill-"
-"""Tells a department where the test records in its application come from."""
+"""The prefix of every test record's marker, so that a department can recognise drill data in its application."""
 
 
 class ApplicationProbe(Protocol):
-    """The calls of `TransactionProbe` that a drill makes."""
+    """The methods of `TransactionProbe` that a drill uses to write, read and delete an application's test records."""
 
     def check_ready(self, instance: ApplicationInstance) -> None: ...
     def write(self, instance: ApplicationInstance, mark: str, connect_timeout_s: float) -> WriteReceipt: ...
@@ -34,7 +34,7 @@ class ApplicationProbe(Protocol):
 
 
 class InstanceFinder:
-    """Finds the instances at which to try a request: by the application's DNS name, or from the inventory."""
+    """Finds the application instances to send a test request to, through DNS or else from the inventory."""
 
     def __init__(self, application: DeployedApplication, dns_servers: Sequence[str]) -> None:
         self._dns_name, self._dns_servers = application.dns_name, dns_servers
@@ -60,13 +60,15 @@ class InstanceFinder:
         return _rotate(found, next(self._request_counter))
 
     def record_failure(self, instance: ApplicationInstance) -> None:
-        """Stop preferring an instance. Without a DNS name, nothing else would take a failed one out of use."""
+        """Prefer the next instance after a failure. This matters only for an application without a DNS name."""
         if instance == self._instances[self._preferred_index]:
             self._preferred_index = (self._preferred_index + 1) % len(self._instances)
 
 
 class TransactionClient:
-    """Writes one transaction per attempt, or only checks readiness if the probe cannot write and read back.
+    """An application's test client: each request writes one test record through the application's probe.
+
+    If the probe cannot both write and read, the client only checks readiness.
 
     A write that was sent is never repeated at another instance; without a clear answer, its outcome is indeterminate.
     """
@@ -81,7 +83,7 @@ class TransactionClient:
 
     @property
     def attempt_limit_s(self) -> float:
-        """The time that the probe's own timeout allows for an attempt. A slow success within it is no outage."""
+        """The time limit of one test request, from the probe's timeout. A slow success within it is no outage."""
         steps = len(self.steps.login) + len(self.steps.write) if self.kind.writes else 1
         return steps * float(self.steps.timeout) + LOOKUP_ALLOWANCE_S
 
