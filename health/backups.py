@@ -13,7 +13,7 @@ from health.probes.exporter import BackupAges, BackupBudget, HostReading, read_h
 from health.probes.patroni import PatroniReading, read_patroni
 from health.service_checks import HealthRule
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure, unknown
 from inventories.components import Component
@@ -39,7 +39,7 @@ WAL_LOSS_REASONS = {
 
 @dataclass(frozen=True)
 class LostWal:
-    """The latest WAL file of a database host that never reached a backup repository.
+    """The most recent WAL file from a database host that was lost before reaching a backup repository.
 
     `reason` is "dropped" or "conflict"; `seconds` is how long ago it happened.
     """
@@ -204,13 +204,13 @@ def _check_budget(view: BackupView) -> Iterator[HealthFinding]:
     elif view.budget.used > view.budget.budget * HIGH_WATER:
         yield failed(
             view.host,
-            f"the repository uses {used} of its {limit} GiB and has nothing left to expire: raise volume_gb",
+            f"the repository uses {used} of its {limit} GiB and no more backups can be expired: raise volume_gb",
             f"备份库已使用 {limit} GiB 配额中的 {used} GiB，且没有可清理的备份：请增大 volume_gb",
         )
     elif view.budget.expired_early is not None and view.budget.expired_early < EARLY_EXPIRY_WARNING_S:
         yield failed(
             view.host,
-            f"a full backup was expired early to stay within {limit} GiB, shortening the history: raise volume_gb",
+            f"a full backup was expired early to stay within {limit} GiB, shortening the PITR window: raise volume_gb",
             f"为不超出 {limit} GiB 配额已提前清理一份全量备份，可恢复的时间范围缩短：请增大 volume_gb",
         )
 
@@ -242,9 +242,9 @@ def _list_backup_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 def _verify_backup(tools: SmokeTestContext, host: Host, stanza: str) -> Text:
     backup = read_host(tools.web, host.address).backups.get(stanza)
     if backup is None or backup.full is None:
-        raise Disproved("there is no full backup yet", "尚无全量备份")
+        raise SmokeTestFailed("there is no full backup yet", "尚无全量备份")
     if backup.archived is None:
-        raise Disproved("no WAL has been archived yet", "尚无已归档的 WAL")
+        raise SmokeTestFailed("no WAL has been archived yet", "尚无已归档的 WAL")
     return Text(
         f"full backup {backup.full:.0f} s ago, WAL archived {backup.archived:.0f} s ago",
         f"全量备份于 {backup.full:.0f} 秒前，WAL 归档于 {backup.archived:.0f} 秒前",
@@ -258,7 +258,9 @@ RULES = (
         _check_backup_exists,
     ),
     HealthRule("S52", Text("Backups are recent.", "备份足够新。"), _check_backup_age),
-    HealthRule("S63", Text("Backups fit their share of the volume.", "备份未超出其在卷上的配额。"), _check_budget),
+    HealthRule(
+        "S63", Text("Backups stay within the repository's disk budget.", "备份未超出其在卷上的配额。"), _check_budget
+    ),
     HealthRule("S64", Text("No WAL was lost since the last backup.", "上次备份以来没有丢失 WAL。"), _check_lost_wal),
 )
 SMOKE_TESTS = (

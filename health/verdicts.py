@@ -16,9 +16,9 @@ class Verdict(StrEnum):
     UNKNOWN = "unknown"
     NOT_NEEDED = "not needed"
     SKIPPED = "skipped"
-    """A smoke test of a self-managed application that is not running yet. It is neither a pass nor a failure."""
+    """The verdict (neither pass nor fail) for a smoke test of a self-managed application that is not running yet."""
     WAIVED = "waived"
-    """A preflight check that the topology waives. It is neither a pass nor a failure."""
+    """The verdict (neither pass nor fail) for a preflight check that the topology waives."""
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,7 @@ from health.probes.http_client import ProbeClient
 from health.probes.postgresql import read_postgres
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, known_or_none, probe_failure
 from inventories.components import Component
@@ -96,7 +96,7 @@ def _list_receipt_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     pairs = [(a, b) for a, b in permutations(apps, 2) if a.service == b.service and a.site != b.site]
     alone = [(a, a) for a in apps if not any(a in pair for pair in pairs)]
     for writer, reader in (*pairs, *alone):
-        run = partial(_verify_cross_site_read, tools, writer, reader, tools.new_key(writer))
+        run = partial(_verify_cross_site_read, tools, writer, reader, tools.create_idempotency_key(writer))
         yield SmokeTest("V01", writer.service, f"{writer.site} -> {reader.site}", run)
 
 
@@ -107,7 +107,7 @@ def _verify_cross_site_read(tools: SmokeTestContext, writer: Host, reader: Host,
     _require_sync_standby(tools, writer)
     stored = look_up_receipt(tools.web, reader.address, receipt.number, reader.app.port)
     if stored is None or (stored.number, stored.answered_by) != (receipt.number, reader.site):
-        raise Disproved(
+        raise SmokeTestFailed(
             f"receipt {receipt.number} was issued at {writer.site} but cannot be found at {reader.site}",
             f"{writer.site} 出具的回执 {receipt.number} 在 {reader.site} 查不到",
         )
@@ -124,7 +124,7 @@ def _list_scan_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
                 app for app in tools.active_instances if app.service == writer.service and app.site != writer.site
             )
             reader = next(others, writer)
-            run = partial(_verify_scan_download, tools, writer, reader, tools.new_key(writer))
+            run = partial(_verify_scan_download, tools, writer, reader, tools.create_idempotency_key(writer))
             yield SmokeTest("V21", writer.service, f"{writer.site} -> {reader.site}", run)
 
 
@@ -132,7 +132,7 @@ def _verify_scan_download(tools: SmokeTestContext, writer: Host, reader: Host, k
     number = tools.submit_test_form(writer, key, TEST_SCAN).number
     page = fetch_scan(tools.web, reader.address, number, key, reader.app.port)
     if page.body != TEST_SCAN:
-        raise Disproved(
+        raise SmokeTestFailed(
             f"the scan for receipt {number} cannot be downloaded intact at {reader.site} (HTTP {page.status})",
             f"回执 {number} 的扫描件无法在 {reader.site} 取回（{page.status}）",
         )
@@ -143,10 +143,10 @@ def _verify_scan_download(tools: SmokeTestContext, writer: Host, reader: Host, k
 
 
 def _require_sync_standby(tools: SmokeTestContext, app: Host) -> None:
-    """Raise Disproved if synchronous replication is required but the primary has no synchronous standby."""
+    """Raise SmokeTestFailed if synchronous replication is required but the primary has no synchronous standby."""
     host, reading = tools.find_primary(app)
     if host.patroni.is_synchronous and not any(f.sync_state in SYNC_STATES for f in reading.followers):
-        raise Disproved(
+        raise SmokeTestFailed(
             f"the primary {host.name} has no synchronous standby: commits are acknowledged without replication",
             f"主库 {host.name} 没有同步备库：提交未经复制即被确认",
         )
@@ -158,7 +158,7 @@ def _require_sync_commit(tools: SmokeTestContext, app: Host) -> None:
         login = DatabaseLogin(host.address, app.app.database, app.app.database_user)
         for owner, value in read_postgres(tools.web, login).commits:
             if value.lower() in ASYNC_COMMIT_VALUES:
-                raise Disproved(
+                raise SmokeTestFailed(
                     f"synchronous_commit is {value} for {owner} on {host.name}: see `govcloud status`",
                     f"{host.name} 上 {owner} 的 synchronous_commit 为 {value}：见 `govcloud status`",
                 )

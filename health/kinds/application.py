@@ -24,7 +24,7 @@ from health.probes.transaction import Presence, ReadResult, StepRejected
 from health.service_checks import HealthRule, ProbeCall, ServiceChecks
 from health.smoke_tests.application_records import create_mark
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, NotInstalled, SmokeTest
+from health.smoke_tests.runner import NotInstalled, SmokeTest, SmokeTestFailed
 from health.status.application_rules import describe_instance_state
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.fleet import Fleet
@@ -53,7 +53,7 @@ def _select_in_state(readings: InstanceReadings, state: InstanceState) -> list[A
 def _build_unready_error(
     application: ObservableApplication, readings: InstanceReadings, instances: list[ApplicationInstance]
 ) -> Exception:
-    """Return the error for instances that are not ready, with the reason of the first that is not on standby."""
+    """Return the error for application instances that are not ready, naming a non-standby instance if possible."""
     standbys = _select_in_state(readings, InstanceState.STANDBY)
     instance = min(instances, key=lambda one: one in standbys)
     reading = readings[instance]
@@ -63,7 +63,7 @@ def _build_unready_error(
         return NotInstalled(reason)
     if isinstance(reading, Unknown):
         return NoAnswer(reason, code="application-instance-unreachable", is_refused=reading.is_refused)
-    return Disproved(*reason)
+    return SmokeTestFailed(*reason)
 
 
 def _list_readiness_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
@@ -77,7 +77,7 @@ def _verify_ready(tools: SmokeTestContext, application: ObservableApplication) -
     names = ", ".join(one.name for one in ready)
     unready = [one for one in readings if one not in ready]
     if application.is_single_instance and len(ready) > 1:
-        raise Disproved(f"more than one instance is ready: {names}", f"就绪的实例不止一个：{names}")
+        raise SmokeTestFailed(f"more than one instance is ready: {names}", f"就绪的实例不止一个：{names}")
     if application.is_single_instance and ready:
         standbys = _select_in_state(readings, InstanceState.STANDBY)
         unready = [one for one in unready if application.is_managed and one not in standbys]
@@ -89,10 +89,12 @@ def _verify_ready(tools: SmokeTestContext, application: ObservableApplication) -
 def _list_dns_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for application in list_observable_applications(tools.fleet):
         if application.dns_servers:
-            yield SmokeTest("V13", application.name, application.dns_name, partial(_verify_name, tools, application))
+            yield SmokeTest(
+                "V13", application.name, application.dns_name, partial(_verify_dns_name, tools, application)
+            )
 
 
-def _verify_name(tools: SmokeTestContext, application: ObservableApplication) -> Text:
+def _verify_dns_name(tools: SmokeTestContext, application: ObservableApplication) -> Text:
     readings = _read_instances(tools, application)
     if not (ready := _select_in_state(readings, InstanceState.READY)):
         raise _build_unready_error(application, readings, list(readings))
@@ -101,7 +103,7 @@ def _verify_name(tools: SmokeTestContext, application: ObservableApplication) ->
         addresses = resolve_application_name(server.address, application.dns_name, tools.seconds).addresses
         if not addresses or not set(addresses) <= set(expected):
             found, wanted = ", ".join(addresses) or "-", ", ".join(expected)
-            raise Disproved(
+            raise SmokeTestFailed(
                 f"{server.name} returns {found}, expected only addresses from {wanted}",
                 f"{server.name} 的应答为 {found}，应在 {wanted} 之中",
             )
@@ -114,14 +116,14 @@ def _list_writable_applications(tools: SmokeTestContext) -> Iterator[DeployedApp
 
 
 def _list_entry_points(application: DeployedApplication) -> tuple[ApplicationInstance, ...]:
-    """Return the instances or, for an application without a fixed address, the sites of its database's proxies."""
+    """Return where to probe an application: its instances or, if it has none, placeholders for its proxies' sites."""
     proxies = (proxy for database in application.databases.values() for proxy in database.proxies)
     sites = list(dict.fromkeys(proxy.site for proxy in proxies))[:2]
     return application.instances or tuple(ApplicationInstance(site, site, "", active=True) for site in sites)
 
 
 def _list_site_pairs(application: DeployedApplication) -> list[tuple[str, str]]:
-    """Return the sites at which to write and read. An empty site stands for the ready instance, wherever it is."""
+    """Return the (write site, read site) pairs of a smoke test. An empty site name means any ready instance."""
     sites = dict.fromkeys(one.site for one in _list_entry_points(application) if one.active)
     return [("", "")] if application.is_single_instance or len(sites) < 2 else list(permutations(sites, 2))
 
@@ -129,7 +131,9 @@ def _list_site_pairs(application: DeployedApplication) -> list[tuple[str, str]]:
 def _find_ready_instance(tools: SmokeTestContext, application: DeployedApplication, site: str) -> ApplicationInstance:
     instances = tuple(one for one in _list_entry_points(application) if site in {"", one.site})
     if not instances:
-        raise Disproved("the application has no instance and no database proxy", "该应用没有实例，也没有数据库代理")
+        raise SmokeTestFailed(
+            "the application has no instance and no database proxy", "该应用没有实例，也没有数据库代理"
+        )
     if not application.instances:
         return instances[0]
     observable = ObservableApplication(
@@ -148,16 +152,16 @@ def _run_transaction_test(application: DeployedApplication, test: Callable[[], T
         # Without a readiness path, its missing tables are the only sign that an application is not installed.
         if not application.instances:
             raise NotInstalled(error.what) from None
-        raise Disproved(*error.what) from None
+        raise SmokeTestFailed(*error.what) from None
     except StepRejected as error:
-        raise Disproved(*error.what) from None
+        raise SmokeTestFailed(*error.what) from None
 
 
 def _require_present(result: ReadResult, reader: ApplicationInstance) -> None:
     found = {result.record, result.file}
     if Presence.MISSING in found:
         item = Text("record", "记录") if result.record is Presence.MISSING else Text("file", "文件")
-        raise Disproved(
+        raise SmokeTestFailed(
             f"the {item.en} that was written is missing at {reader.name}: {result.reason}",
             f"已写入的{item.zh}在 {reader.name} 查不到：{result.reason}",
         )
@@ -194,7 +198,11 @@ def _list_negative_controls(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 
 
 def _verify_probe_can_fail(tools: SmokeTestContext, application: DeployedApplication) -> Text:
-    """Read a mark that was never written, with the kept values of a real record, so that only the mark differs."""
+    """Verify that an application's probe can detect a lost record.
+
+    The probe reads back a real record whose marker is replaced with one that was never written, and must report it
+    missing.
+    """
     records, instance = tools.get_records(application), _find_ready_instance(tools, application, "")
     receipt = records.write_once("V12", instance)
     _require_present(records.probe.read(instance, receipt), instance)
@@ -209,7 +217,7 @@ def _verify_probe_can_fail(tools: SmokeTestContext, application: DeployedApplica
         if Presence.PRESENT in found
         else Text(f"is not reported as missing ({result.reason})", f"未被判定为不存在（{result.reason}）")
     )
-    raise Disproved(
+    raise SmokeTestFailed(
         f"the probe cannot detect a lost record: a mark that was never written {why.en}. "
         "Correct its read steps (docs/application-probes.md)",
         f"该探测无法发现记录丢失：从未写入的标记{why.zh}。请修正其 read 步骤（见 docs/application-probes.md）",
@@ -233,7 +241,7 @@ SMOKE_TESTS = (
     ),
     HealthRule(
         "V13",
-        Text("An application's DNS name leads to ready instances.", "应用的域名指向就绪的实例。"),
+        Text("An application's DNS name resolves to ready instances.", "应用的域名指向就绪的实例。"),
         _list_dns_tests,
     ),
 )

@@ -17,7 +17,7 @@ from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure
 from inventories.components import Component, DnsName
@@ -124,13 +124,13 @@ def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
 
 
 def _list_app_names(fleet: Fleet, server: Host) -> list[DnsName]:
-    """Return the names of the `kind: app` services. Those of the departments' applications have rules of their own."""
+    """Return a DNS server's names for `kind: app` services. Department applications are checked by separate rules."""
     services = {host.service for host in fleet.running(Component.APP)}
     return [name for name in server.dns.names if name.service in services]
 
 
 def _list_fqdns(fleet: Fleet, server: Host) -> list[str]:
-    """Return the names to query at a DNS server: those of `kind: app` services, or else that of the first server."""
+    """Return the names to query at a DNS server: the `kind: app` names, or else the first DNS server's host name."""
     first = next(host for host in fleet.running(Component.DNS) if host.service == server.service)
     return [name.fqdn for name in _list_app_names(fleet, server)] or [f"{first.name}.{server.dns.domain}"]
 
@@ -247,7 +247,9 @@ def _list_dns_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 def _verify_own_name(tools: SmokeTestContext, server: Host) -> Text:
     fqdn = f"{server.name}.{server.dns.domain}"
     if resolve_name(server.address, fqdn, tools.seconds).addresses != (server.address,):
-        raise Disproved(f"DNS does not resolve {fqdn} to {server.address}", f"DNS 未将 {fqdn} 解析为 {server.address}")
+        raise SmokeTestFailed(
+            f"DNS does not resolve {fqdn} to {server.address}", f"DNS 未将 {fqdn} 解析为 {server.address}"
+        )
     return Text(f"DNS resolves {fqdn}", f"DNS 可解析 {fqdn}")
 
 
@@ -256,14 +258,14 @@ def _verify_dns_answer(tools: SmokeTestContext, server: Host, name: DnsName) -> 
     active = name.active_addresses
     response = ", ".join(answer.addresses) or "-"
     if not answer.addresses or not set(answer.addresses) <= set(active):
-        raise Disproved(
+        raise SmokeTestFailed(
             f"DNS returns {response}, expected only addresses from {', '.join(active)}",
             f"DNS 应答为 {response}，应在 {', '.join(active)} 之中",
         )
     for address in answer.addresses:
         state = read_health(tools.web, address, name.health_port).state
         if state != "ready":
-            raise Disproved(
+            raise SmokeTestFailed(
                 f"DNS returns {address}, but that instance is {state}", f"DNS 返回 {address}，但该实例状态为 {state}"
             )
     return Text(f"DNS returns {response}; all are ready", f"DNS 返回 {response}，均就绪")
@@ -285,7 +287,7 @@ def _list_proxy_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 
 def _verify_proxy_route(tools: SmokeTestContext, login: DatabaseLogin) -> Text:
     if not tools.query_value(login, "SELECT NOT pg_is_in_recovery()"):
-        raise Disproved("the proxy routes to a read-only server", "代理路由到只读服务器")
+        raise SmokeTestFailed("the proxy routes to a read-only server", "代理路由到只读服务器")
     return Text("the proxy routes to the primary", "代理路由到主库")
 
 

@@ -17,7 +17,7 @@ from health.probes.exporter import HostReading, read_host
 from health.probes.http_client import ProbeClient
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure, unknown
 from inventories.components import Component
@@ -99,7 +99,7 @@ class EtcdView:
 
     @property
     def unfiltered_members(self) -> tuple[str, ...]:
-        """Return the members that have no access filter yet, through which every client can write any key."""
+        """Return the etcd members that have no access filter installed, and therefore let any client write any key."""
         readings = self.hosts.items()
         return tuple(host for host, one in readings if isinstance(one, HostReading) and one.etcd_filter_up is None)
 
@@ -166,7 +166,10 @@ def _check_quorum_margin(view: EtcdView) -> Iterator[HealthFinding]:
     """
     if len(view.members) < 3 or view.quorum_margin is None or view.quorum_margin > 0:
         return
-    en, zh = "tolerates 0 failures: losing one more member loses quorum", "可容忍 0 个故障：再失去一个成员即失去多数派"
+    en, zh = (
+        "etcd tolerates 0 failures: losing one more member loses quorum",
+        "etcd 可容忍 0 个故障：再失去一个成员即失去多数派",
+    )
     yield unknown("", Text(en, zh)) if view.unreachable else failed("", en, zh)
 
 
@@ -238,7 +241,7 @@ def _verify_write_and_read(tools: SmokeTestContext, writer: Host, reader: Host) 
     read_back = etcd.get(tools.web, reader.address, key)
     deleted = etcd.delete(tools.web, writer.address, key)
     if read_back != value or not deleted:
-        raise Disproved(
+        raise SmokeTestFailed(
             f"the test key could not be read through {reader.name}, or not deleted",
             f"测试键无法经 {reader.name} 读出，或未能删除",
         )
@@ -248,7 +251,9 @@ def _verify_write_and_read(tools: SmokeTestContext, writer: Host, reader: Host) 
 
 
 RULES = (
-    HealthRule("S11", Text("A majority agrees on a leader.", "多数成员认同同一领导者。"), _check_quorum),
+    HealthRule(
+        "S11", Text("A majority of etcd members agrees on a leader.", "多数 etcd 成员认同同一领导者。"), _check_quorum
+    ),
     HealthRule(
         "S12", Text("etcd tolerates the failure of one member.", "etcd 可容忍一个成员故障。"), _check_quorum_margin
     ),

@@ -15,7 +15,7 @@ from health.probes.exporter import parse_samples
 from health.probes.http_client import HttpResponse, ProbeClient
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, known_or_none, probe_failure
 from inventories.components import Component
@@ -114,7 +114,7 @@ def _check_rule_evaluation(view: MonitoringView) -> Iterator[HealthFinding]:
         if isinstance(alerts, Unknown):
             yield probe_failure(host, alerts)
         elif HEARTBEAT not in view.firing(host):
-            yield failed(host, "Prometheus evaluates no alert rules", "Prometheus 未评估告警规则")
+            yield failed(host, "Prometheus is not evaluating its alert rules", "Prometheus 未评估告警规则")
         elif "ProbesDown" in view.firing(host):
             yield failed(host, "prometheus-blackbox-exporter does not answer", "prometheus-blackbox-exporter 没有应答")
 
@@ -157,9 +157,9 @@ def _verify_scrapes(web: ProbeClient, server: Host) -> Text:
     }
     if down := sorted(set(targets) - up):
         names = ", ".join(f"{host} ({job})" for host, job in down)
-        raise Disproved(f"no metrics from {names}", f"未采集到指标：{names}")
+        raise SmokeTestFailed(f"no metrics from {names}", f"未采集到指标：{names}")
     if not read_heartbeat(web, server.address):
-        raise Disproved("Alertmanager gets no alerts from Prometheus", "Alertmanager 收不到 Prometheus 的告警")
+        raise SmokeTestFailed("Alertmanager gets no alerts from Prometheus", "Alertmanager 收不到 Prometheus 的告警")
     return Text(f"Prometheus scrapes {len(targets)} targets", f"已采集 {len(targets)} 个目标")
 
 
@@ -174,7 +174,7 @@ def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text
     since = next(value for name, _, value in samples if name == "node_time_seconds") - MAX_LOG_AGE_S
     recent = {labels["host"] for name, labels, at in samples if name == "govcloud_log_timestamp_seconds" and at > since}
     if missing := ", ".join(sorted(hosts - recent)):
-        raise Disproved(f"no recent logs from {missing}", f"没有近期日志：{missing}")
+        raise SmokeTestFailed(f"no recent logs from {missing}", f"没有近期日志：{missing}")
     return Text(f"recent logs are stored for {len(hosts)} hosts", f"存有 {len(hosts)} 台主机的近期日志")
 
 
@@ -205,7 +205,7 @@ class _WebhookTest:
             self.before = delivered
         url = first.monitoring.webhook
         if delivered <= self.before:
-            raise Disproved(f"{url} has not accepted a test alert", f"{url} 未接收测试告警")
+            raise SmokeTestFailed(f"{url} has not accepted a test alert", f"{url} 未接收测试告警")
         return Text(f"{url} accepts alerts", f"{url} 可接收告警")
 
     def _count_delivered(self, host: Host) -> float:
@@ -220,7 +220,7 @@ RULES = (
     ),
     HealthRule("S82", Text("Every Alertmanager gets alerts.", "每个 Alertmanager 都能收到告警。"), _check_heartbeat),
     HealthRule("S83", Text("The webhook accepts alerts.", "webhook 可接收告警。"), _check_webhook),
-    HealthRule("S84", Text("The logs of every host arrive.", "每台主机的日志都已送达。"), _check_log_shipping),
+    HealthRule("S84", Text("Logs arrive from every host.", "每台主机的日志都已送达。"), _check_log_shipping),
 )
 SMOKE_TESTS = (
     HealthRule(

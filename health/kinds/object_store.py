@@ -22,7 +22,7 @@ from health.probes.objects import (
 )
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure
 from inventories.fleet import Fleet, Host
@@ -75,7 +75,7 @@ class ObjectStoreView:
 
     @property
     def accepts_writes(self) -> bool | None:
-        """Return whether any server can store an object; None if only a server that did not answer might."""
+        """Return whether any server can store an object; None if that is unknown because a server is unreachable."""
         if self.may_lose is not None:
             return True
         is_silent = any(isinstance(reading, Unknown) and not reading.is_refused for reading in self.servers.values())
@@ -198,7 +198,7 @@ def _verify_replication(web: ProbeClient, writer: Host, hosts: Sequence[Host], n
     finally:
         delete_object(web, writer, name)
     if lacking:
-        raise Disproved(
+        raise SmokeTestFailed(
             f"an object written through this server is missing or differs at {', '.join(lacking)}",
             f"在此写入的对象未到达 {'、'.join(lacking)}",
         )

@@ -316,7 +316,11 @@ def _check_patroni_version(view: DatabaseView) -> Iterator[HealthFinding]:
         for version in member.versions:
             name, _, number = version.partition(" ")
             if name == "Patroni" and tuple(int(n) for n in number.split(".")[:2] if n.isdigit()) < MIN_PATRONI_VERSION:
-                yield failed(member.host, f"{version} can lose acknowledged writes", f"{version} 可能丢失已确认的写入")
+                yield failed(
+                    member.host,
+                    f"{version} can lose acknowledged writes: upgrade it",
+                    f"{version} 可能丢失已确认的写入：请升级",
+                )
 
 
 def _check_not_paused(view: DatabaseView) -> Iterator[HealthFinding]:

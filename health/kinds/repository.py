@@ -12,7 +12,7 @@ from govcloud.text import Text
 from health.probes.repository import RepositoryReading, read_repository
 from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
 from health.status.view import HealthFinding, failed, probe_failure
 from inventories.components import Component
@@ -40,7 +40,10 @@ class RepositoryView:
     def summary(self) -> Text:
         count, total = len(self.package_counts), len(self.servers)
         packages = " | ".join(str(n) for n in sorted(set(self.package_counts.values()))) or "?"
-        return Text(f"{count} of {total} serve {packages} packages", f"{total} 个中 {count} 个提供 {packages} 个软件包")
+        return Text(
+            f"{count} of {total} servers offer {packages} packages",
+            f"{total} 台服务器中 {count} 台提供 {packages} 个软件包",
+        )
 
     def document(self) -> dict[str, Any]:
         return {
@@ -75,7 +78,7 @@ def _list_index_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 def _verify_index(tools: SmokeTestContext, host: Host) -> Text:
     count = read_repository(tools.web, host.address).packages
     if not count:
-        raise Disproved("the package index is empty", "软件包索引为空")
+        raise SmokeTestFailed("the package index is empty", "软件包索引为空")
     return Text(f"the index lists {count} packages", f"索引含 {count} 个软件包")
 
 

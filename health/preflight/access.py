@@ -37,7 +37,7 @@ _SOURCE = re.compile(r"\bsrc (\d+\.\d+\.\d+\.\d+)\b")
 def find_access_source(
     needs: SiteRequirements, floating: IPv4Address | None = None
 ) -> SourceAddressCheck | GovcloudError:
-    """Return the source address that a site's servers see for operators, or the error from an unusable jump host.
+    """Return the source IP address of this machine's SSH connections to a site, or the error if a jump host fails.
 
     `floating` is an address in the site's external network; it is used if servers are reached by floating IP.
     """

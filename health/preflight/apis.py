@@ -54,7 +54,7 @@ class OpenStackReader:
         return response_json(service, self._send(service, self.build_url(service, path), query, version))
 
     def find(self, service: str, path: str, query: Mapping[str, Any] | None = None) -> Any:
-        """Return the decoded response as `get` does, but None if the object or the API extension does not exist."""
+        """Send a GET request and return the decoded JSON, or None if the object or API extension does not exist."""
         response = self._send(service, self.build_url(service, path), query)
         return None if response.status_code == NOT_FOUND else response_json(service, response)
 

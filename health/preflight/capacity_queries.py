@@ -13,10 +13,10 @@ from health.preflight.requirements import SiteRequirements
 PLACEMENT_VERSION = "1.17"
 """The first Placement microversion that lists the traits of each candidate."""
 HYPERVISOR_UUID_VERSION = "2.53"
-"""The first Nova microversion in which a hypervisor's id is that of its resource provider."""
+"""The first Nova microversion in which a hypervisor's id is the UUID of its Placement resource provider."""
 DISABLED_TRAIT = "COMPUTE_STATUS_DISABLED"
 DEFAULT_OVERSUBSCRIPTION = 20.0
-"""Cinder's `max_over_subscription_ratio` for a thin pool that reports none."""
+"""The `max_over_subscription_ratio` assumed for a thin-provisioned Cinder pool that does not report one."""
 
 
 def read_free_capacity(apis: OpenStackReader) -> tuple[FreeCapacity, ...]:
@@ -48,7 +48,7 @@ def _parse_provider(resources: Mapping[str, Mapping[str, int]], hypervisor: Mapp
 
 
 def read_cinder_pools(apis: OpenStackReader, needs: SiteRequirements) -> tuple[CinderPool, ...]:
-    """Return the pools that can take the site's volumes: all, or those of the site's `volume_zone`."""
+    """Return the Cinder pools available for the site's volumes, limited to its `volume_zone` if one is set."""
     if not needs.volumes_gb:
         return ()
     pools = apis.get("block-storage", "/scheduler-stats/get_pools", {"detail": "true"})["pools"]
@@ -62,7 +62,7 @@ def read_cinder_pools(apis: OpenStackReader, needs: SiteRequirements) -> tuple[C
 
 
 def parse_cinder_pool(name: str, capabilities: Mapping[str, Any]) -> CinderPool:
-    """Return a pool with the space that Cinder's capacity filter gives to new volumes."""
+    """Build a CinderPool from its reported capabilities, computing free space as Cinder's capacity filter does."""
     free, total = (_parse_number(capabilities.get(key)) for key in ("free_capacity_gb", "total_capacity_gb"))
     if free is None or "total_capacity_gb" not in capabilities:
         return CinderPool(name, free)
@@ -82,7 +82,7 @@ def parse_cinder_pool(name: str, capabilities: Mapping[str, Any]) -> CinderPool:
 
 
 def _parse_number(value: Any) -> float | None:
-    """Return a number that a driver reports as a number or as text; None for words such as `infinite`."""
+    """Parse a Cinder driver's numeric or string value as a float; return None for words such as `infinite`."""
     try:
         number = float(value)
     except (TypeError, ValueError):

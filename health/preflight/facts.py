@@ -77,7 +77,7 @@ class SiteSubnet:
 
 @dataclass(frozen=True)
 class PhysicalNetworks:
-    """The physical networks that Neutron's agents map; `vlans` has the tenants' VLAN ranges where available."""
+    """The physical networks mapped by Neutron's agents. `vlans` has their tenant VLAN ranges, if Neutron lists them."""
 
     names: frozenset[str] = frozenset()
     vlans: Mapping[str, tuple[tuple[int, int], ...]] = field(default_factory=dict)
@@ -108,8 +108,8 @@ class ComputeHost:
 class FreeCapacity:
     """The free capacity of one compute host or shared disk pool, including overcommit.
 
-    `disk_gb` is None for a host that takes its disks from a shared provider. `disk_size_gb` is the size of a disk
-    that may be a pool which other hosts report too.
+    `disk_gb` is None for a host that takes its disks from a shared provider. `disk_size_gb` is the total disk size,
+    set if the disk may be a shared pool that other hosts also report.
     """
 
     vcpus: int
@@ -123,7 +123,7 @@ class FreeCapacity:
 class CinderPool:
     """A Cinder storage pool; `free_gb` is the space for new volumes, or None if it is unlimited or not reported.
 
-    A thin pool offers more than it has; `physical_gb` is what it really has free.
+    A thin-provisioned pool is oversubscribed; `physical_gb` is its actual free space.
     """
 
     name: str
@@ -173,17 +173,17 @@ class TrialResult:
 
 @dataclass(frozen=True)
 class ReaderTrial:
-    """The service types that accepted a write from an account with only the supervising role."""
+    """The result of testing the reader role: the OpenStack services that wrongly accepted a write from it."""
 
     writable: tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class SiteFacts:
-    """Everything that preflight read from one site. `twins` are the other sites that use the same Keystone."""
+    """Everything that preflight read from one site. A field whose query failed holds the error instead."""
 
     login: KeystoneLogin | GovcloudError = NOT_QUERIED
-    twins: tuple[str, ...] = ()
+    keystone_sharing_sites: tuple[str, ...] = ()
     services: Mapping[str, ApiVersion | GovcloudError] | GovcloudError = NOT_QUERIED
     roles: frozenset[str] | GovcloudError = NOT_QUERIED
     implied_roles: Mapping[str, frozenset[str]] | GovcloudError = NOT_QUERIED
@@ -191,18 +191,18 @@ class SiteFacts:
     has_domain: bool | GovcloudError = NOT_QUERIED
     """Whether the Keystone domain for the cloud's objects exists."""
     rule_templates: tuple[RuleTemplate, ...] | GovcloudError | None = NOT_QUERIED
-    """None if this Neutron has no templates."""
+    """Neutron's default rules for new security groups; None if this Neutron version does not support them."""
     networks: tuple[SiteNetwork, ...] | GovcloudError = NOT_QUERIED
     subnets: tuple[SiteSubnet, ...] | GovcloudError = NOT_QUERIED
     addresses: Mapping[str, int] | GovcloudError = NOT_QUERIED
     """The number of IP addresses in use, by external network."""
     physical: PhysicalNetworks | GovcloudError = NOT_QUERIED
     taken: tuple[TakenName, ...] | GovcloudError = NOT_QUERIED
-    allowance: Mapping[str, int] | GovcloudError = NOT_QUERIED
+    remaining_quota: Mapping[str, int] | GovcloudError = NOT_QUERIED
     """The remaining Neutron quota of the admin project, by resource; -1 means unlimited."""
     segments: int | GovcloudError | None = NOT_QUERIED
     """How many more tenant networks Neutron can create; None if it does not report that."""
-    rooms: tuple[FreeCapacity, ...] | GovcloudError = NOT_QUERIED
+    free_capacity: tuple[FreeCapacity, ...] | GovcloudError = NOT_QUERIED
     hosts: tuple[ComputeHost, ...] | GovcloudError = NOT_QUERIED
     pools: tuple[CinderPool, ...] | GovcloudError = NOT_QUERIED
     hypervisors: frozenset[str] | GovcloudError = NOT_QUERIED

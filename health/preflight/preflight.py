@@ -31,9 +31,9 @@ from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.store.sharing import try_pull_state
 
 READER_NOT_TESTED = Text(
-    "not checked: whether the supervising role can write, as it can with Cinder's default policy"
+    "not checked: whether the supervisors' reader role can write, which Cinder's default policy allows"
     f" ({READER_CHECK.id}, needs --try)",
-    f"未检查：监督角色能否执行写操作；按 Cinder 的默认策略是可以的（{READER_CHECK.id}，须使用 --try）",
+    f"未检查：监管方的只读角色能否执行写操作；按 Cinder 的默认策略是可以的（{READER_CHECK.id}，须使用 --try）",
 )
 
 
@@ -150,7 +150,9 @@ def require_deployable(workspace: Workspace) -> None:
             code="preflight-failed",
             where=workspace.cloud.name,
             fix=Text(
-                f"govcloud preflight {workspace.source}; a site's team can waive a check in sites.*.waived_checks",
-                f"govcloud preflight {workspace.source}；中心运维团队可在 sites.*.waived_checks 中豁免检查项",
+                f"run `govcloud preflight {workspace.source}` for details; "
+                "a site's team can waive a check in sites.*.waived_checks",
+                f"请执行 `govcloud preflight {workspace.source}` 查看详情；"
+                "中心运维团队可在 sites.*.waived_checks 中豁免检查项",
             ),
         )

@@ -1,4 +1,4 @@
-"""Tests in the project of `preflight --try` whether the supervising role can write.
+"""Tests whether the supervisors' reader role can write, using the temporary project of `preflight --try`.
 
 A temporary account with only that role sends one write request to each service. The requests change nothing even where
 they are allowed, so the account is the only object that needs to be removed.
@@ -24,13 +24,16 @@ from topology.model import Cloud
 
 FORBIDDEN, OVER_QUOTA = 403, 413
 OVERSIZED_VOLUME_GB = 2**31 - 1
-"""The largest size that Cinder's schema accepts. It checks its policy first, and then refuses this by quota."""
+"""The largest volume size that Cinder's API accepts.
+
+Cinder checks policy before quota, so requesting this size tests the policy without creating a volume.
+"""
 MARKER_PREFIX = "reader-at-"
 
 
 @dataclass(frozen=True)
-class _Client:
-    """Sends requests as the administrator, or with the temporary account's `token` for its `project`."""
+class _TrialApiClient:
+    """An OpenStack API client that acts as the administrator or, if `token` is set, as the temporary reader account."""
 
     connection: Connection
     token: str = ""
@@ -55,20 +58,20 @@ class _Client:
 
 
 def try_reader_writes(trial: Cloud, site: str, folder: Path) -> ReaderTrial | GovcloudError:
-    """Return which services let the supervising role write in the deployed trial cloud.
+    """Create a temporary account with only the reader role, and return the services that accept its writes.
 
     The account is recorded in `folder` before it is created; `remove_reader_accounts` deletes it.
     """
 
     def run() -> ReaderTrial:
-        admin = _Client(connect(trial.sites[site].openstack, trial.sites[site].limits.api))
+        admin = _TrialApiClient(connect(trial.sites[site].openstack, trial.sites[site].limits.api))
         (folder / f"{MARKER_PREFIX}{site}").touch()
         return _send_writes(_create_reader(admin, trial, site))
 
     return call_catching_errors(site, run)
 
 
-def _create_reader(admin: _Client, trial: Cloud, site: str) -> _Client:
+def _create_reader(admin: _TrialApiClient, trial: Cloud, site: str) -> _TrialApiClient:
     apis = OpenStackReader(admin.connection)
     domain = apis.find_domain(trial.sites[site].domain)
     projects = apis.list_all("identity", "/projects", "projects", {"name": trial.name, "domain_id": domain})
@@ -88,11 +91,14 @@ def _create_reader(admin: _Client, trial: Cloud, site: str) -> _Client:
     identity = {"methods": ["password"], "password": {"user": {"id": user, "password": password}}}
     login = {"auth": {"identity": identity, "scope": {"project": {"id": project}}}}
     token = admin.require("POST", "identity", "/auth/tokens", login).headers["X-Subject-Token"]
-    return _Client(admin.connection, token, project)
+    return _TrialApiClient(admin.connection, token, project)
 
 
-def _send_writes(reader: _Client) -> ReaderTrial:
-    """Read from each service and then write to it. The read shows that a refusal is not due to an unusable token."""
+def _send_writes(reader: _TrialApiClient) -> ReaderTrial:
+    """Send a harmless write to Nova, Neutron and Cinder as the reader account, and return the services that allow it.
+
+    Each service is read first, to show that a refused write is not caused by an unusable token.
+    """
     network = _require_first("network", _list(reader, "network", f"/networks?project_id={reader.project}", "networks"))
     server = _require_first("server", _list(reader, "compute", "/servers", "servers"))
     writes = {
@@ -113,13 +119,15 @@ def _send_writes(reader: _Client) -> ReaderTrial:
     return ReaderTrial(tuple(writable))
 
 
-def _list(client: _Client, service: str, path: str, key: str) -> list[Any]:
+def _list(client: _TrialApiClient, service: str, path: str, key: str) -> list[Any]:
     return list(response_json(service, client.require("GET", service, path))[key])
 
 
 def _require_first(kind: str, found: list[Any]) -> Any:
     if not found:
-        what = Text(f"the site does not list the trial's {kind}", f"该数据中心未列出试建所用的 {kind}")
+        what = Text(
+            f"OpenStack does not list the {kind} needed for the trial deployment", f"OpenStack 未列出试建所需的 {kind}"
+        )
         raise OutsideFailed(what, code="trial-object-missing")
     return found[0]
 
@@ -129,7 +137,7 @@ def _format_account_name(trial: Cloud) -> str:
 
 
 def list_reader_sites(folder: Path) -> list[str]:
-    """Return the sites at which a temporary account may exist."""
+    """Return the sites where the temporary reader account of `preflight --try` may still exist."""
     return sorted(marker.name.removeprefix(MARKER_PREFIX) for marker in folder.glob(f"{MARKER_PREFIX}*"))
 
 
@@ -137,7 +145,7 @@ def remove_reader_accounts(trial: Cloud, folder: Path) -> GovcloudError | None:
     """Delete the temporary accounts that are recorded in `folder`. Return an error if one remains."""
 
     def remove(site: str) -> None:
-        admin = _Client(connect(trial.sites[site].openstack, trial.sites[site].limits.api))
+        admin = _TrialApiClient(connect(trial.sites[site].openstack, trial.sites[site].limits.api))
         apis = OpenStackReader(admin.connection)
         query = {"name": _format_account_name(trial), "domain_id": apis.find_domain(trial.sites[site].domain)}
         for user in list(apis.list_all("identity", "/users", "users", query)):

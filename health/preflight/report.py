@@ -93,7 +93,7 @@ class PreflightReport:
                 yield Text("\n  ".join(line.en for line in lines), "\n  ".join(line.zh for line in lines))
 
     def list_notes(self) -> Iterator[Text]:
-        """Yield the remarks that do not affect a verdict."""
+        """Yield the informational findings, which do not affect a verdict."""
         for site, results in self.sites.items():
             for result in results:
                 for finding in (finding for finding in result.findings if finding.is_note):

@@ -32,7 +32,7 @@ def read_site(
     machine's source address.
     """
     site = needs.site
-    local_facts = SiteFacts(twins=find_sites_sharing_keystone(needs), files=files, bundle=bundle)
+    local_facts = SiteFacts(keystone_sharing_sites=find_sites_sharing_keystone(needs), files=files, bundle=bundle)
     session = call_catching_errors(site, partial(_log_in, needs))
     if isinstance(session, GovcloudError):
         return replace(local_facts, login=session, origin=find_access_source(needs))

@@ -46,7 +46,7 @@ FILE = "trial.yaml"
 
 @dataclass(frozen=True)
 class TrialOutcome:
-    """What the trial found at one site: whether its server accepted SSH, and what the supervising role could do."""
+    """The result of `preflight --try` at one site: the SSH login to the test server, and the reader role test."""
 
     server: TrialResult | GovcloudError
     reader: ReaderTrial | GovcloudError
@@ -125,7 +125,7 @@ class _AutoConfirmTerminal:
 def run_trial(
     workspace: Workspace, sites: tuple[str, ...], deployed: Collection[str], terminal: Terminal
 ) -> Mapping[str, TrialOutcome]:
-    """Deploy a test server at each site, log in over SSH, test the supervising role, and destroy everything.
+    """Deploy a test server at each site, log in over SSH, test that the reader role cannot write, and clean up.
 
     Leftovers of an earlier trial are destroyed first. After Ctrl-C, cleans up and then raises Interrupted.
     """

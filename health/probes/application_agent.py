@@ -18,7 +18,7 @@ JOB_NAME = re.compile(r"[a-z][a-z0-9-]{0,62}")
 
 
 class InstanceState(StrEnum):
-    """The state of an application's instance. A standby is a healthy instance of `run: one` without the lease."""
+    """The state of an application instance. STANDBY is a healthy `run: one` instance that does not hold the lease."""
 
     READY = "ready"
     STANDBY = "standby"
@@ -45,7 +45,7 @@ class InstanceReading:
 
 
 def read_agent(address: str, timeouts: RequestTimeouts) -> InstanceReading:
-    """Return what the agent at an address reports. Raises NoAnswer."""
+    """Query the application agent at an address and return its instance's state. Raises NoAnswer."""
     response = send_request(HttpTarget(address, HEALTH_PORT, address), HttpRequest("GET", "/health"), timeouts)
     try:
         document = json.loads(response.text)

@@ -29,7 +29,7 @@ DAY_S = 86400
 
 @dataclass(frozen=True)
 class ObservableApplication:
-    """An application whose instances can be asked for their state: a managed one, or one with a readiness path.
+    """An application whose instances can be health-checked, because it is managed or has an HTTP readiness path.
 
     `deployed` is None for a managed application that has neither a DNS name nor a probe.
     """
@@ -53,14 +53,14 @@ class ObservableApplication:
 
 @dataclass(frozen=True)
 class DomainCertificateReading:
-    """The certificate that an instance presents for a domain: whether it names it, and the days until it expires."""
+    """The result of checking an instance's TLS certificate: whether it covers the domain, and the days until expiry."""
 
     names_domain: bool
     days_left: float
 
 
 def list_observable_applications(fleet: Fleet) -> tuple[ObservableApplication, ...]:
-    """Return the applications whose state can be read. Managed ones have only the instances that are in the fleet."""
+    """Return the applications that can be health-checked. A managed one includes only its instances in `fleet`."""
     hosts: dict[str, list[Host]] = {}
     for host in fleet.running(Component.APPLICATION):
         hosts.setdefault(host.service, []).append(host)
@@ -88,7 +88,7 @@ def read_instance(
 ) -> InstanceReading:
     """Return the state of an instance. Raises NoAnswer if its agent, or a self-managed instance, does not answer.
 
-    A managed instance is ready only if its agent says so and it also answers on the port that clients use.
+    A managed instance is ready only if its agent reports that and it also answers on the port that clients use.
     """
     timeouts = RequestTimeouts(web.connect_timeout, web.seconds)
     reading = read_agent(instance.address, timeouts) if application.is_managed else InstanceReading(InstanceState.READY)

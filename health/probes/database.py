@@ -39,8 +39,8 @@ class DatabaseLogin:
 def build_platform_login(server: Host) -> DatabaseLogin | None:
     """Return the login with which health checks query a database server, or None if its cluster has none.
 
-    It is that of the built-in SQL probe or of a `kind: app` service, and never a department's, whose connections
-    may be exhausted.
+    The account belongs to the built-in SQL probe or to a `kind: app` service. A department's account is never used,
+    because its connection limit may be exhausted.
     """
     if database := server.probe_database:
         return DatabaseLogin(server.address, database.name, database.user, secret_name=database.secret_name)

@@ -13,7 +13,10 @@ from health.probes.http_client import ProbeClient
 
 PORT = 2379
 NO_LEADER_ERROR = "etcdserver: no leader"
-"""etcd lists this among the alarms, but it is none: `leader` reports it, and clearing alarms would not help."""
+"""The error that etcd lists among its alarms when it has no leader.
+
+It is not treated as an alarm, because `EtcdReading.leader` already shows it and disarming would not help.
+"""
 
 
 @dataclass(frozen=True)

@@ -63,7 +63,9 @@ def _send_query(query: dns.message.Message, server: str, seconds: float) -> dns.
         except dns.exception.Timeout:
             continue
         except (dns.exception.DNSException, OSError, EOFError) as error:
-            raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}"), code="dns-no-response") from error
+            raise NoAnswer(
+                Text(f"no answer from the DNS server: {error}", f"DNS 服务器没有应答：{error}"), code="dns-no-response"
+            ) from error
     raise NoAnswer(Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答"), code="dns-no-response")
 
 
@@ -73,4 +75,6 @@ def _retry_over_tcp(query: dns.message.Message, server: str, seconds: float, tcp
         with socket.create_connection((endpoint.host, endpoint.port), seconds) as connection:
             return dns.query.tcp(query, endpoint.host, timeout=tcp_timeout, sock=connection)
     except (dns.exception.DNSException, OSError, EOFError) as error:
-        raise NoAnswer(Text(f"no answer: {error}", f"没有应答：{error}"), code="dns-no-response") from error
+        raise NoAnswer(
+            Text(f"no answer from the DNS server: {error}", f"DNS 服务器没有应答：{error}"), code="dns-no-response"
+        ) from error

@@ -32,12 +32,12 @@ def create_host_runner(inventory: LoadedInventory) -> RunOnHost:
     def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
         target = inventory.ssh_targets[host]
         line = shlex.join(argv if target.user == "root" else ("sudo", "-n", *argv))
-        return run_limited(ssh_command(inventory.registry.by_name[host].address, target, line), stdin, seconds)
+        return run_with_limits(ssh_command(inventory.registry.by_name[host].address, target, line), stdin, seconds)
 
     return run_on_host
 
 
-def run_limited(argv: Sequence[str], stdin: str, seconds: float) -> str:
+def run_with_limits(argv: Sequence[str], stdin: str, seconds: float) -> str:
     """Run a program and return its stdout. Raises CommandFailed if it fails, or exceeds the time or output limit."""
     deadline = time.monotonic() + seconds
     with (

@@ -1,4 +1,4 @@
-"""Reads the requests and SQL statements that test a service of `kind: app`. They are data of the program it runs."""
+"""Loads the HTTP requests and SQL statements that test the demo application (`kind: app`) from its YAML file."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SERVICE_PROBE_FILE = Path(__file__).resolve().parents[2] / "examples" / "certifi
 
 @dataclass(frozen=True)
 class ServiceRequests:
-    """The paths of the program's API, the form to submit, and the names of the fields in its responses.
+    """The HTTP API of the demo application: its paths, the test form, and the field names in its responses.
 
     Paths may contain `{number}` and `{key}`. The values of `form` may contain `{key}` and `{label}`.
     """
@@ -52,6 +52,6 @@ class ServiceProbe:
 
 @cache
 def load_service_probe() -> ServiceProbe:
-    """Return the probe that is shipped with the program. It never comes from a topology, so its SQL is trusted."""
+    """Load the probe definition shipped with the demo application. Its SQL is trusted, as no topology can change it."""
     document = yaml.safe_load(SERVICE_PROBE_FILE.read_text(encoding="utf-8"))
     return ServiceProbe(ServiceRequests(**document["http"]), ServiceStatements(**document["sql"]))

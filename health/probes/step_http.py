@@ -52,7 +52,7 @@ class HttpRequest:
 
 
 class _DeadlineReader(io.RawIOBase):
-    """Reads from a socket until a deadline. A socket's own timeout starts again with every byte that arrives."""
+    """A socket reader with an overall deadline, unlike a socket timeout, which restarts with every byte received."""
 
     def __init__(self, connection: socket.socket, deadline: float) -> None:
         self._connection, self._deadline = connection, deadline
@@ -116,7 +116,7 @@ def open_connection_to(target: HttpTarget, timeouts: RequestTimeouts) -> socket.
         except ssl.SSLCertVerificationError as error:
             raise NotReached(
                 Text(
-                    f"the certificate is not one of the cloud's CA for {target.name}: {error.verify_message}",
+                    f"the certificate is not valid for {target.name} under the cloud's CA: {error.verify_message}",
                     f"该证书不是本云 CA 为 {target.name} 签发的有效证书：{error.verify_message}",
                 ),
                 code="probe-tls-failed",

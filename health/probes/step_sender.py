@@ -28,7 +28,7 @@ HTTP_METHODS = ("get", "post", "put", "patch", "delete")
 
 
 class CommandFailed(NoAnswer):
-    """A command on a host failed. The message has no output of the command, so it is safe to show."""
+    """A probe command failed on a host. The message omits the command's output, so it is safe to print."""
 
     code = "probe-command-failed"
 
@@ -118,5 +118,6 @@ def _encode_body(step: ProbeStep, values: StepValues) -> tuple[bytes | None, str
 
 def _unsupported_error(reason: Text) -> NotReached:
     return NotReached(
-        Text(f"the step cannot run, because {reason.en}", f"无法执行该步骤：{reason.zh}"), code="probe-step-unsupported"
+        Text(f"the probe step cannot run, because {reason.en}", f"无法执行该探测步骤：{reason.zh}"),
+        code="probe-step-unsupported",
     )

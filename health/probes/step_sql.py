@@ -114,7 +114,7 @@ def _receive_results(connection: pq.abc.PGconn, deadline: float) -> Iterator[pq.
 
 
 def _statement_error(result: pq.abc.PGresult) -> NoAnswer:
-    """Name the error by its SQLSTATE only, because PostgreSQL's message can quote parameters and rows."""
+    """Return the error for a failed SQL statement. It has only the SQLSTATE, as PostgreSQL's message can quote data."""
     state = (result.error_field(pq.DiagnosticField.SQLSTATE) or b"").decode(errors="replace")
     try:
         detail = f"{psycopg.errors.lookup(state).__name__}, SQLSTATE {state}"

@@ -1,6 +1,6 @@
-"""Substitutes values into the steps of an application's probe, and extracts the values that a step keeps.
+"""Fills in the placeholders of an application's probe steps, and extracts values from responses (`keep`).
 
-A kept value comes from the application, so it is only ever data: it is quoted in paths and bound in SQL.
+Extracted values come from the application and are untrusted, so they are URL-quoted in paths and bound in SQL.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from topology.language.model_applications import ProbeStep
 
 PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
 SQL_PLACEHOLDER = re.compile(r"(?P<quote>')?\{(?P<name>[a-z][a-z0-9_]*)\}(?(quote)')")
-"""Also matches `'{name}'`, because PostgreSQL does not bind a parameter inside a string literal."""
+"""Matches `{name}` in SQL, with any enclosing quotes, because PostgreSQL binds no parameter inside a literal."""
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f]")
 MAX_KEPT_CHARACTERS = 8192
 
@@ -43,7 +43,7 @@ class StepResponse:
 
 @dataclass(frozen=True)
 class StepValues:
-    """The values that a step can use. Braces around anything that is not in `declared` are literal text."""
+    """The placeholder values available to a probe step. `{name}` stays literal unless the name is in `declared`."""
 
     declared: frozenset[str]
     known: Mapping[str, JsonValue] = field(repr=False)
@@ -59,7 +59,7 @@ class StepValues:
         return PLACEHOLDER.sub(lambda found: self._quote(found[1]) if found[1] in self.declared else found[0], template)
 
     def fill_header(self, template: str) -> str:
-        """Return a header's value. Raises NoAnswer if a value would end the header's line."""
+        """Return an HTTP header value with its placeholders filled in. Raises NoAnswer for a control character."""
         for name in self.declared.intersection(PLACEHOLDER.findall(template)):
             if CONTROL_CHARACTERS.search(self._format(name)):
                 raise _unsafe_value_error(name)
@@ -123,7 +123,10 @@ def list_placeholders(step: ProbeStep) -> frozenset[str]:
 
 
 def extract_value(response: StepResponse, place: str) -> JsonValue:
-    """Return the value at a place that `keep` names, or None if the response has none there. Raises NoAnswer."""
+    """Extract a value from a response, or return None if it is absent. Raises NoAnswer.
+
+    `place` is the location given in the step's `keep`: `body`, `header:NAME`, `header:NAME:last` or a JSON path.
+    """
     value: JsonValue
     if place.startswith("header:"):
         name, _, part = place.removeprefix("header:").partition(":")

@@ -1,4 +1,4 @@
-"""Runs an application's probe: checks readiness, writes a marked record, reads it back and deletes it."""
+"""Runs an application's probe: checks readiness, writes a test record, reads it back and deletes it."""
 
 from __future__ import annotations
 
@@ -29,19 +29,22 @@ COOKIE = re.compile(r"\s*([!#-'*+.0-9A-Z^-z|~-]{1,256})=([ -:<-~]{0,4096})(?:;|$
 MAX_COOKIES = 50
 TEXT_ABSENT = Text("the response lacks the text that `contains` expects", "响应中没有 `contains` 所要求的文本")
 MIN_SECRET_LENGTH, MIN_LOGIN_TOKEN_LENGTH = 8, 16
-"""Shorter texts, such as a user id, occur in other values by chance, so they are not searched for in kept values."""
+"""Minimum lengths at which a secret or login token is searched for in values extracted from responses.
+
+Shorter strings, such as a user id, would match by chance.
+"""
 
 
 @dataclass(frozen=True)
 class WriteReceipt:
-    """An acknowledged write: its mark, and the values that its steps kept. It has no login values or secrets."""
+    """An acknowledged probe write: its unique marker and the values extracted from the responses, without secrets."""
 
     mark: str
     kept: Mapping[str, JsonValue]
 
 
 class Presence(StrEnum):
-    """Whether an application has a record or file. Only the application's own answer makes it missing."""
+    """Whether a test record or file was found. MISSING needs a response from the application; errors give UNKNOWN."""
 
     PRESENT = "present"
     MISSING = "missing"
@@ -50,7 +53,10 @@ class Presence(StrEnum):
 
 @dataclass(frozen=True)
 class ReadResult:
-    """What a read found. `file` is None if no step counts files; `reason` is empty if everything is present."""
+    """The result of reading back a test record and its file.
+
+    `file` is None if the probe checks no file. `reason` is empty if everything is present.
+    """
 
     record: Presence
     file: Presence | None
@@ -64,8 +70,8 @@ class StepRejected(NoAnswer):
 
 
 @dataclass
-class _Conversation:
-    """The values and cookies of consecutive steps at one instance. Only one thread uses it."""
+class _ProbeSession:
+    """The values and cookies shared by consecutive probe steps against one instance. It is not thread-safe."""
 
     instance: ApplicationInstance
     timeouts: RequestTimeouts
@@ -74,7 +80,7 @@ class _Conversation:
 
 
 class TransactionProbe:
-    """The probe of one application. It is thread-safe, and no message that it produces has a secret or a response."""
+    """Runs one application's probe steps. It is thread-safe, and its messages never contain secrets or responses."""
 
     def __init__(
         self, application: DeployedApplication, credentials: ProbeCredentials, run_on_host: RunOnHost | None = None
@@ -114,12 +120,13 @@ class TransactionProbe:
         elif self._application.port:
             open_tcp_connection(instance.address, self._application.port, timeouts.connect_s).close()
         else:
-            self._send(_Conversation(instance, timeouts, {}), ProbeStep(sql="SELECT 1"), writes=False)
+            self._send(_ProbeSession(instance, timeouts, {}), ProbeStep(sql="SELECT 1"), writes=False)
 
     def write(
         self, instance: ApplicationInstance, mark: str, connect_timeout_s: float = CONNECT_TIMEOUT_S
     ) -> WriteReceipt:
-        """Write a record with this mark, and return its receipt once every write step has succeeded.
+        """Write a test record with the unique marker `mark`, and return its receipt once all write steps have
+        succeeded.
 
         Raises NotReached if no write step was sent, so that another instance can be tried. After any other NoAnswer,
         the record may or may not exist.
@@ -127,111 +134,109 @@ class TransactionProbe:
         if not self._probe.write:
             raise NotReached(Text("the probe has no write steps", "探针没有写入步骤"), code="probe-step-unsupported")
         try:
-            conversation = self._start_conversation(instance, {"mark": mark}, connect_timeout_s)
+            session = self._start_session(instance, {"mark": mark}, connect_timeout_s)
         except NoAnswer as error:
             raise NotReached(error.what, code=error.code, is_refused=error.is_refused) from None
         for number, step in enumerate(self._probe.write, 1):
             try:
-                self._accept_response(conversation, step, self._send_logged_in(conversation, step, writes=True))
+                self._accept_response(session, step, self._send_logged_in(session, step, writes=True))
             except NoAnswer as error:
                 kind = NoAnswer if isinstance(error, NotReached) and number > 1 else type(error)
-                raise _name_step(error, "write", number, kind) from None
-        return WriteReceipt(mark, self._select_receipt_values(conversation))
+                raise _add_step_to_error(error, "write", number, kind) from None
+        return WriteReceipt(mark, self._select_receipt_values(session))
 
     def read(self, instance: ApplicationInstance, receipt: WriteReceipt) -> ReadResult:
         """Look for a written record and its file through an instance. A failure makes the result unknown."""
         try:
-            conversation = self._start_conversation(instance, {**receipt.kept, "mark": receipt.mark})
+            session = self._start_session(instance, {**receipt.kept, "mark": receipt.mark})
         except NoAnswer as error:
             return self._summarize_read([], error.what.en)
-        return self._summarize_read(*self._run_read_steps(conversation))
+        return self._summarize_read(*self._run_read_steps(session))
 
     def clean_up(self, instance: ApplicationInstance, receipt: WriteReceipt) -> None:
         """Delete a written record; one that is already gone is not an error. Raises NoAnswer."""
         if not self._probe.cleanup:
             return
-        conversation = self._start_conversation(instance, {**receipt.kept, "mark": receipt.mark})
+        session = self._start_session(instance, {**receipt.kept, "mark": receipt.mark})
         needed = {name for step in self._probe.cleanup for name in list_placeholders(step)}
         if needed & _list_kept_names(self._probe.read) - set(receipt.kept):
-            found, _ = self._run_read_steps(conversation)
+            found, _ = self._run_read_steps(session)
             if found and found[0] is Presence.MISSING:
                 return
         for number, step in enumerate(self._probe.cleanup, 1):
             try:
-                response = self._send_logged_in(conversation, step, writes=True)
+                response = self._send_logged_in(session, step, writes=True)
                 if response.status not in GONE_STATUSES:
-                    self._accept_response(conversation, step, response)
+                    self._accept_response(session, step, response)
             except NoAnswer as error:
-                raise _name_step(error, "cleanup", number, type(error)) from None
+                raise _add_step_to_error(error, "cleanup", number, type(error)) from None
 
-    def _start_conversation(
+    def _start_session(
         self, instance: ApplicationInstance, values: Mapping[str, JsonValue], connect_s: float = CONNECT_TIMEOUT_S
-    ) -> _Conversation:
+    ) -> _ProbeSession:
         timeouts = RequestTimeouts(connect_s, self._probe.timeout)
-        conversation = _Conversation(instance, timeouts, {**values, **self._secrets})
+        session = _ProbeSession(instance, timeouts, {**values, **self._secrets})
         if login := self._logins.get(instance.name):
-            conversation.values.update(login[0])
-            conversation.cookies.update(login[1])
+            session.values.update(login[0])
+            session.cookies.update(login[1])
         else:
-            self._log_in(conversation)
-        return conversation
+            self._log_in(session)
+        return session
 
-    def _log_in(self, conversation: _Conversation) -> None:
+    def _log_in(self, session: _ProbeSession) -> None:
         names = _list_kept_names(self._probe.login)
-        conversation.cookies.clear()
+        session.cookies.clear()
         for name in names:
-            conversation.values.pop(name, None)
+            session.values.pop(name, None)
         for number, step in enumerate(self._probe.login, 1):
             try:
-                self._accept_response(conversation, step, self._send(conversation, step, writes=True))
+                self._accept_response(session, step, self._send(session, step, writes=True))
             except NoAnswer as error:
-                raise _name_step(error, "login", number, type(error)) from None
-        values = {name: conversation.values[name] for name in names}
-        self._logins[conversation.instance.name] = (values, dict(conversation.cookies))
+                raise _add_step_to_error(error, "login", number, type(error)) from None
+        values = {name: session.values[name] for name in names}
+        self._logins[session.instance.name] = (values, dict(session.cookies))
 
-    def _send_logged_in(self, conversation: _Conversation, step: ProbeStep, *, writes: bool) -> StepResponse:
-        response = self._send(conversation, step, writes=writes)
+    def _send_logged_in(self, session: _ProbeSession, step: ProbeStep, *, writes: bool) -> StepResponse:
+        response = self._send(session, step, writes=writes)
         if response.status == 401 and self._probe.login:
-            self._logins.pop(conversation.instance.name, None)
-            self._log_in(conversation)
-            response = self._send(conversation, step, writes=writes)
+            self._logins.pop(session.instance.name, None)
+            self._log_in(session)
+            response = self._send(session, step, writes=writes)
         return response
 
-    def _send(self, conversation: _Conversation, step: ProbeStep, *, writes: bool) -> StepResponse:
-        values, cookies = StepValues(self._declared, conversation.values), conversation.cookies
-        response = self._sender.send_step(
-            conversation.instance, step, values, cookies, conversation.timeouts, writes=writes
-        )
+    def _send(self, session: _ProbeSession, step: ProbeStep, *, writes: bool) -> StepResponse:
+        values, cookies = StepValues(self._declared, session.values), session.cookies
+        response = self._sender.send_step(session.instance, step, values, cookies, session.timeouts, writes=writes)
         for found in filter(None, map(COOKIE.match, response.list_headers("Set-Cookie"))):
             cookies.pop(found[1], None)
             if found[2] and len(cookies) < MAX_COOKIES:
                 cookies[found[1]] = found[2]
         return response
 
-    def _accept_response(self, conversation: _Conversation, step: ProbeStep, response: StepResponse) -> None:
+    def _accept_response(self, session: _ProbeSession, step: ProbeStep, response: StepResponse) -> None:
         """Check the response to a login, write or cleanup step, and keep its values. Raises NoAnswer."""
         if response.status // 100 not in {2, 3}:
-            raise self._reject_response(conversation, response, _describe_status(response))
-        if not self._has_expected_text(conversation, step, response):
-            raise self._reject_response(conversation, response, TEXT_ABSENT)
+            raise self._reject_response(session, response, _describe_status(response))
+        if not self._has_expected_text(session, step, response):
+            raise self._reject_response(session, response, TEXT_ABSENT)
         for name, place in step.keep.items():
             if (value := extract_value(response, place)) is None:
                 reason = Text(f"the response has no value at {place}", f"响应中 {place} 处没有值")
-                raise self._reject_response(conversation, response, reason)
-            conversation.values[name] = value
+                raise self._reject_response(session, response, reason)
+            session.values[name] = value
 
-    def _reject_response(self, conversation: _Conversation, response: StepResponse, reason: Text) -> StepRejected:
+    def _reject_response(self, session: _ProbeSession, response: StepResponse, reason: Text) -> StepRejected:
         # Many applications answer an expired session with 403 or a redirect, so the next transaction logs in again.
         if response.status < 500:
-            self._logins.pop(conversation.instance.name, None)
+            self._logins.pop(session.instance.name, None)
         return StepRejected(reason)
 
-    def _has_expected_text(self, conversation: _Conversation, step: ProbeStep, response: StepResponse) -> bool:
-        values = StepValues(self._declared, conversation.values)
+    def _has_expected_text(self, session: _ProbeSession, step: ProbeStep, response: StepResponse) -> bool:
+        values = StepValues(self._declared, session.values)
         return step.contains is None or values.fill_text(step.contains) in response.text
 
-    def _run_read_steps(self, conversation: _Conversation) -> tuple[list[Presence], str]:
-        """Return what each read step found, up to the first one that fails, and the reason for what is not present."""
+    def _run_read_steps(self, session: _ProbeSession) -> tuple[list[Presence], str]:
+        """Run the probe's read steps until one fails. Return each step's result, and the reasons for any absence."""
         found: list[Presence] = []
         reasons: list[str] = []
         absent: set[str] = set()
@@ -240,28 +245,28 @@ class TransactionProbe:
                 if lacking := sorted(absent & list_placeholders(step)):
                     reason = f"an earlier step found no value for {{{lacking[0]}}}"
                 else:
-                    reason = self._explain_absence(conversation, step)
+                    reason = self._explain_absence(session, step)
             except NoAnswer as error:
                 reasons.append(f"read step {number}: {error.what.en}")
                 break
             found.append(Presence.MISSING if reason else Presence.PRESENT)
             reasons += [f"read step {number}: {reason}"] if reason else []
-            absent |= set(step.keep) - set(conversation.values)
+            absent |= set(step.keep) - set(session.values)
         return found, "; ".join(reasons)
 
-    def _explain_absence(self, conversation: _Conversation, step: ProbeStep) -> str:
+    def _explain_absence(self, session: _ProbeSession, step: ProbeStep) -> str:
         """Run a read step and return why the record is missing, or "" if it is present. Raises NoAnswer."""
-        response = self._send_logged_in(conversation, step, writes=False)
+        response = self._send_logged_in(session, step, writes=False)
         if response.status in GONE_STATUSES:
             return _describe_status(response).en
         if response.status // 100 != 2:
-            raise self._reject_response(conversation, response, _describe_status(response))
+            raise self._reject_response(session, response, _describe_status(response))
         if response.body is None:
             return "the statement returned no row"
-        if not self._has_expected_text(conversation, step, response):
+        if not self._has_expected_text(session, step, response):
             return TEXT_ABSENT.en
         kept = {name: extract_value(response, place) for name, place in step.keep.items()}
-        conversation.values.update({name: value for name, value in kept.items() if value is not None})
+        session.values.update({name: value for name, value in kept.items() if value is not None})
         return ""
 
     def _summarize_read(self, found: list[Presence], reason: str) -> ReadResult:
@@ -273,12 +278,12 @@ class TransactionProbe:
         )
         return ReadResult(record or file or Presence.UNKNOWN, file, reason if steps else "the probe has no read steps")
 
-    def _select_receipt_values(self, conversation: _Conversation) -> dict[str, JsonValue]:
-        """Return the values that the write steps kept, except those in which the application echoed a credential."""
-        logins = (format_value(conversation.values[name]) for name in _list_kept_names(self._probe.login))
-        private = [text for text in (*logins, *conversation.cookies.values()) if len(text) >= MIN_LOGIN_TOKEN_LENGTH]
+    def _select_receipt_values(self, session: _ProbeSession) -> dict[str, JsonValue]:
+        """Return the values extracted by the write steps, except any that contain a secret, cookie or login token."""
+        logins = (format_value(session.values[name]) for name in _list_kept_names(self._probe.login))
+        private = [text for text in (*logins, *session.cookies.values()) if len(text) >= MIN_LOGIN_TOKEN_LENGTH]
         private += [secret for secret in self._secrets.values() if len(secret) >= MIN_SECRET_LENGTH]
-        kept = {name: conversation.values[name] for name in sorted(_list_kept_names(self._probe.write))}
+        kept = {name: session.values[name] for name in sorted(_list_kept_names(self._probe.write))}
         return {
             name: value
             for name, value in kept.items()
@@ -298,6 +303,6 @@ def _describe_status(response: StepResponse) -> Text:
     return Text(f"the application answered HTTP {response.status}", f"应用返回 HTTP {response.status}")
 
 
-def _name_step(error: NoAnswer, phase: str, number: int, kind: type[NoAnswer]) -> NoAnswer:
+def _add_step_to_error(error: NoAnswer, phase: str, number: int, kind: type[NoAnswer]) -> NoAnswer:
     what = Text(f"{phase} step {number}: {error.what.en}", f"{phase} 第 {number} 步：{error.what.zh}")
     return kind(what, code=error.code, is_refused=error.is_refused)

@@ -14,7 +14,7 @@ from health.verdicts import CheckResult, Verdict
 from inventories.applications import ApplicationInstance
 
 MAX_UNCERTAIN_WRITES = 12
-"""Limit on an application's failed writes. Each may leave a record that cannot be deleted, because it has no id."""
+"""Maximum number of test writes with an unknown outcome per application. Each may leave an undeletable record."""
 
 
 def create_mark() -> str:
@@ -23,7 +23,7 @@ def create_mark() -> str:
 
 @dataclass
 class ApplicationRecords:
-    """The test records of one application. Each smoke test writes one, and uses it again when it is retried."""
+    """The records that smoke tests wrote to one application. Each test writes one record and reuses it on retries."""
 
     name: str
     probe: TransactionProbe
@@ -32,7 +32,7 @@ class ApplicationRecords:
     _lock: Lock = field(default_factory=Lock)
 
     def write_once(self, test: str, instance: ApplicationInstance) -> WriteReceipt:
-        """Return the receipt of a test's record, and write it if that has not succeeded yet. Raises NoAnswer."""
+        """Write a smoke test's record unless an earlier attempt did, and return its receipt. Raises NoAnswer."""
         with self._lock:  # one write at a time, so that an application with few connections or workers passes too
             if test not in self._written:
                 if len(self._uncertain) >= MAX_UNCERTAIN_WRITES:
@@ -47,7 +47,7 @@ class ApplicationRecords:
             return self._written[test][1]
 
     def delete_all(self) -> CheckResult | None:
-        """Run the probe's cleanup steps for every record; return a result if an acknowledged one may remain."""
+        """Delete the test records with the probe's cleanup steps; return a finding if a confirmed write may remain."""
         left: dict[str, Text] = {}
         for instance, receipt in tuple(self._written.values()):
             try:
@@ -60,7 +60,7 @@ class ApplicationRecords:
         return self.describe_remaining(next(iter(left.values())), tuple(left)) if left else None
 
     def describe_remaining(self, reason: Text, marks: tuple[str, ...] = ()) -> CheckResult:
-        """Return the result for records that could not be deleted: those with these marks, or all of them."""
+        """Return the finding that test records could not be deleted: those with the given markers, by default all."""
         names = ", ".join(marks or (receipt.mark for _, receipt in tuple(self._written.values())))
         message = Text(
             f"test records may remain in the application ({names}): {reason.en}",

@@ -18,7 +18,7 @@ from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.service_probe import load_service_probe
 from health.probes.transaction import RunOnHost, TransactionProbe
 from health.smoke_tests.application_records import ApplicationRecords
-from health.smoke_tests.runner import Disproved
+from health.smoke_tests.runner import SmokeTestFailed
 from health.verdicts import CheckResult, Verdict
 from inventories.applications import DeployedApplication
 from inventories.components import Component
@@ -60,7 +60,7 @@ class SmokeTestContext:
             self.records.setdefault(application.name, ApplicationRecords(application.name, probe))
         return self.records[application.name]
 
-    def new_key(self, app: Host) -> str:
+    def create_idempotency_key(self, app: Host) -> str:
         """Return a new idempotency key for a test submission."""
         return f"verify-{app.name[:20]}-{secrets.token_hex(8)}"
 
@@ -89,11 +89,11 @@ class SmokeTestContext:
         )
 
     def find_primary(self, app: Host) -> tuple[Host, PatroniReading]:
-        """Return the current primary of an application's database at the active sites. Raises Disproved."""
+        """Return the current primary of an application's database at the active sites. Raises SmokeTestFailed."""
         return self.find_primary_among(self.database_servers(app))
 
     def find_primary_among(self, hosts: Sequence[Host]) -> tuple[Host, PatroniReading]:
-        """Return the current primary among a database's servers at the active sites. Raises Disproved."""
+        """Return the current primary among a database's servers at the active sites. Raises SmokeTestFailed."""
         servers = [host for host in hosts if not host.patroni.is_dr_standby]
         responses = call_parallel(
             {host: partial(read_patroni, self.web, host.address) for host in servers}, self.seconds
@@ -105,11 +105,11 @@ class SmokeTestContext:
         ]
         if len(primaries) != 1:
             names = ", ".join(host.name for host, _ in primaries) or "none"
-            raise Disproved(f"expected exactly one primary, found: {names}", f"应有且仅有一个主库，现为：{names}")
+            raise SmokeTestFailed(f"expected exactly one primary, found: {names}", f"应有且仅有一个主库，现为：{names}")
         return primaries[0]
 
     def has_receipt(self, server: Host, app: Host, number: str) -> bool:
-        """Return whether a database server has a receipt. Raises NoAnswer."""
+        """Return whether the test submission with this receipt number exists on a database server. Raises NoAnswer."""
         login, statement = self._build_login(server.address, app), load_service_probe().sql.has_number
         return bool(query_row(login, self.keys, statement, [number], self.seconds)[0])
 

@@ -14,7 +14,7 @@ from govcloud.text import Text
 from health.probes.database import DatabaseLogin, build_platform_login
 from health.service_checks import HealthRule
 from health.smoke_tests.context import SmokeTestContext
-from health.smoke_tests.runner import Disproved, SmokeTest
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from inventories.fleet import Host
 
 SYNC_REPLAY_TIMEOUT_S = 2.0
@@ -23,7 +23,7 @@ DR_REPLICATION_TIMEOUT_S = 10.0
 """Timeout for a write to reach the DR site on an otherwise idle cloud."""
 POLL_INTERVAL_S = 0.2
 WRITE_SQL = "SELECT (pg_logical_emit_message(true, 'govcloud', 'verify') - '0/0')::bigint"
-"""Commits a WAL message, which is replicated like any write but leaves no row, and returns its WAL position."""
+"""SQL that commits a logical WAL message and returns its LSN. It is replicated like a write but leaves no row."""
 REPLAYED_SQL = "SELECT coalesce(pg_last_wal_replay_lsn() - '0/0', 0)::bigint"
 
 
@@ -31,7 +31,9 @@ def _list_sync_replication_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]
     for app in tools.one_instance_per_app():
         replicas = [replica for replica in tools.database_servers(app) if replica.patroni.is_synchronous]
         if len({replica.site for replica in replicas}) > 1:
-            run = partial(_verify_replicated, tools, app, replicas, SYNC_REPLAY_TIMEOUT_S, tools.new_key(app))
+            run = partial(
+                _verify_replicated, tools, app, replicas, SYNC_REPLAY_TIMEOUT_S, tools.create_idempotency_key(app)
+            )
             yield SmokeTest("V02", replicas[0].service, replicas[0].patroni.scope, run)
     for database in tools.fleet.list_probe_databases():
         replicas = [host for host in tools.list_service_servers(database.service) if host.patroni.is_synchronous]
@@ -44,7 +46,14 @@ def _list_dr_replication_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for app in tools.one_instance_per_app():
         for replica in tools.database_servers(app):
             if replica.patroni.is_dr_standby:
-                run = partial(_verify_replicated, tools, app, [replica], DR_REPLICATION_TIMEOUT_S, tools.new_key(app))
+                run = partial(
+                    _verify_replicated,
+                    tools,
+                    app,
+                    [replica],
+                    DR_REPLICATION_TIMEOUT_S,
+                    tools.create_idempotency_key(app),
+                )
                 yield SmokeTest("V03", replica.service, replica.name, run)
     for database in tools.fleet.list_probe_databases():
         for replica in tools.list_service_servers(database.service):
@@ -63,7 +72,7 @@ def _verify_replayed(tools: SmokeTestContext, servers: list[Host], seconds: floa
     """Commit a write on the primary as the built-in probe, and wait until the other servers have replayed it."""
     primary, reading = tools.find_primary_among(tools.list_service_servers(servers[0].service))
     if primary.patroni.is_synchronous and not any(one.sync_state in {"sync", "quorum"} for one in reading.followers):
-        raise Disproved(
+        raise SmokeTestFailed(
             f"the primary {primary.name} has no synchronous standby: commits are acknowledged without replication",
             f"主库 {primary.name} 没有同步备库：提交未经复制即被确认",
         )
@@ -80,7 +89,9 @@ def _verify_replayed(tools: SmokeTestContext, servers: list[Host], seconds: floa
             names, took = ", ".join(logins), time.monotonic() - started
             return Text(f"a commit reached {names} in {took:.1f} s", f"提交在 {took:.1f} 秒内到达 {names}")
     names = ", ".join(missing)
-    raise Disproved(f"a commit did not reach {names} within {seconds:g} s", f"{seconds:g} 秒后提交仍未到达 {names}")
+    raise SmokeTestFailed(
+        f"a commit did not reach {names} within {seconds:g} s", f"{seconds:g} 秒后提交仍未到达 {names}"
+    )
 
 
 def _verify_replicated(tools: SmokeTestContext, app: Host, replicas: list[Host], seconds: float, key: str) -> Text:
@@ -93,7 +104,7 @@ def _verify_replicated(tools: SmokeTestContext, app: Host, replicas: list[Host],
             break
     else:
         names = ", ".join(replica.name for replica in missing)
-        raise Disproved(
+        raise SmokeTestFailed(
             f"receipt {number} did not reach {names} within {seconds:g} s",
             f"{seconds:g} 秒后 {names} 中仍无回执 {number}",
         )

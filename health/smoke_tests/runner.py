@@ -17,7 +17,7 @@ GRACE_S = 5.0
 """Extra seconds for an attempt that is still running when the timeout expires."""
 
 
-class Disproved(Exception):
+class SmokeTestFailed(Exception):
     """Raised when a smoke test gets a wrong response. The test is retried, as the service may still be settling."""
 
     def __init__(self, en: str, zh: str) -> None:
@@ -41,7 +41,7 @@ class NotInstalled(Exception):
 
 @dataclass(frozen=True)
 class SmokeTest:
-    """One smoke test. `run` returns a success message, or raises Disproved.
+    """One smoke test. `run` returns a success message, or raises SmokeTestFailed.
 
     A refused connection also fails the test; any other error makes its result unknown.
     """
@@ -78,7 +78,7 @@ def _retry_until_pass(test: SmokeTest, deadline: float) -> CheckResult:
 def _run_once(test: SmokeTest) -> tuple[Verdict, Text]:
     try:
         return Verdict.PASS, test.run()
-    except Disproved as error:
+    except SmokeTestFailed as error:
         return Verdict.FAIL, error.message
     except NotInstalled as error:
         return Verdict.SKIPPED, error.message

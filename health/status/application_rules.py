@@ -1,6 +1,7 @@
 """Health rules for the departments' applications.
 
-Protection is not a rule: it is a property of the topology, and a finding would block drills and rolling changes.
+No rule checks whether an application's data is protected against a site failure. That depends only on the topology,
+and a finding would block drills and rolling changes.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from health.status.upkeep import MIN_CERTIFICATE_DAYS
 from health.status.view import HealthFinding, failed, probe_failure, unknown
 
 DEPARTMENT_RULES = frozenset({"S33", "S37", "S38", "S39"})
-"""The rules whose failure only the application's department can fix. They say nothing about the platform."""
+"""The ids of the health rules whose failures are the department's to fix, and do not indicate a platform fault."""
 GIB = 1 << 30
 
 
@@ -65,14 +66,21 @@ def _check_databases(view: ApplicationStatusView) -> Iterator[HealthFinding]:
     for service, has_primary in view.primaries.items() if view.instances else ():
         if has_primary is None:
             yield unknown(
-                "", Text(f"no primary of its database {service} answers", f"其数据库 {service} 的主库没有应答")
+                "",
+                Text(
+                    f"the primary of the application's database {service} is unreachable",
+                    f"应用的数据库 {service} 的主库没有应答",
+                ),
             )
         elif not has_primary:
-            yield failed("", f"its database {service} has no primary", f"其数据库 {service} 没有主库")
+            yield failed("", f"the application's database {service} has no primary", f"应用的数据库 {service} 没有主库")
 
 
 def _check_dns_answers(view: ApplicationStatusView) -> Iterator[HealthFinding]:
-    """Check the answers while an instance is ready. Without one, DNS deliberately returns every address."""
+    """Check that an application's DNS name resolves only to ready instances.
+
+    The check is skipped if no instance is ready, because DNS then deliberately returns every address.
+    """
     if not view.ready_instances or not view.answers:
         return
     answers = {server: answer for server, answer in view.answers.items() if isinstance(answer, DnsReading)}
@@ -116,14 +124,16 @@ def _check_domain_certificates(view: ApplicationStatusView) -> Iterator[HealthFi
     fix = (
         Text(f"run {command}, then deploy", f"请执行 {command}，然后重新部署")
         if view.is_managed
-        else Text("the department must install a new one", "须由部门安装新证书")
+        else Text("the department must install a new certificate", "须由部门安装新证书")
     )
     for name, reading in view.certificates.items():
         if isinstance(reading, Unknown):
             if name in view.ready_instances:  # another rule reports an instance that does not answer at all
                 yield probe_failure(name, reading)
         elif not reading.names_domain:
-            yield failed(name, f"it has no certificate for {domain}: {fix.en}", f"没有 {domain} 的证书：{fix.zh}")
+            yield failed(
+                name, f"the instance has no certificate for {domain}: {fix.en}", f"该实例没有 {domain} 的证书：{fix.zh}"
+            )
         elif reading.days_left < MIN_CERTIFICATE_DAYS:
             days = f"{max(reading.days_left, 0):.0f}"
             yield failed(
@@ -152,7 +162,7 @@ APPLICATION_RULES = (
     HealthRule("S35", Text("An application's databases have a primary.", "应用的数据库均有主库。"), _check_databases),
     HealthRule(
         "S36",
-        Text("An application's DNS name leads to ready instances.", "应用的域名指向就绪的实例。"),
+        Text("An application's DNS name resolves to ready instances.", "应用的域名指向就绪的实例。"),
         _check_dns_answers,
     ),
     HealthRule("S37", Text("The last run of every job succeeded.", "每个定时任务最近一次执行均成功。"), _check_jobs),
@@ -163,7 +173,10 @@ APPLICATION_RULES = (
     ),
     HealthRule(
         "S39",
-        Text("Certificates for own domains are valid for at least 30 days.", "自有域名的证书剩余有效期不少于 30 天。"),
+        Text(
+            "Certificates for applications' own domains are valid for at least 30 days.",
+            "应用自有域名的证书剩余有效期不少于 30 天。",
+        ),
         _check_domain_certificates,
     ),
 )

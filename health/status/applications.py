@@ -37,7 +37,7 @@ NOT_PROBED = Unknown(Text("the probe did not run", "未执行探测"))
 
 
 class ApplicationHealth(StrEnum):
-    """The overall status of an application. Only a protected application can be healthy; another is `running`."""
+    """The overall status of an application. RUNNING means that it works but is not confirmed as protected for DR."""
 
     HEALTHY = "healthy"
     RUNNING = "running"
@@ -51,8 +51,8 @@ class ApplicationHealth(StrEnum):
 class ApplicationStatusView:
     """The status of one application. It has no `instances` if it is self-managed and has no readiness path.
 
-    `primaries` says whether each of its database services has a primary, or None if that is unknown. `readings` and
-    `certificates` are keyed by instance, `answers` by DNS server, and `sizes` by database. `other_needs` says whether
+    `primaries` holds whether each of its database services has a primary, or None if that is unknown. `readings` and
+    `certificates` are keyed by instance, `answers` by DNS server, and `sizes` by database. `other_needs` holds whether
     each object store and application that it needs is available, or None if that is unknown.
     """
 
@@ -98,12 +98,12 @@ class ApplicationStatusView:
 
     @property
     def down_needs(self) -> tuple[str, ...]:
-        """The object stores and applications that it needs and that are down."""
+        """The names of the object stores and other applications that this application depends on and that are down."""
         return tuple(name for name, is_available in self.other_needs.items() if is_available is False)
 
     @property
     def is_available(self) -> bool | None:
-        """Whether it has a ready instance and all that it needs; None if that is unknown."""
+        """Whether the application has a ready instance and all its dependencies are up; None if that is unknown."""
         parts = {self._has_ready_instance, *self.primaries.values(), *self.other_needs.values()}
         if False in parts:
             return False
@@ -139,9 +139,9 @@ class ApplicationStatusView:
             for instance in self.instances
         )
         if names := ", ".join(self.down_databases):
-            return Text(f"down while its database {names} is", f"其数据库 {names} 已中断，应用随之中断")
+            return Text(f"down because its database {names} is down", f"其数据库 {names} 已中断，应用随之中断")
         if names := ", ".join(self.down_needs):
-            return Text(f"down because it needs {names}", f"其依赖的 {names} 已中断，应用随之中断")
+            return Text(f"down because it needs {names}, which is down", f"其依赖的 {names} 已中断，应用随之中断")
         return Text(states, states)
 
     def document(self) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""The failover agents in `status`: whether they run, and the automatic failovers that they have recorded."""
+"""The health rule and `govcloud status` rows for the failover agents and their automatic failovers."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from topology.model import Link
 MAX_MEASUREMENT_AGE_S = 100.0
 """Maximum age of a usable measurement. Hosts measure every 30 seconds, so this allows three missed measurements."""
 WINDOW_SECONDS = 10.0
-"""Of the pings taken up to this many seconds before the latest one, the lowest round-trip time is reported."""
+"""The time window, ending at the latest ping, from which the lowest round-trip time is reported."""
 SLOW_FACTOR, SLOW_MS = 1.5, 1.0
 MAX_CLOCK_SKEW_S = 5.0
 
@@ -163,7 +163,7 @@ def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
 def _list_round_trips(fleet: Fleet, readings: Readings, source: str, target: str) -> Iterator[RoundTrip]:
     """Yield the recent round-trip measurements from the hosts of one site to another site.
 
-    The hosts of applications count only if the site has no others, because their departments control them.
+    Application hosts are controlled by departments, so they are used only if the site has no other hosts.
     """
     hosts = [host for host in fleet.hosts if host.site == source]
     for host in [host for host in hosts if not host.runs(Component.APPLICATION)] or hosts:

@@ -45,7 +45,7 @@ def probe_fleet(
 ) -> Readings:
     """Run all probes, or only those in `readers`, in parallel; return within `seconds` even if hosts are unreachable.
 
-    The timeouts of the individual calls are set in `web`. `extra_calls` are probes that the fleet does not imply.
+    The timeouts of the individual calls are set in `web`. `extra_calls` are run in addition to the standard probes.
     """
     calls = [ProbeCall(read_host, server.name, (web, server.address)) for server in fleet.hosts]
     calls += [call for kind in load_service_checks() for call in kind.probes(fleet, web)]

@@ -21,7 +21,7 @@ from health.status.applications import (
 from health.status.failover import FAILOVER_RULES, list_failover_views
 from health.status.links import HOSTS_RULES, LINK_RULES, list_hosts_views, list_link_views
 from health.status.readings import Readings, probe_fleet
-from health.status.upkeep import UPKEEP_RULES, build_upkeep_view
+from health.status.upkeep import UPKEEP_RULES, build_host_maintenance_view
 from health.status.view import StatusView
 from health.verdicts import CheckResult, Verdict, combine_verdicts, exit_code_for
 from inventories.fleet import Fleet, HostVariables
@@ -144,7 +144,7 @@ def _list_views_with_rules(
     yield from ((view, FAILOVER_RULES) for view in list_failover_views(fleet, readings))
     yield from ((view, LINK_RULES) for view in list_link_views(fleet, readings, links))
     yield from ((view, HOSTS_RULES) for view in list_hosts_views(readings))
-    if (upkeep := build_upkeep_view(fleet, readings)).systems:
+    if (upkeep := build_host_maintenance_view(fleet, readings)).systems:
         yield upkeep, UPKEEP_RULES
 
 

@@ -19,7 +19,7 @@ MIN_CERTIFICATE_DAYS = 30
 
 
 @dataclass(frozen=True)
-class UpkeepView:
+class HostMaintenanceView:
     """The maintenance status of all hosts: pending package updates, certificate expiry and time sources.
 
     `bundle_versions` has the newest versions in the offline package bundle, by Debian release and package.
@@ -84,7 +84,7 @@ class UpkeepView:
         }
 
 
-def build_upkeep_view(fleet: Fleet, readings: Readings) -> UpkeepView:
+def build_host_maintenance_view(fleet: Fleet, readings: Readings) -> HostMaintenanceView:
     """Return the maintenance status of the responding hosts.
 
     Available package versions come from the offline package bundle, if the inventory names one.
@@ -104,10 +104,10 @@ def build_upkeep_view(fleet: Fleet, readings: Readings) -> UpkeepView:
         }
         for suite in {system.release for system in systems.values()}
     }
-    return UpkeepView(systems, offered)
+    return HostMaintenanceView(systems, offered)
 
 
-def _check_certificates(view: UpkeepView) -> Iterator[HealthFinding]:
+def _check_certificates(view: HostMaintenanceView) -> Iterator[HealthFinding]:
     for host, system in view.systems.items():
         if (left := min(system.days_left.values(), default=MIN_CERTIFICATE_DAYS)) < MIN_CERTIFICATE_DAYS:
             yield failed(
@@ -117,7 +117,7 @@ def _check_certificates(view: UpkeepView) -> Iterator[HealthFinding]:
             )
 
 
-def _check_time_sources(view: UpkeepView) -> Iterator[HealthFinding]:
+def _check_time_sources(view: HostMaintenanceView) -> Iterator[HealthFinding]:
     for host, system in view.systems.items():
         if system.time_declared and not system.time_source:
             yield failed(

@@ -22,7 +22,7 @@ def _check_quotas_and_capacity(needs: SiteRequirements, facts: SiteFacts) -> Ite
     yield from _check_admin_quota(needs, facts)
     yield from _check_tenant_networks(needs, require_fact(facts.segments))
     if needs.unstarted_servers:
-        yield from _check_compute_capacity(needs, require_fact(facts.rooms), require_fact(facts.hosts))
+        yield from _check_compute_capacity(needs, require_fact(facts.free_capacity), require_fact(facts.hosts))
 
 
 def _check_department_quota(typed: DepartmentInputs, server_sets: list[RequiredServers]) -> Iterator[PreflightFinding]:
@@ -57,7 +57,7 @@ def _check_admin_quota(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Pr
     required = needs.shared_objects
     if not required:
         return
-    free = require_fact(facts.allowance)
+    free = require_fact(facts.remaining_quota)
     for kind, count in required.items():
         left = free.get(kind, UNLIMITED)
         if UNLIMITED < left < count:
@@ -124,7 +124,7 @@ def _check_compute_capacity(
 
 
 def _check_shared_disks(capacities: list[FreeCapacity], required_gb: int) -> Iterator[PreflightFinding]:
-    """Check that the disks also suffice if hosts with disks of equal size all report one pool, as they do with Ceph."""
+    """Check that root disk space still suffices if hosts with equal disk sizes share one pool, as with Ceph."""
     certain_gb = sum(capacity.disk_gb or 0 for capacity in capacities if capacity.disk_size_gb is None)
     for size in {capacity.disk_size_gb for capacity in capacities if capacity.disk_size_gb}:
         used = sum(size - (capacity.disk_gb or 0) for capacity in capacities if capacity.disk_size_gb == size)
@@ -146,7 +146,7 @@ def _check_shared_disks(capacities: list[FreeCapacity], required_gb: int) -> Ite
 def _check_host_sizes(
     needs: SiteRequirements, capacities: list[FreeCapacity], hosts: int
 ) -> Iterator[PreflightFinding]:
-    """Check that each set of servers finds enough hosts that each have the capacity for one whole server."""
+    """Check that each server set has enough compute hosts with the free capacity for one server of its flavor."""
     for servers in needs.unstarted_servers:
         flavor = servers.flavor
         fitting = sum(
@@ -162,8 +162,8 @@ def _check_host_sizes(
                     f"有 {fitting} 个计算节点容得下规格为 {flavor.name} 的服务器",
                 ),
                 Text(
-                    f"{servers.count} for the servers of {servers.name}",
-                    f"{servers.name} 的服务器需要 {servers.count} 个",
+                    f"{servers.count} such compute hosts for the servers of {servers.name}",
+                    f"{servers.name} 的服务器需要 {servers.count} 个这样的计算节点",
                 ),
                 Text(
                     "add compute hosts, or free capacity on the existing ones", "请增加计算节点，或释放现有节点的容量"
@@ -263,7 +263,7 @@ def _check_block_storage(needs: SiteRequirements, facts: SiteFacts) -> Iterator[
     elif physical < required:
         yield noted(
             Text(
-                f"the volumes have {required} GiB, but the thin-provisioned storage has only {physical:.0f} GiB free",
+                f"the volumes total {required} GiB, but the thin-provisioned storage has only {physical:.0f} GiB free",
                 f"数据卷共 {required} GiB，而精简配置的存储实际仅剩余 {physical:.0f} GiB",
             ),
             Text("add block storage before the volumes fill up", "请在数据卷写满之前扩充块存储"),
@@ -281,7 +281,7 @@ CAPACITY_CHECKS = (
             "每个部门与网络区各有一个租户网络可用。",
         ),
         _check_quotas_and_capacity,
-        reads=("allowance", "segments", "rooms", "hosts"),
+        reads=("remaining_quota", "segments", "free_capacity", "hosts"),
         applies=lambda needs: bool(needs.pending),
         quick=True,
     ),

@@ -96,8 +96,8 @@ def _describe_file(image: Image, file: ImageFile) -> Text:
         "qcow2": Text("a qcow2 disk", "qcow2 磁盘"),
         "disk": Text("a raw disk", "raw 磁盘"),
         "recipe": Text(
-            "a recipe for the lab's base system, which only the lab can boot",
-            "实验环境基础系统的配方，其他环境无法启动",
+            "a package list for the local test lab, not a bootable disk",
+            "仅供本机实验环境使用的软件包清单，不是可启动的磁盘",
         ),
         "missing": Text("missing", "缺失"),
         "other": Text("not a bootable disk", "不是可启动的磁盘"),

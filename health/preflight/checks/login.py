@@ -34,7 +34,7 @@ NO_VOLUMES_FIX = Text("set volume_gb: 0 where no volume is needed", "不需要�
 
 
 def _judge_error(error: GovcloudError) -> Verdict:
-    """Return UNKNOWN for an error that may pass by itself, otherwise FAIL."""
+    """Return the verdict for an API error: UNKNOWN if it may be transient, otherwise FAIL."""
     return Verdict.UNKNOWN if isinstance(error, SiteUnreachable) or error.code == "api-rate-limited" else Verdict.FAIL
 
 
@@ -73,8 +73,8 @@ def _check_login(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Prefligh
             ),
         )
     yield from _check_region(entry, login)
-    if facts.twins:
-        names = ", ".join(site for site in needs.cloud.sites if site in {needs.site, *facts.twins})
+    if facts.keystone_sharing_sites:
+        names = ", ".join(site for site in needs.cloud.sites if site in {needs.site, *facts.keystone_sharing_sites})
         yield failed(
             Text(f"{names} are regions of one Keystone", f"{names} 是同一 Keystone 的多个区域"),
             Text(
@@ -192,7 +192,10 @@ def _check_role_rights(
     if needs.cloud.duties.supervise and (writing := _expand_role(reader, implied) & {member, "member", ADMIN}):
         names = ", ".join(sorted(writing))
         yield failed(
-            Text(f"the supervising role {reader} has the rights of {names}", f"监督角色 {reader} 具有 {names} 的权限"),
+            Text(
+                f"the supervisors' read-only role {reader} has the rights of {names}",
+                f"监管方的只读角色 {reader} 具有 {names} 的权限",
+            ),
             ROLE_PURPOSES["reader"],
             fix=Text(
                 f"set {needs.key}.roles.reader to a role that cannot write",
@@ -241,10 +244,10 @@ LOGIN_CHECKS = (
         "P03",
         Text("roles", "角色"),
         Text(
-            "A role for each duty: reader, member and manager, or others that `sites.*.roles` names."
-            " manager implies member. The domain that `sites.*.domain` names.",
-            "每项职责一个角色：reader、member、manager，或 `sites.*.roles` 指定的其他角色。"
-            "manager 隐含 member。`sites.*.domain` 指定的域。",
+            "The Keystone roles reader, member and manager (or those set in `sites.*.roles`), with manager"
+            " implying member; and the Keystone domain set in `sites.*.domain`.",
+            "Keystone 角色 reader、member、manager（或 `sites.*.roles` 指定的角色），"
+            "其中 manager 隐含 member；以及 `sites.*.domain` 指定的 Keystone 域。",
         ),
         _check_roles,
         reads=("roles", "has_domain", "implied_roles"),

@@ -249,7 +249,7 @@ def _name_conflict_finding(kind: str, names: list[str]) -> PreflightFinding:
     return failed(
         Text(f"these {kind} names are already in use: {listed}", f"已被他人占用的名称：{kind} {listed}"),
         Text("unused names: the existing objects do not belong to this cloud", "未被占用的名称：现有对象不属于本云"),
-        Text("rename or delete the existing objects if nobody needs them", "若无人使用，请改名或删除"),
+        Text("rename or delete the existing objects if they are unused", "若现有对象无人使用，请将其改名或删除"),
         Text(f"choose other names for {listed}", f"请更换名称：{listed}"),
     )
 

@@ -84,7 +84,7 @@ def _check_reader_trial(needs: SiteRequirements, facts: SiteFacts) -> Iterator[P
     for service in require_fact(facts.reader_trial).writable:
         yield failed(
             Text(f"{service} lets the role {role} write", f"{service} 允许角色 {role} 执行写操作"),
-            Text("a supervising role that cannot change the departments' resources", "无法修改各部门资源的监督角色"),
+            Text("a reader role that cannot change the departments' resources", "无法修改各部门资源的只读角色"),
             Text(
                 f"set `[oslo_policy] enforce_new_defaults = true` for the {service} service, and check its policy file",
                 f"请为 {service} 服务设置 `[oslo_policy] enforce_new_defaults = true`，并检查其策略文件",
@@ -121,9 +121,9 @@ READER_CHECK = PreflightCheck(
     "P12",
     Text("read-only role", "只读角色"),
     Text(
-        "With `--try`: Nova, Neutron and Cinder refuse writes by the supervising role. This needs"
+        "With `--try`: Nova, Neutron and Cinder refuse writes by the supervisors' reader role. This needs"
         " `[oslo_policy] enforce_new_defaults = true`.",
-        "使用 `--try` 时：Nova、Neutron 与 Cinder 拒绝监督角色的写操作。"
+        "使用 `--try` 时：Nova、Neutron 与 Cinder 拒绝监管方只读角色的写操作。"
         "为此须设置 `[oslo_policy] enforce_new_defaults = true`。",
     ),
     _check_reader_trial,
@@ -141,15 +141,18 @@ SSH_CHECK = PreflightCheck(
     applies=lambda needs: bool(needs.servers),
 )
 FORWARDING_CHECK = replace(SSH_CHECK, evaluate=_check_forwarding)
-"""The part of SSH_CHECK that also runs before every deployment. Routes may follow once the routers exist."""
+"""The jump host part of SSH_CHECK, which also runs before every deployment.
+
+Routes are not checked at that point, because they may be added only after the routers exist.
+"""
 ACCESS_CHECKS = (
     SSH_CHECK,
     PreflightCheck(
         "P10",
         Text("packages", "软件包"),
         Text(
-            "Nothing from the site: `govcloud bundle` downloads the packages.",
-            "无需中心提供：由 `govcloud bundle` 收集。",
+            "An offline package bundle from `govcloud bundle` on this machine. The site provides nothing.",
+            "本机上由 `govcloud bundle` 下载的离线软件包；无需中心提供。",
         ),
         _check_bundle,
         applies=lambda needs: any(service.placement.get(needs.site) for service in needs.cloud.services.values()),

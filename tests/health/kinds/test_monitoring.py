@@ -10,7 +10,7 @@ import pytest
 
 from health.kinds.monitoring import RULES, SMOKE_TESTS, MonitoringView
 from health.probes.http_client import HttpResponse
-from health.smoke_tests.runner import Disproved
+from health.smoke_tests.runner import SmokeTestFailed
 from inventories.fleet import Fleet, Host
 from tests.dr_drills.city import SHUT, SILENT
 
@@ -70,7 +70,7 @@ def test_smoke_test_passes_only_on_current_evidence(rule: str, bad: list[str], g
 
     for body in bad:
         tools.web.get.return_value = HttpResponse(200, body.encode())
-        with pytest.raises(Disproved):
+        with pytest.raises(SmokeTestFailed):
             smoke_test.run()
     tools.web.get.return_value = HttpResponse(200, good.encode())
     assert smoke_test.run().en

@@ -107,7 +107,7 @@ def test_every_check_can_be_waived() -> None:
 @pytest.mark.parametrize(
     ("check", "facts"),
     [
-        ("P06", {"rooms": (FreeCapacity(9, 99999, 100, disk_size_gb=100),) * 10}),
+        ("P06", {"free_capacity": (FreeCapacity(9, 99999, 100, disk_size_gb=100),) * 10}),
         ("P13", {"rule_templates": (RuleTemplate("egress", is_ipv4=True, restriction="tcp 443"),)}),
     ],
 )

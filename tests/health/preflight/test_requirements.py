@@ -14,7 +14,7 @@ def test_capacity_used_by_a_partial_deployment_is_not_required_again() -> None:
     needs = town.needs(records={failed_build.stack: failed_build})
     assert "data" in {servers.department for servers in needs.servers}
     for check, facts in (
-        ("P06", {"rooms": (FreeCapacity(1, 2048, 20),)}),
+        ("P06", {"free_capacity": (FreeCapacity(1, 2048, 20),)}),
         ("P07", {"pools": (CinderPool("lvm", 0.0),)}),
     ):
         assert town.result(check, needs, **facts).verdict is Verdict.PASS

@@ -90,13 +90,13 @@ def test_survey_reads_every_fact(site: FakeSite, entries: Any) -> None:
         TakenName("project", "admin", "Bootstrap project"),
         TakenName("flavor", "m1.small"),
     )
-    assert require_fact(facts.allowance) == {
+    assert require_fact(facts.remaining_quota) == {
         "network": 99,
         "subnet": 99,
         "security_group": 99,
         "security_group_rule": -1,
     }
-    assert require_fact(facts.rooms) == (FreeCapacity(60, 64512, 800, "h1", 900),)
+    assert require_fact(facts.free_capacity) == (FreeCapacity(60, 64512, 800, "h1", 900),)
     assert require_fact(facts.hosts) == (ComputeHost("h1", "nova", up=True), ComputeHost("h2", "nova", up=False))
     assert require_fact(facts.pools) == (CinderPool("lvm", 95.5),)
     assert require_fact(facts.hypervisors) == frozenset({"QEMU"})
@@ -169,7 +169,7 @@ def test_disabled_compute_hosts_offer_no_capacity(site: FakeSite, entries: Any) 
     provider = stock_site.ANSWERS["/placement/allocation_candidates"]["provider_summaries"]["rp-1"]
     summaries = {"rp-1": {**provider, "traits": ["COMPUTE_STATUS_DISABLED"]}}
     stock_site.instead(site, "/placement/allocation_candidates", answer(200, {"provider_summaries": summaries}))
-    assert read(None, "rooms").rooms == ()
+    assert read(None, "free_capacity").free_capacity == ()
 
 
 @pytest.mark.parametrize(("zone", "pools"), [("az1", ["a@lvm#p"]), ("az3", [])])
@@ -255,9 +255,9 @@ def test_survey_waits_up_to_the_sites_api_limit(site: FakeSite, entries: Any) ->
 
 def test_sites_that_share_a_keystone_are_detected(entries: Any) -> None:
     """Two clouds.yaml entries with the same URL are the same Keystone."""
-    assert read(None, "roles").twins == ()
+    assert read(None, "roles").keystone_sharing_sites == ()
     write_clouds_yaml({**entries, "west": entries["east"]})
-    assert read(None, "roles").twins == ("west",)
+    assert read(None, "roles").keystone_sharing_sites == ("west",)
 
 
 def test_missing_clouds_yaml_entry_fails_the_login_check(entries: Any) -> None:

@@ -10,7 +10,7 @@ import pytest
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.smoke_tests import runner
-from health.smoke_tests.runner import Disproved, SmokeTest, run_smoke_tests
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed, run_smoke_tests
 from health.verdicts import CheckResult, Verdict
 
 MESSAGE = Text("so it is", "如此")
@@ -40,7 +40,7 @@ def run_single(run: PassesLater, seconds: float) -> CheckResult:
     return result
 
 
-@pytest.mark.parametrize("error", [Disproved(*MESSAGE), NoAnswer(MESSAGE)])
+@pytest.mark.parametrize("error", [SmokeTestFailed(*MESSAGE), NoAnswer(MESSAGE)])
 def test_smoke_test_that_recovers_in_time_passes(error: Exception) -> None:
     """It is not run again after it has passed."""
     run = PassesLater(3, error)
@@ -50,10 +50,10 @@ def test_smoke_test_that_recovers_in_time_passes(error: Exception) -> None:
 
 
 @pytest.mark.parametrize(
-    ("error", "verdict"), [(Disproved(*MESSAGE), Verdict.FAIL), (NoAnswer(MESSAGE), Verdict.UNKNOWN)]
+    ("error", "verdict"), [(SmokeTestFailed(*MESSAGE), Verdict.FAIL), (NoAnswer(MESSAGE), Verdict.UNKNOWN)]
 )
 def test_smoke_test_that_never_passes_reports_its_last_error(error: Exception, verdict: Verdict) -> None:
-    """Disproved gives the verdict `fail`, and NoAnswer gives `unknown`."""
+    """SmokeTestFailed gives the verdict `fail`, and NoAnswer gives `unknown`."""
     result = run_single(PassesLater(10**9, error), 0.3)
 
     assert (result.verdict, result.message, result.subject, result.where) == (verdict, MESSAGE, "service", "here")

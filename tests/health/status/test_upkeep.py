@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from health.probes.exporter import parse_host_metrics
-from health.status.upkeep import UPKEEP_RULES, UpkeepView
+from health.status.upkeep import UPKEEP_RULES, HostMaintenanceView
 
 PAGE = """node_time_seconds 0
 govcloud_release_info{release="bookworm"} 1
@@ -14,7 +14,7 @@ govcloud_package_info{package="libc6",version="2.36-9"} 1
 
 
 def view(line="", **offered):
-    return UpkeepView({"a": parse_host_metrics(PAGE + line, 0).system}, {"bookworm": offered})
+    return HostMaintenanceView({"a": parse_host_metrics(PAGE + line, 0).system}, {"bookworm": offered})
 
 
 @pytest.mark.parametrize(
