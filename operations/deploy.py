@@ -168,7 +168,10 @@ class Maintenance:
     yes: bool = False
 
     def require_deployable(self, retire_data: frozenset[str], workspace: Workspace) -> None:
-        """Raise GateRefused if the topology drops data that was not named, or if the sites cannot hold the cloud."""
+        """Raise GateRefused if the deployment would drop application data or fails the preflight checks.
+
+        Data that `retire_data` names may be dropped from the topology.
+        """
         from health.preflight.preflight import require_deployable
         from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
 
@@ -193,11 +196,11 @@ class Maintenance:
         return plan_data_changes(cloud, home, retire_data)
 
     def select_next_server(self, service: str, servers: Sequence[str], stop: Event) -> str:
-        """Return the server of a service that a rolling change may stop next."""
+        """Wait until a rolling change can safely stop another server of the service, and return that server's name."""
         return self._restart_coordinator(service, servers, stop)
 
     def prepare(self, cloud: str) -> None:
-        """Reclaim etcd space and move roles off removed servers, before servers are stopped or deleted."""
+        """Reclaim etcd space and switch over primaries that were removed from the topology, before any server stops."""
         if _has_hosts(cloud):
             from operations.maintenance.etcd_space import reclaim_all_etcd_space
             from operations.maintenance.switchover import switch_over_removed_primaries

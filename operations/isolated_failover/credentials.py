@@ -1,4 +1,4 @@
-"""The credentials of a test network. They are made for one test, and production accepts none of them."""
+"""Creates the CA, certificates and passwords for one test failover. Production accepts none of them."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from inventories.certificates import CertificatePair, create_ca, issue_certificate
-from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedCopy
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from stacks.passwords import generate_password
 from topology.model import Cloud
 
 
 @dataclass(frozen=True)
 class IsolatedCredentials:
-    """A CA, the certificate of each test server by name, and passwords under the names that they have in production."""
+    """The credentials of a test failover: a CA, a certificate per test server, and passwords by secret name."""
 
     ca_certificate: str
     certificates: Mapping[str, CertificatePair]
@@ -22,9 +22,10 @@ class IsolatedCredentials:
 
 
 def create_credentials(cloud: Cloud, plan: IsolatedFailoverPlan, production: Mapping[str, str]) -> IsolatedCredentials:
-    """Return a new CA, new database passwords and new S3 keys.
+    """Create a new CA, server certificates, database passwords and S3 keys for a test failover.
 
-    Only the applications' own `secret` needs keep their values, because the data may be encrypted with them.
+    An application's own secrets (needs of kind `secret`) keep their production values, because its data may be
+    encrypted with them.
     """
     now, passwords = datetime.now(UTC), {}
     for need in (need for application in plan.applications for need in application.list_needs()):
@@ -35,7 +36,7 @@ def create_credentials(cloud: Cloud, plan: IsolatedFailoverPlan, production: Map
     ca = create_ca(f"test of {cloud.name}", now)
     dns_names = {one.name: [one.build_dns_name(cloud)] for one in plan.applications if one.is_routed}
 
-    def issue(copy: PlannedCopy) -> CertificatePair:
+    def issue(copy: PlannedTestServer) -> CertificatePair:
         names = (copy.name, "localhost", copy.address, "127.0.0.1", *dns_names.get(copy.service, ()))
         return issue_certificate(ca, copy.name, names, now, server_only=True)
 

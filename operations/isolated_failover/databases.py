@@ -16,8 +16,8 @@ from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.settings.backup import list_wal_archives
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.packages import name_postgresql_version
-from operations.isolated_failover.plan import PlannedCopy
+from operations.isolated_failover.packages import get_postgresql_version
+from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.production import ProductionCloud
 from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.plan import BaseBackup, WalHead
@@ -29,7 +29,7 @@ LIVE_SOCKET = "/var/run/postgresql"
 AS_POSTGRES = ("env", "-C", "/", "runuser", "-u", "postgres", "--")
 QUERY_TIMEOUT_S, SETUP_TIMEOUT_S = 120.0, 600.0
 SPARE_CONNECTIONS = 20
-# A replica that has replayed all that its primary last reported is as new as that report, even if nothing was written.
+# A replica that has replayed all WAL that its primary last reported is current as of that report, even when idle.
 DESCRIBE_DATABASE = """
 SELECT json_build_object(
     'bytes', pg_database_size(current_database()),
@@ -50,7 +50,10 @@ SELECT json_build_object('is_replica', pg_is_in_recovery(),
 
 @dataclass(frozen=True)
 class DatabaseSource:
-    """A PostgreSQL server to dump. For a restored backup, `restored_at` and `backup_end` are Unix times."""
+    """The PostgreSQL server that a test failover dumps from: the DR replica, or an instance restored from a backup.
+
+    `restored_at` and `backup_end` are Unix times, and are set only for a restored backup.
+    """
 
     host: str
     socket: str
@@ -58,19 +61,22 @@ class DatabaseSource:
     backup_end: float | None = None
 
     def compute_age(self, described: Mapping[str, Any]) -> float | None:
-        """Return the most that a database can be behind production, or None if the server does not show it."""
+        """Return an upper bound, in seconds, on a database's lag behind production, or None if the lag is unknown."""
         known = [time for time in (described["current_at"], self.backup_end) if time is not None]
         return round(max(0.0, (self.restored_at or described["now"]) - max(known)), 1) if known else None
 
 
 def run_sql(runner: SshCommandRunner, host: str, socket: str, database: str, script: str) -> str:
-    """Run SQL as the superuser. It travels on stdin, because it can hold a password."""
+    """Run an SQL script on a host as the superuser. The script is sent on stdin, because it may contain a password."""
     argv = (*AS_POSTGRES, "psql", "-qAtX", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=terse", "-h", socket, database)
     return runner.run(host, argv, QUERY_TIMEOUT_S, f"SET search_path = pg_catalog;\n{script}")
 
 
-def measure_databases(production: ProductionCloud, copy: PlannedCopy) -> int:
-    """Return at least the size of the databases to copy. Raises GateRefused if the source cannot supply them."""
+def measure_databases(production: ProductionCloud, copy: PlannedTestServer) -> int:
+    """Return an upper bound, in bytes, on the size of the databases to copy into the test network.
+
+    Raises GateRefused if the DR site has no usable replica or backup of these databases.
+    """
     if production.plan.source == "backup":
         backups, _ = _list_backups(_open_restore_service(production, copy), copy.source_host)
         return max(backups, key=lambda backup: backup.ended).size
@@ -83,12 +89,12 @@ def measure_databases(production: ProductionCloud, copy: PlannedCopy) -> int:
             ),
             code="test-failover-site-active",
             where=copy.source_host,
-            fix=Text("fail back first", "请先回切"),
+            fix=Text("fail back to an active site first", "请先回切到生产中心"),
         )
     names = [need.storage_name for need in production.plan.list_needs(copy.service)]
     if missing := [name for name in names if name not in cluster["bytes"]]:
         raise GateRefused(
-            Text(f"the replica has no database {missing[0]}", f"备库中没有数据库 {missing[0]}"),
+            Text(f"the DR replica has no database {missing[0]}", f"灾备中心的备库中没有数据库 {missing[0]}"),
             code="application-not-deployed",
             where=copy.source_host,
             fix=Text("run `govcloud deploy PATH` first", "请先执行 `govcloud deploy PATH`"),
@@ -97,11 +103,14 @@ def measure_databases(production: ProductionCloud, copy: PlannedCopy) -> int:
 
 
 def start_database_server(
-    production: ProductionCloud, copy: PlannedCopy, hosts: IsolatedHosts, passwords: Mapping[str, str]
+    production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts, passwords: Mapping[str, str]
 ) -> None:
-    """Start an empty PostgreSQL server, on which each database admits only its own application's server."""
+    """Start PostgreSQL on a test server and create an empty database for each application.
+
+    Each database accepts connections only from its application's test server and from the access server.
+    """
     plan, needs = production.plan, production.plan.list_needs(copy.service)
-    version = name_postgresql_version(production.cloud, copy.service)
+    version = get_postgresql_version(production.cloud, copy.service)
     settings = {
         **production.cloud.services[copy.service].parameters,
         "listen_addresses": copy.address,
@@ -146,15 +155,19 @@ def start_database_server(
     run_sql(hosts.runner, copy.name, LIVE_SOCKET, "postgres", "".join(one.as_string() for one in script))
 
 
-def copy_databases(production: ProductionCloud, copy: PlannedCopy, hosts: IsolatedHosts) -> Iterator[CopiedData]:
-    """Copy each database of one service in turn, and yield what was copied. Raises GovcloudError."""
+def copy_databases(production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+    """Copy each database of a service into the test network, and yield a summary per database. Raises GovcloudError."""
     with _open_source(production, copy) as source:
         for need in production.plan.list_needs(copy.service):
             yield _copy_database(production, source, need, copy, hosts)
 
 
 def _copy_database(
-    production: ProductionCloud, source: DatabaseSource, need: ResolvedNeed, copy: PlannedCopy, hosts: IsolatedHosts
+    production: ProductionCloud,
+    source: DatabaseSource,
+    need: ResolvedNeed,
+    copy: PlannedTestServer,
+    hosts: IsolatedHosts,
 ) -> CopiedData:
     name = need.storage_name
     before = json.loads(run_sql(production.hosts, source.host, source.socket, name, DESCRIBE_DATABASE))
@@ -184,8 +197,8 @@ def _copy_database(
 
 
 @contextmanager
-def _open_source(production: ProductionCloud, copy: PlannedCopy) -> Iterator[DatabaseSource]:
-    """Yield the replica, or a temporary server with all that the DR site's backup repository has received."""
+def _open_source(production: ProductionCloud, copy: PlannedTestServer) -> Iterator[DatabaseSource]:
+    """Yield the server to dump from: the DR replica, or a temporary instance restored from the DR site's backups."""
     host = copy.source_host
     if production.plan.source == "replica":
         yield DatabaseSource(host, LIVE_SOCKET)
@@ -198,7 +211,7 @@ def _open_source(production: ProductionCloud, copy: PlannedCopy) -> Iterator[Dat
         yield DatabaseSource(host, scratch.socket, began, ended)
 
 
-def _open_restore_service(production: ProductionCloud, copy: PlannedCopy) -> RestoreService:
+def _open_restore_service(production: ProductionCloud, copy: PlannedTestServer) -> RestoreService:
     inventory, host = production.inventory, copy.source_host
     stanzas = [stanza for where, stanza in list_wal_archives(inventory.registry, copy.service) if where == host]
     return RestoreService(

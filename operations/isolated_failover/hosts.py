@@ -1,4 +1,4 @@
-"""SSH access to the servers of a test failover, through its access server."""
+"""SSH access to the servers of a test failover, through the test network's jump host (the access server)."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=
 
 @dataclass(frozen=True)
 class IsolatedHosts:
-    """The test servers, each with its address and SSH settings. `folder` holds the key, in memory."""
+    """SSH access to the servers of a test failover. `folder` is an in-memory directory that holds the SSH key."""
 
     targets: Mapping[str, tuple[str, SshTarget]]
     runner: SshCommandRunner
     folder: Path
 
     def build_command(self, host: str, *argv: str) -> list[str]:
-        """Return the ssh command line that runs a program as root over a connection of its own."""
+        """Return the ssh command line that runs a program as root on a test server, over a dedicated connection."""
         return build_root_command(*self.targets[host], argv)
 
 
@@ -48,8 +48,11 @@ def build_root_command(address: str, target: SshTarget, argv: Sequence[str]) -> 
     return [first, *KEEPALIVE_OPTIONS, *rest]
 
 
-def call_all(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
-    """Run calls concurrently and raise the first error. Unlike a thread pool, this lets Ctrl-C end the wait at once."""
+def call_concurrently(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
+    """Run calls concurrently and return their results by name, or raise the first error.
+
+    Unlike a thread pool, this lets Ctrl-C end the wait immediately.
+    """
     running, results = BackgroundCalls(calls), {}
     while finished := running.take_next(None):
         name, result = finished
@@ -69,7 +72,10 @@ def find_site_jump(inventory: LoadedInventory, plan: IsolatedFailoverPlan) -> Ju
 def open_isolated_hosts(
     inventory: LoadedInventory, plan: IsolatedFailoverPlan, built: BuiltNetwork, folder: Path, stop: Event
 ) -> Iterator[IsolatedHosts]:
-    """Read the servers' host keys from their consoles, and wait until all accept SSH. Raises OutsideFailed."""
+    """Wait until all test servers accept SSH, and yield access to them. Raises OutsideFailed.
+
+    The SSH host keys are read from the servers' console logs.
+    """
     cloud, site_jump = inventory.cloud, find_site_jump(inventory, plan)
     jump = JumpChain((ACCESS_SERVER,), folder / CONFIG_FILE)
 
@@ -93,7 +99,7 @@ def open_isolated_hosts(
             raise next(iter(failures.values()))
 
     try:
-        call_all({"logins": await_logins})
+        call_concurrently({"logins": await_logins})
         add_routes({copy.address: HostRoute(copy.address, jump) for copy in plan.copies}, folder)
         with closing(SshCommandRunner(targets)) as runner:
             yield IsolatedHosts(targets, runner, folder)
@@ -102,7 +108,7 @@ def open_isolated_hosts(
 
 
 def _render_jump_config(address: str, target: SshTarget, site_jump: JumpChain | None, folder: Path) -> str:
-    """Return the ssh configuration with which the access server serves as a jump host."""
+    """Return an ssh_config that uses the test network's access server as a jump host."""
     settings = [
         *(f"HostName {address}", f"User {target.user}", f"IdentityFile {target.key}", "BatchMode yes"),
         *("ControlMaster auto", "ControlPersist 300", f"ControlPath {folder}/test.socket"),
@@ -111,7 +117,7 @@ def _render_jump_config(address: str, target: SshTarget, site_jump: JumpChain | 
         *list_login_settings(target, address),
         *list_unattended_settings(),
     ]
-    # The rest makes ssh treat the access server as it treats production hosts, with the operator's own settings.
+    # The includes make ssh treat the access server as it treats production hosts, with the operator's own settings.
     includes = [site_jump.config] if site_jump else USER_SSH_CONFIGS
     lines = (GENERATED_HEADER, f"Host {ACCESS_SERVER}", *settings, "Match all", *(f"Include {one}" for one in includes))
     return "".join(f"{line}\n" for line in lines)

@@ -1,4 +1,7 @@
-"""Writes the folders with which people connect to a kept test: one for each application, and one for operators."""
+"""Writes SSH keys and configuration for connecting to a test failover that --keep left running.
+
+There is one access folder for each application, and one for operators.
+"""
 
 from __future__ import annotations
 
@@ -14,18 +17,21 @@ from operations.isolated_failover.production import ProductionCloud
 
 VISITOR_ACCOUNT = "govcloud-visitor"
 OPERATOR_FOLDER = "operators"
-"""No application has this name, because theirs contain a hyphen."""
+"""The name of the operators' access folder. It cannot clash with an application name, which contains a hyphen."""
 LOCAL_PORT = 8443
 TIMEOUT_S = 60.0
 
 
 def locate_access_folders(home: StateDirectory, run: str) -> Path:
-    """Return where a run's access folders are. They hold private keys, so they are outside the shared state."""
+    """Return the directory with the SSH keys for a kept test failover. It is outside the shared state."""
     return home.root / "test-failovers" / home.cloud / run
 
 
 def write_access_folders(production: ProductionCloud, hosts: IsolatedHosts, ca_certificate: str, run: str) -> None:
-    """Give each application a key that can only forward connections to that application. Raises OutsideFailed."""
+    """Write the SSH keys and configuration for connecting to a kept test failover. Raises OutsideFailed.
+
+    The operators' key logs in to every test server. An application's key can only open a tunnel to that application.
+    """
     plan, root = production.plan, locate_access_folders(production.inventory.home, run)
     address, target = hosts.targets[ACCESS_SERVER]
     site_jump = find_site_jump(production.inventory, plan)

@@ -1,4 +1,4 @@
-"""Proves from inside that a test network is closed, before any data or any program of a department enters it."""
+"""Verifies that a test network cannot reach production, before any department's data or program is copied into it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from govcloud.errors import AnswerNo, OutcomeUnknown
 from govcloud.polling import wait_until
 from govcloud.text import Text
 from inventories.hosts import HostRegistry
-from operations.isolated_failover.hosts import call_all
+from operations.isolated_failover.hosts import call_concurrently
 from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS, IsolatedFailoverPlan
 from stacks.isolated_network.build import DEADLINE_UNIT
 from stacks.isolated_network.spec import SSH_PORT
@@ -23,7 +23,7 @@ Target = tuple[str, int]
 PROBE_SCRIPT = Path(__file__).parent / "on_hosts" / "try_connections.py"
 PROBE_TIMEOUT_S = 90.0
 TIMER_TIMEOUT_S = 180.0
-"""A server can accept SSH before cloud-init has started the timer for the deadline."""
+"""How long to wait for a test server's power-off timer, which cloud-init may start only after SSH is up."""
 MAX_TARGETS = 8
 PRODUCTION_PORTS = {
     "postgresql": CLIENT_PORTS["database"],
@@ -32,23 +32,24 @@ PRODUCTION_PORTS = {
     "dns": 53,
     MANAGED_APPLICATION: CLIENT_PORTS["application"],
 }
-"""A port of each kind of service that other servers of the cloud may reach."""
+"""For each service kind, a port that production hosts can reach and test servers must not."""
 
 
 def list_outside_targets(registry: HostRegistry, plan: IsolatedFailoverPlan) -> list[Target]:
-    """Return ports of the cloud's own hosts that a test server must not reach, those at the test's site first."""
+    """Return the production addresses and ports that a test server must not reach, starting with the test's site."""
     hosts = [host for host in registry.hosts if registry.service(host).kind in PRODUCTION_PORTS]
     hosts.sort(key=lambda host: host.site != plan.site)
     return [(host.address, PRODUCTION_PORTS[registry.service(host).kind]) for host in hosts[:MAX_TARGETS]]
 
 
-def prove_isolation(
+def verify_isolation(
     plan: IsolatedFailoverPlan, outside: Sequence[Target], test: SshCommandRunner, production: SshCommandRunner
 ) -> None:
-    """Try to reach production from every test server, and check that each will power itself off.
+    """Verify that no test server can reach production, and that each has a timer to power off at the deadline.
 
-    Two controls make a failed connection meaningful: a production host must reach one of the same targets, and each
-    test server must reach what it is allowed to. Raises AnswerNo for a leak, and OutcomeUnknown if a control fails.
+    Two control checks rule out a network that is merely broken: a production host must reach one of the same targets,
+    and each test server must reach its allowed peers. Raises AnswerNo for a leak, and OutcomeUnknown if a control
+    fails.
     """
 
     def probe(runner: SshCommandRunner, host: str, inside: Sequence[Target], gateway: str = "") -> Any:
@@ -64,28 +65,31 @@ def prove_isolation(
         allowed = [rule for rule in plan.list_traffic(copy.address) if rule.direction == "egress"]
         inside = [(copy.address, SSH_PORT), *((rule.peer.removesuffix("/32"), rule.port) for rule in allowed)]
         calls[copy.name] = partial(probe, test, copy.name, inside, plan.access_address)
-    readings = call_all(calls)
+    readings = call_concurrently(calls)
     control = readings.pop(plan.neighbor.name)
     require_no_defects(list(_list_leaks(readings, outside)))
     silent = [host for host, reading in readings.items() if not all(reading["inside"])]
     if silent or not any(control["outside"]):
         raise OutcomeUnknown(
             Text(
-                "isolation is not proved, because connections that are allowed failed too",
+                "cannot verify that the test network is isolated, because allowed connections failed too",
                 "允许的连接也失败了，因此未能证明网络已隔离",
             ),
             code="test-failover-isolation-unproved",
             where=", ".join(silent) or plan.neighbor.name,
             fix=Text("check the site's network with `govcloud status`", "请用 `govcloud status` 检查该中心的网络"),
         )
-    call_all({host: partial(_require_deadline_timer, test, host) for host in readings})
+    call_concurrently({host: partial(_require_deadline_timer, test, host) for host in readings})
 
 
 def _require_deadline_timer(test: SshCommandRunner, host: str) -> None:
     argv = ("systemctl", "show", "--value", "--property=ActiveState", f"{DEADLINE_UNIT}.timer")
     if not wait_until(lambda: test.run(host, argv, PROBE_TIMEOUT_S).strip() == "active", TIMER_TIMEOUT_S, 1.0):
         raise AnswerNo(
-            Text("the server would not power itself off at the deadline", "该服务器不会在截止时间自行关机"),
+            Text(
+                "the timer that powers this test server off at the deadline is not running",
+                "用于在截止时间关闭该测试服务器的定时器未运行",
+            ),
             code="test-failover-deadline-unarmed",
             where=host,
             fix=Text(
@@ -97,8 +101,8 @@ def _require_deadline_timer(test: SshCommandRunner, host: str) -> None:
 
 def _list_leaks(readings: Mapping[str, Any], outside: Sequence[Target]) -> Iterator[Text]:
     for host, reading in readings.items():
-        for (address, port), is_answered in zip(outside, reading["outside"], strict=True):
-            if is_answered:
+        for (address, port), is_port_reachable in zip(outside, reading["outside"], strict=True):
+            if is_port_reachable:
                 yield Text(f"{host} reached {address}:{port}", f"{host} 能够连到 {address}:{port}")
         if host == ACCESS_SERVER and reading["forwards"]:
             yield Text(f"{host} forwards packets", f"{host} 会转发数据包")
@@ -107,7 +111,7 @@ def _list_leaks(readings: Mapping[str, Any], outside: Sequence[Target]) -> Itera
 
 
 def require_no_defects(defects: Sequence[Text]) -> None:
-    """Raise AnswerNo if there is any reason why the network is not isolated."""
+    """Raise AnswerNo if any defect was found in the isolation of the test network."""
     if defects:
         en, zh = "; ".join(one.en for one in defects[:4]), "；".join(one.zh for one in defects[:4])
         raise AnswerNo(

@@ -1,4 +1,4 @@
-"""Lets one test failover at a time run at a site, and shows other machines that its controller is alive."""
+"""A lease that allows only one test failover per site at a time, and shows that the test's controller is alive."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ def _build_running_lease(spec: IsolatedNetworkSpec) -> NetworkLease:
     return NetworkLease("running", min(datetime.now(UTC) + LEASE_DURATION, spec.deadline), spec.operator)
 
 
-def claim_site(api: SiteApi, spec: IsolatedNetworkSpec) -> str:
-    """Create the test network, and return its id once no other test has one. Raises GateRefused.
+def acquire_site_lease(api: SiteApi, spec: IsolatedNetworkSpec) -> str:
+    """Create the test network and return its id. Raises GateRefused if another test failover is using the site.
 
-    Each controller looks for others only after it has created its network, so two can never both find none. If two see
-    each other, the one with the later name gives up, and the other waits for that.
+    Each controller checks for other tests only after creating its own network, so two concurrent tests cannot miss each
+    other. If they collide, the test whose run id sorts later gives up, and the other waits until it is gone.
     """
     network_id = create_network(api, spec, _build_running_lease(spec))
     for _ in poll(RIVAL_WAIT_S, POLL_INTERVAL_S):
@@ -45,7 +45,7 @@ def claim_site(api: SiteApi, spec: IsolatedNetworkSpec) -> str:
 def hold_lease(
     api: SiteApi, spec: IsolatedNetworkSpec, network_id: str, on_deadline: Callable[[], None]
 ) -> Iterator[None]:
-    """Renew the lease during the block, and call `on_deadline` from another thread if the block lasts too long."""
+    """Renew the test failover's lease while the block runs. At the deadline, call `on_deadline` in another thread."""
     ended = Event()
 
     def renew() -> None:

@@ -10,7 +10,7 @@ from datetime import datetime
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.outputs import ReadStackOutputs
-from operations.isolated_failover.plan import ACCESS_SERVER, IsolatedFailoverPlan, PlannedCopy
+from operations.isolated_failover.plan import ACCESS_SERVER, IsolatedFailoverPlan, PlannedTestServer
 from stacks import names
 from stacks.isolated_network.spec import AccessPortSpec, IsolatedNetworkSpec, IsolatedServerSpec
 from topology.model import Cloud
@@ -18,11 +18,11 @@ from topology.model import Cloud
 BYTES_PER_GIB = 1 << 30
 SPARE_GIB = 4
 GROWTH_FACTOR = 2
-"""A load needs space for the data, and for sorting it while indexes are built."""
+"""Volume size as a multiple of the data size. Loading a dump needs extra space for sorting while indexes are built."""
 
 
 def find_access_service(cloud: Cloud, plan: IsolatedFailoverPlan) -> str:
-    """Return the service whose image and flavor the access server gets: the smallest that is not an application."""
+    """Return the smallest non-application service; the test's access server uses its image and flavor."""
     services = [plan.neighbor.service, *(copy.service for copy in plan.copies if copy.kind != "application")]
     return min(services, key=lambda name: (cloud.services[name].flavor.ram_gb, cloud.services[name].flavor.vcpus))
 
@@ -38,7 +38,11 @@ def build_network_spec(
     deadline: datetime,
     public_key: str,
 ) -> IsolatedNetworkSpec:
-    """Return the resources to create. `data_bytes` is the size of each service's data. Raises GateRefused."""
+    """Return the specification of a test failover's network and servers.
+
+    `data_bytes` is the size of each service's data. Raises GateRefused if the DR site lacks an image, flavor or
+    network.
+    """
     site, neighbor = cloud.sites[plan.site], plan.neighbor
     foundation = read_outputs(names.stack_name(cloud.name, plan.site, names.FOUNDATION))
     department = read_outputs(names.stack_name(cloud.name, plan.site, names.department_shard(neighbor.department)))
@@ -77,8 +81,8 @@ def build_network_spec(
     )
 
 
-def _size_volume(cloud: Cloud, copy: PlannedCopy, data_bytes: Mapping[str, int]) -> int:
-    """Return the size of a copy's volume: as in production, but for a database or store only what its data needs."""
+def _size_volume(cloud: Cloud, copy: PlannedTestServer, data_bytes: Mapping[str, int]) -> int:
+    """Return a test server's volume size in GiB: the declared size, reduced to fit a database's or store's data."""
     declared = cloud.services[copy.service].volume_gb or 0
     if copy.kind == "application":
         return declared

@@ -1,4 +1,4 @@
-"""Copies the applications' buckets and folders into the test network, from the DR site's replica of the store."""
+"""Copies the applications' buckets and folders from the DR site's object store replica into the test network."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from dr_drills.evidence.isolated_failovers import CopiedData
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.plan import PlannedCopy
+from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.production import ProductionCloud
 from operations.isolated_failover.streams import pipe_commands
 from topology.derived.applications import ResolvedNeed
@@ -23,16 +23,19 @@ def _build_argv(action: str, need: ResolvedNeed) -> tuple[str, ...]:
     return ("env", "EVENTLET_NO_GREENDNS=yes", "nice", STORE_PYTHON, "-IB", "-c", script, action, need.storage_name)
 
 
-def measure_objects(production: ProductionCloud, copy: PlannedCopy) -> int:
-    """Return the size of the objects to copy from one store. Raises OutsideFailed."""
+def measure_objects(production: ProductionCloud, copy: PlannedTestServer) -> int:
+    """Return the total bytes to copy from one object store into the test network. Raises OutsideFailed."""
     return sum(
         json.loads(production.hosts.run(copy.source_host, _build_argv("measure", need), LISTING_TIMEOUT_S))["bytes"]
         for need in production.plan.list_needs(copy.service)
     )
 
 
-def copy_objects(production: ProductionCloud, copy: PlannedCopy, hosts: IsolatedHosts) -> Iterator[CopiedData]:
-    """Copy each account of one store in turn, and yield what the test store then holds. Raises OutsideFailed."""
+def copy_objects(production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+    """Copy each S3 account of an object store into the test network, and yield its object count and size.
+
+    Raises OutsideFailed.
+    """
     inventory, host = production.inventory, copy.source_host
     origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
     for need in production.plan.list_needs(copy.service):

@@ -12,7 +12,7 @@ import yaml
 
 from operations.isolated_failover.credentials import IsolatedCredentials
 from operations.isolated_failover.hosts import IsolatedHosts
-from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedCopy
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.streams import send_files
 from playbooks.controller.runner import PLAYBOOKS_DIR
 from topology.language.releases import RELEASES
@@ -32,25 +32,28 @@ BASE_PACKAGES = ("ca-certificates", "nftables")
 _SIMULATED_INSTALL = re.compile(r"^Inst (\S+?)(?::\w+)? (?:\[\S+\] )?\((\S+) ", re.MULTILINE)
 
 
-def name_postgresql_version(cloud: Cloud, service: str) -> str:
+def get_postgresql_version(cloud: Cloud, service: str) -> str:
     return str(RELEASES[cloud.release_of(service)].postgresql)
 
 
-def supply_server(
+def install_base_packages(
     cloud: Cloud,
     plan: IsolatedFailoverPlan,
-    copy: PlannedCopy,
+    copy: PlannedTestServer,
     hosts: IsolatedHosts,
     credentials: IsolatedCredentials,
     bundle: Path,
 ) -> None:
-    """Push the settings and packages that a server needs, and install the basic ones. Raises OutsideFailed."""
+    """Copy apt settings, certificates and packages to a test server and install its base packages.
+
+    Raises OutsideFailed.
+    """
     release = cloud.release_of(copy.service)
     folder = bundle if release == cloud.releases[0] else bundle / release
     unpack = hosts.build_command(copy.name, "sh", "-c", "umask 022; exec tar -x -m -p -C /")
     send_files(unpack, _build_settings(copy, credentials, folder), copy.name)
     hosts.runner.run(copy.name, ("apt-get", "-q", "update"), APT_TIMEOUT_S)
-    # The server's own apt knows what its image lacks. Separate steps can choose other alternatives than one step does.
+    # Simulate on the server to find the missing packages. Separate and combined installs may resolve differently.
     steps = _list_installation_steps(cloud, plan, copy)
     simulated = "".join(
         hosts.runner.run(copy.name, (*INSTALL, "--simulate", *packages), APT_TIMEOUT_S)
@@ -64,7 +67,10 @@ def supply_server(
 
 
 def select_package_files(index: str, simulated: str) -> list[str]:
-    """Return the files that a simulated installation needs. They come from the index, never from the server's text."""
+    """Return the paths of the .deb files that the output of `apt-get install --simulate` calls for.
+
+    The paths come from the bundle's `Packages` index, never from the test server's output.
+    """
     wanted, paths = set(_SIMULATED_INSTALL.findall(simulated)), []
     for stanza in index.split("\n\n"):
         fields = dict(re.findall(r"^(Package|Version|Filename): (\S+)$", stanza, re.MULTILINE))
@@ -73,11 +79,13 @@ def select_package_files(index: str, simulated: str) -> list[str]:
     return paths
 
 
-def _list_installation_steps(cloud: Cloud, plan: IsolatedFailoverPlan, copy: PlannedCopy) -> list[tuple[str, ...]]:
-    """Return the packages of each installation on a server. The roles and the program do all but the first."""
+def _list_installation_steps(
+    cloud: Cloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer
+) -> list[tuple[str, ...]]:
+    """Return the packages of each `apt-get install` on a test server. Ansible roles run all but the first install."""
     own: list[tuple[str, ...]]
     if copy.kind == "database":
-        own = [(*BASE_PACKAGES, f"postgresql-{name_postgresql_version(cloud, copy.service)}")]
+        own = [(*BASE_PACKAGES, f"postgresql-{get_postgresql_version(cloud, copy.service)}")]
     elif copy.kind == "store":
         own = [BASE_PACKAGES, _read_role_packages("object_store")]
     else:
@@ -90,7 +98,7 @@ def _read_role_packages(role: str) -> tuple[str, ...]:
     return tuple(yaml.safe_load((PLAYBOOKS_DIR / "roles" / role / "packages.yml").read_bytes())["debian"])
 
 
-def _build_settings(copy: PlannedCopy, credentials: IsolatedCredentials, folder: Path) -> dict[str, Path | str]:
+def _build_settings(copy: PlannedTestServer, credentials: IsolatedCredentials, folder: Path) -> dict[str, Path | str]:
     pair = credentials.certificates[copy.name]
     return {
         "/usr/sbin/policy-rc.d": "#!/bin/sh\nexit 101\n",
@@ -107,9 +115,9 @@ def _build_settings(copy: PlannedCopy, credentials: IsolatedCredentials, folder:
 
 
 def _list_other_files(
-    plan: IsolatedFailoverPlan, copy: PlannedCopy, bundle: Path, folder: Path
+    plan: IsolatedFailoverPlan, copy: PlannedTestServer, bundle: Path, folder: Path
 ) -> dict[str, Path | str]:
-    """Return the wheels of an object store, or the artifacts of an application and of no other."""
+    """Return the files other than .deb packages for a test server: object store wheels or application artifacts."""
 
     def place(paths: Iterable[Path], root: Path) -> dict[str, Path | str]:
         return {f"{REPOSITORY}/{path.relative_to(root)}": path for path in paths}

@@ -1,4 +1,4 @@
-"""The phases of a test failover, from an empty network to probed applications."""
+"""The phases of a test failover: build the network, verify isolation, install, copy data, and probe applications."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from dr_drills.evidence.journal.event import EventKind
 from govcloud.errors import AnswerNo, OutsideFailed
 from operations.isolated_failover.credentials import IsolatedCredentials
 from operations.isolated_failover.databases import copy_databases, start_database_server
-from operations.isolated_failover.hosts import IsolatedHosts, call_all, open_isolated_hosts
-from operations.isolated_failover.isolation import list_outside_targets, prove_isolation, require_no_defects
+from operations.isolated_failover.hosts import IsolatedHosts, call_concurrently, open_isolated_hosts
+from operations.isolated_failover.isolation import list_outside_targets, require_no_defects, verify_isolation
 from operations.isolated_failover.objects import copy_objects
-from operations.isolated_failover.packages import supply_server
-from operations.isolated_failover.plan import PlannedCopy
+from operations.isolated_failover.packages import install_base_packages
+from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.probing import probe_application
 from operations.isolated_failover.production import ProductionCloud
-from operations.isolated_failover.record import RunRecord, store_error, store_message
+from operations.isolated_failover.record import IsolatedRunRecord, error_to_stored_message, to_stored_message
 from operations.isolated_failover.roles import RoleRunner
 from stacks.isolated_network.api import SiteApi
 from stacks.isolated_network.audit import list_isolation_defects
@@ -33,7 +33,7 @@ from topology.derived.applications import DeclaredApplication
 
 @dataclass(frozen=True)
 class PreparedTest:
-    """A test that has passed all checks and has created nothing yet. `folder` holds its SSH key, in memory."""
+    """A test failover that passed its checks but has no resources yet. `folder` holds its SSH key, in memory."""
 
     production: ProductionCloud
     api: SiteApi
@@ -45,21 +45,21 @@ class PreparedTest:
 
 @dataclass(frozen=True)
 class IsolatedNetwork:
-    """A test network whose servers accept SSH. Its methods raise GovcloudError."""
+    """The running network and servers of a test failover. Its methods run the phases and raise GovcloudError."""
 
     test: PreparedTest
-    record: RunRecord
+    record: IsolatedRunRecord
     built: BuiltNetwork
     hosts: IsolatedHosts
     roles: RoleRunner
 
-    def prove_isolation(self) -> None:
+    def verify_isolation(self) -> None:
         production = self.test.production
         with self.record.record_phase("isolate"):
             targets = list_outside_targets(production.inventory.registry, production.plan)
             try:
                 require_no_defects(list_isolation_defects(self.test.api, self.test.spec, self.built))
-                prove_isolation(production.plan, targets, self.hosts.runner, production.hosts)
+                verify_isolation(production.plan, targets, self.hosts.runner, production.hosts)
             except AnswerNo:
                 self.record.result.isolation = "fail"
                 raise
@@ -69,7 +69,7 @@ class IsolatedNetwork:
         """Install the servers, copy the data, and start and probe the applications."""
         production, record = self.test.production, self.record
         with record.record_phase("install"):
-            call_all({copy.name: partial(self._install_server, copy) for copy in production.plan.copies})
+            call_concurrently({copy.name: partial(self._install_server, copy) for copy in production.plan.copies})
         with record.record_phase("copy"):
             # Objects come last, so that the files to which a copied row refers are copied too.
             for kind, copy_data in (("database", copy_databases), ("store", copy_objects)):
@@ -78,12 +78,12 @@ class IsolatedNetwork:
                     record.result.copies.extend(copy_data(production, copy, self.hosts))
         with record.record_phase("start"):
             calls = {one.name: partial(self._start_application, one) for one in production.plan.applications}
-            results = call_all(calls)
+            results = call_concurrently(calls)
             record.result.applications = [results[name] for name in calls]
 
-    def _install_server(self, copy: PlannedCopy) -> None:
+    def _install_server(self, copy: PlannedTestServer) -> None:
         production, credentials = self.test.production, self.test.credentials
-        supply_server(production.cloud, production.plan, copy, self.hosts, credentials, self.test.bundle)
+        install_base_packages(production.cloud, production.plan, copy, self.hosts, credentials, self.test.bundle)
         self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name))
         if copy.kind == "database":
             start_database_server(production, copy, self.hosts, credentials.passwords)
@@ -96,18 +96,21 @@ class IsolatedNetwork:
         try:
             self.roles.start_application(copy)
         except OutsideFailed as error:
-            result.verdict, result.reason = "fail", store_error(error)
+            result.verdict, result.reason = "fail", error_to_stored_message(error)
             return result
         result.verdict, reason = probe_application(self.test.production, application, self.hosts, self.test.credentials)
-        result.reason = store_message(reason) if reason else None
+        result.reason = to_stored_message(reason) if reason else None
         if result.verdict != "fail":
             result.time_to_service_s = round((datetime.now(UTC) - run.began).total_seconds(), 1)
         return result
 
 
 @contextmanager
-def build_isolated_network(test: PreparedTest, record: RunRecord, network_id: str) -> Iterator[IsolatedNetwork]:
-    """Create the servers and log in to them. Leaving the block ends all work on them, but removes nothing."""
+def build_isolated_network(test: PreparedTest, record: IsolatedRunRecord, network_id: str) -> Iterator[IsolatedNetwork]:
+    """Create the test servers, wait for SSH, and yield the test network.
+
+    Leaving the block stops all work on the servers but does not delete them.
+    """
     inventory, plan, stop = test.production.inventory, test.production.plan, Event()
     with ExitStack() as stack:
         stack.callback(stop.set)

@@ -34,8 +34,8 @@ FIRST_HOST_NUMBER = 10
 
 
 @dataclass(frozen=True)
-class PlannedCopy:
-    """A test server that stands in for a service. `source_host` is the production host that supplies its data."""
+class PlannedTestServer:
+    """A test failover server that replaces one service. `source_host` is the production host that supplies its data."""
 
     name: str
     service: str
@@ -46,26 +46,27 @@ class PlannedCopy:
 
 @dataclass(frozen=True)
 class IsolatedFailoverPlan:
-    """What a test failover builds. `applications` has the chosen ones and all that they need.
+    """The site, subnet, servers and applications of a test failover.
 
-    `neighbor` is the production host in whose network the access server gets its routed port.
+    `applications` holds the selected applications and their dependencies. `neighbor` is a production host at the site;
+    the access server (the test's jump host) gets a port in that host's network.
     """
 
     site: str
     source: DataSource
     applications: tuple[DeclaredApplication, ...]
     cidr: IPv4Network
-    copies: tuple[PlannedCopy, ...]
+    copies: tuple[PlannedTestServer, ...]
     neighbor: PlannedHost
 
     @property
     def access_address(self) -> str:
         return str(self.cidr[FIRST_HOST_NUMBER])
 
-    def get_copy(self, service: str) -> PlannedCopy:
+    def get_copy(self, service: str) -> PlannedTestServer:
         return next(copy for copy in self.copies if copy.service == service)
 
-    def list_copies(self, kind: CopyKind) -> tuple[PlannedCopy, ...]:
+    def list_copies(self, kind: CopyKind) -> tuple[PlannedTestServer, ...]:
         return tuple(copy for copy in self.copies if copy.kind == kind)
 
     def list_needs(self, service: str) -> tuple[ResolvedNeed, ...]:
@@ -83,7 +84,7 @@ class IsolatedFailoverPlan:
         return tuple(sorted(rules))
 
     def _list_connections(self) -> Iterator[tuple[str, str, int]]:
-        """Yield the client, the server and the port of all that is allowed. Nothing connects to the access server."""
+        """Yield (client, server, port) for each allowed connection. No test server may connect to the access server."""
         for copy in self.copies:
             ports = (SSH_PORT, CLIENT_PORTS[copy.kind], *([HEALTH_PORT] if copy.kind == "application" else []))
             yield from ((self.access_address, copy.address, port) for port in ports)
@@ -94,9 +95,10 @@ class IsolatedFailoverPlan:
 
 
 def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApplication, ...]:
-    """Return the named applications, by default all managed ones that allow a test failover, with all that they need.
+    """Return the applications to test, together with the applications that they depend on.
 
-    Raises InputInvalid for an unknown name, and GateRefused if one is self-managed or there is none.
+    Without `names`, all managed applications that allow a test failover are selected. Raises InputInvalid for an
+    unknown name, and GateRefused if an application is self-managed or none is selected.
     """
     waiting = [_require_application(cloud, name) for name in names] or [
         one
@@ -125,7 +127,7 @@ def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApp
 
 
 def plan_isolated_failover(registry: HostRegistry, names: Sequence[str], source: DataSource) -> IsolatedFailoverPlan:
-    """Plan the test at the first DR site that has all the data. Raises InputInvalid or GateRefused."""
+    """Plan a test failover at the first DR site that has all required data. Raises InputInvalid or GateRefused."""
     cloud = registry.cloud
     applications = select_applications(cloud, names)
     refusals = []
@@ -165,7 +167,7 @@ def _plan_at_site(
             fix=Text("choose fewer applications with --application", "请用 --application 选择较少的应用"),
         )
     copies = tuple(
-        PlannedCopy(server_name(f"test-{service}", 1), service, kind, str(cidr[number]), sources.get(service, ""))
+        PlannedTestServer(server_name(f"test-{service}", 1), service, kind, str(cidr[number]), sources.get(service, ""))
         for number, (service, kind) in enumerate(kinds.items(), FIRST_HOST_NUMBER + 1)
     )
     local = [host for host in registry.hosts if host.site == site]
@@ -178,7 +180,8 @@ def _find_source_host(registry: HostRegistry, service: str, kind: CopyKind, site
         hosts = [registry.by_name[host] for host, _ in list_wal_archives(registry, service)]
         what = Text(f"{service} has no backup repository at {site}", f"{service} 在 {site} 没有备份库")
         fix = Text(
-            "place an object store there, or use --source replica", "请在该中心部署对象存储，或使用 --source replica"
+            "place an object store at that site, or use --source replica",
+            "请在该中心部署对象存储，或使用 --source replica",
         )
     else:
         hosts = list(registry.of_service(service))
@@ -202,12 +205,14 @@ def choose_subnet(cloud: Cloud) -> IPv4Network:
     listed = ", ".join(SUBNET_CANDIDATES)
     raise GateRefused(
         Text(
-            f"the cloud uses all addresses for a test network: {listed}", f"该云占用了测试网络的全部候选地址：{listed}"
+            f"every candidate subnet for the test network overlaps the cloud's ranges: {listed}",
+            f"该云占用了测试网络的全部候选地址：{listed}",
         ),
         code="test-failover-subnet-unavailable",
         where="zones",
         fix=Text(
-            "keep one of them out of `zones` and `management`", "请勿在 `zones` 与 `management` 中使用其中一个网段"
+            "keep one of these subnets out of `zones` and `management`",
+            "请勿在 `zones` 与 `management` 中使用其中一个网段",
         ),
     )
 
@@ -226,8 +231,8 @@ def _require_application(cloud: Cloud, name: str) -> DeclaredApplication:
 def _build_self_managed_error(application: DeclaredApplication) -> GateRefused:
     return GateRefused(
         Text(
-            "this application is self-managed, so govcloud cannot install a copy of it or test those that need it",
-            "该应用由部门自行管理，govcloud 无法安装其副本，也无法测试依赖它的应用",
+            "this application is self-managed, so govcloud cannot test it or the applications that depend on it",
+            "该应用由部门自行管理，govcloud 无法测试该应用及依赖它的应用",
         ),
         code="test-failover-self-managed",
         where=application.current_name,

@@ -10,7 +10,7 @@ from govcloud.parallel import NoAnswer
 from govcloud.polling import poll
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.host_commands import run_limited
+from health.probes.host_commands import run_with_limits
 from health.probes.transaction import Presence, TransactionProbe
 from health.smoke_tests.application_records import create_mark
 from inventories.applications import ApplicationInstance, DeployedApplication
@@ -23,9 +23,9 @@ from operations.isolated_failover.production import ProductionCloud
 from topology.derived.applications import DeclaredApplication
 
 PROBE_TIMEOUT_S, RETRY_INTERVAL_S = 60.0, 2.0
-"""A program that has just become ready may still fail its first requests."""
+"""How long, and how often, to retry the probe, because a newly started application may fail its first requests."""
 UNVERIFIED = Text(
-    "it started, but has no probe that writes and reads a record", "应用已启动，但没有写入并读回记录的探针"
+    "the application started, but has no probe that writes and reads a record", "应用已启动，但没有写入并读回记录的探针"
 )
 
 
@@ -45,7 +45,7 @@ def redirect_application(deployed: DeployedApplication, plan: IsolatedFailoverPl
 def probe_application(
     production: ProductionCloud, application: DeclaredApplication, hosts: IsolatedHosts, keys: IsolatedCredentials
 ) -> tuple[IsolatedVerdict, Text | None]:
-    """Return the verdict for an instance whose agent is ready, and the reason unless it is a pass."""
+    """Probe an application's running test instance. Return the verdict and, unless it is a pass, the reason."""
     known = Fleet.from_variables(production.inventory.inventory.variables).list_applications()
     deployed = next((one for one in known if one.name == application.name), None)
     if deployed is None:
@@ -53,7 +53,7 @@ def probe_application(
     deployed = redirect_application(deployed, production.plan)
 
     def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
-        return run_limited(hosts.build_command(host, *argv), stdin, seconds)
+        return run_with_limits(hosts.build_command(host, *argv), stdin, seconds)
 
     probe = TransactionProbe(deployed, ProbeCredentials(keys.ca_certificate, passwords=keys.passwords), run_on_host)
     steps = application.spec.probe
@@ -66,7 +66,7 @@ def probe_application(
 
 
 def find_probe_problem(probe: TransactionProbe, instance: ApplicationInstance, *, writes: bool) -> Text | None:
-    """Check readiness and, with `writes`, write a record and read it back. Return what failed, if anything."""
+    """Check an instance's readiness and, with `writes`, write and read a record. Return the failure, or None."""
     try:
         probe.check_ready(instance)
         if not writes:

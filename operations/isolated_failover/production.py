@@ -1,4 +1,4 @@
-"""The production cloud, as a test failover reads from it."""
+"""Access to the production cloud from which a test failover copies its data."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class ProductionCloud:
-    """A deployed cloud with SSH access to its hosts, and the plan of the test. `digest` is that of the topology."""
+    """The production cloud's inventory and SSH access, with the test failover's plan. `digest` is the topology hash."""
 
     path: Path
     digest: str

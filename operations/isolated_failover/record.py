@@ -1,4 +1,4 @@
-"""Keeps the journal and the report of a test failover. The journal has each state that the report has had."""
+"""Writes the journal and report of a test failover. Each update of the report is also appended to the journal."""
 
 from __future__ import annotations
 
@@ -31,24 +31,24 @@ FAILING_CODES = frozenset(
 """The errors that make the verdict a failure. Any other error leaves it unknown."""
 PHASE_TITLES = {
     "build": Text("creating the test network and its servers", "正在创建测试网络及其服务器"),
-    "isolate": Text("proving that the network is isolated", "正在验证网络已隔离"),
+    "isolate": Text("verifying that the test network is isolated", "正在验证测试网络已隔离"),
     "install": Text("installing packages", "正在安装软件包"),
     "copy": Text("copying the data", "正在复制数据"),
     "start": Text("starting and probing the applications", "正在启动并探测应用"),
-    "remove": Text("removing the test", "正在清除测试资源"),
+    "remove": Text("deleting the test resources", "正在清除测试资源"),
 }
 
 
-def store_message(text: Text, code: str = "") -> StoredMessage:
+def to_stored_message(text: Text, code: str = "") -> StoredMessage:
     return StoredMessage(en=text.en, zh=text.zh, code=code)
 
 
-def store_error(error: GovcloudError) -> StoredMessage:
+def error_to_stored_message(error: GovcloudError) -> StoredMessage:
     return StoredMessage(en=error.say("en"), zh=error.say("zh"), code=error.code)
 
 
 def list_untested(plan: IsolatedFailoverPlan) -> list[StoredMessage]:
-    """Return what a pass of this test does not show."""
+    """Return the aspects of a real failover that a test failover does not cover, for its report."""
     texts = [
         Text(
             "the takeover itself: fencing, promotion, DNS, and the servers that stand by at the DR site",
@@ -59,7 +59,7 @@ def list_untested(plan: IsolatedFailoverPlan) -> list[StoredMessage]:
     ]
     if plan.list_copies("store"):
         texts.append(Text("the age of the files in buckets and folders", "存储桶与共享目录中文件的滞后时间"))
-    return [store_message(text) for text in texts]
+    return [to_stored_message(text) for text in texts]
 
 
 def judge_result(result: IsolatedFailoverResult) -> IsolatedVerdict:
@@ -69,8 +69,8 @@ def judge_result(result: IsolatedFailoverResult) -> IsolatedVerdict:
     return "pass" if verdicts == {"pass"} and not result.errors else "unknown"
 
 
-class RunRecord:
-    """The open record of one run. `errors` are those that the current command met."""
+class IsolatedRunRecord:
+    """The journal and report of a running test failover. `errors` holds only the errors of the current command."""
 
     def __init__(
         self, home: StateDirectory, result: IsolatedFailoverResult, journal: Journal, note: Callable[[Text], None]
@@ -79,14 +79,14 @@ class RunRecord:
         self.errors: list[GovcloudError] = []
 
     def save(self, kind: EventKind, row: str = "", **data: Any) -> None:
-        """Journal the result and write the report. Once the journal is `undoing`, a full disk is no error."""
+        """Append the result to the journal and write the report. During cleanup, failing to write a file is ignored."""
         self.journal.append(kind, row, result=self.result.model_dump(mode="json"), **data)
         with suppress(*([OSError] if self.journal.undoing else [])):
             save_isolated_failover(self.home, self.result)
 
     @contextmanager
     def record_phase(self, name: Any) -> Iterator[None]:
-        """Journal a phase before the block acts, and its end if the block succeeds."""
+        """Journal the start of a phase, run the block, and journal the end of the phase if the block succeeds."""
         self._note(PHASE_TITLES[name])
         phase = IsolatedPhase(name=name, began=datetime.now(UTC))
         self.result.phases.append(phase)
@@ -97,21 +97,21 @@ class RunRecord:
 
     def add_error(self, error: GovcloudError) -> None:
         self.errors.append(error)
-        self.result.errors.append(store_error(error))
+        self.result.errors.append(error_to_stored_message(error))
 
     def mark_removed(self) -> None:
         self.result.resources, self.result.removed = "removed", datetime.now(UTC)
 
     def end(self) -> None:
-        """Record the verdict, and wait until the journal's head is stored elsewhere."""
+        """Record the test's verdict, and wait until the hash of the last journal event is replicated."""
         self.result.ended = self.result.ended or datetime.now(UTC)
         self.result.verdict = judge_result(self.result)
         self.save(EventKind.RUN_ENDED)
         self.journal.flush()
 
 
-def share_records(home: StateDirectory, note: Callable[[Text], None]) -> None:
-    """Upload the records to the state backend. If another command holds the lock, a later command uploads them."""
+def upload_test_records(home: StateDirectory, note: Callable[[Text], None]) -> None:
+    """Upload test failover records to the state backend. If the lock is taken, a later command uploads them."""
     with (
         suppress(GateRefused, OSError),
         hold_cloud_lock(home.lock, COMMAND),

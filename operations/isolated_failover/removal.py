@@ -1,4 +1,4 @@
-"""Removes test failovers that other commands have left, and completes their records. It works from any machine."""
+"""Deletes the resources of leftover test failovers and closes their records. It works from any controller."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from govcloud.locks import try_lock
 from govcloud.text import Text
 from inventories.hosts import build_host_registry
 from operations.isolated_failover.inspection import locate_access_folders
-from operations.isolated_failover.record import RunRecord, share_records, store_error
+from operations.isolated_failover.record import IsolatedRunRecord, error_to_stored_message, upload_test_records
 from stacks.isolated_network.api import OpenStackSiteApi, SiteApi
 from stacks.isolated_network.resources import (
     NetworkLease,
@@ -38,13 +38,15 @@ from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
 
 LEASE_DURATION = timedelta(minutes=3)
-"""How long after its last sign of life another machine takes a test's controller for dead."""
-ABANDONED = Text("the controller of this test ended before the test did", "该测试的控制进程在测试完成之前已退出")
+"""How long after the last lease renewal other machines consider a test failover's controller dead."""
+ABANDONED = Text(
+    "the govcloud process that ran this test exited before the test finished", "该测试的控制进程在测试完成之前已退出"
+)
 
 
 @dataclass(frozen=True)
 class RemovalOutcome:
-    """The number of resources that were removed, by run; the tests that remain; and what failed."""
+    """The result of cleaning up test failovers: deleted resource counts by run, remaining tests, and errors."""
 
     removed: dict[str, int] = field(default_factory=dict)
     remaining: dict[str, NetworkLease] = field(default_factory=dict)
@@ -53,14 +55,14 @@ class RemovalOutcome:
 
 @dataclass(frozen=True)
 class LeftoverRemover:
-    """Removes the tests at a site. `find_replicas` returns where the heads of journals are stored."""
+    """Deletes leftover test failovers at a site. `find_replicas` returns the replication targets for journal hashes."""
 
     home: StateDirectory
     find_replicas: Callable[[], ReplicationTargets]
     note: Callable[[Text], None]
 
     def remove_tests(self, api: SiteApi, *, with_kept: bool) -> RemovalOutcome:
-        """Remove the tests that have expired or lost their controller, and with `with_kept` also the kept ones.
+        """Delete the test failovers that expired or whose controller died; with `with_kept`, also those left by --keep.
 
         Raises GovcloudError if the site cannot be read.
         """
@@ -70,7 +72,7 @@ class LeftoverRemover:
             lease, record = find_lease(resources, run), records.get(run)
             if record and not record.ended and not lease:  # its controller may be about to create the network
                 lease = NetworkLease("running", record.began + LEASE_DURATION, record.operator)
-            if lease and self._is_wanted(run, lease, with_kept=with_kept):
+            if lease and self._is_still_needed(run, lease, with_kept=with_kept):
                 outcome.remaining[run] = lease
                 continue
             try:
@@ -88,8 +90,8 @@ class LeftoverRemover:
                 _remove_unless_in_use(self.home, folder)
         return outcome
 
-    def _is_wanted(self, run: str, lease: NetworkLease, *, with_kept: bool) -> bool:
-        is_running_here = find_local_controller(self.home, run)
+    def _is_still_needed(self, run: str, lease: NetworkLease, *, with_kept: bool) -> bool:
+        is_running_here = is_local_controller_alive(self.home, run)
         if lease.state == "kept":
             return not with_kept and datetime.now(UTC) < lease.until
         return datetime.now(UTC) < lease.until if is_running_here is None else is_running_here
@@ -97,22 +99,22 @@ class LeftoverRemover:
     def _complete_record(self, result: IsolatedFailoverResult) -> None:
         folder = locate_isolated_failover(self.home, result.run)
         with Journal.resume(folder, {}, targets=self.find_replicas()) as journal:
-            record = RunRecord(self.home, result, journal, self.note)
+            record = IsolatedRunRecord(self.home, result, journal, self.note)
             if not result.ended:
                 error = Interrupted(ABANDONED, code="test-failover-abandoned", where=result.run)
                 self.note(Text(error.say("en"), error.say("zh")))
-                result.errors.append(store_error(error))
+                result.errors.append(error_to_stored_message(error))
             record.mark_removed()
             record.end()
 
 
 def _remove_unless_in_use(home: StateDirectory, folder: Path) -> None:
-    if not find_local_controller(home, folder.name):
+    if not is_local_controller_alive(home, folder.name):
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def find_local_controller(home: StateDirectory, run: str) -> bool | None:
-    """Return whether a run's controller is alive, or None if it was not started on this machine.
+def is_local_controller_alive(home: StateDirectory, run: str) -> bool | None:
+    """Return whether the process running a test failover is alive, or None if it was not started on this machine.
 
     A journal's lock file is never shared, and the kernel releases the lock when its process dies.
     """
@@ -155,18 +157,18 @@ def remove_test_failovers(path: Path, note: Callable[[Text], None], *, with_kept
     if with_kept:
         total.errors.extend(build_busy_error(run, lease) for run, lease in total.remaining.items())
     if total.removed and home.folder.is_dir():
-        share_records(home, note)
+        upload_test_records(home, note)
     return total
 
 
 def remove_overdue_tests(path: Path, cloud: Cloud, note: Callable[[Text], None]) -> None:
-    """Remove the tests that the records show as overdue or abandoned, and only report a failure.
+    """Delete the test failovers that are recorded as overdue or abandoned. Failures are printed, not raised.
 
-    Other drill commands call this. It sends no request unless there is such a test.
+    Other drill commands call this. It contacts OpenStack only if there is such a test.
     """
     home, now = get_state_directory(cloud.name, os.environ), datetime.now(UTC)
     if any(
-        one.is_removal_due(now) or (one.resources == "present" and find_local_controller(home, one.run) is False)
+        one.is_removal_due(now) or (one.resources == "present" and is_local_controller_alive(home, one.run) is False)
         for one in list_unremoved_tests(home)
     ):
         for error in remove_test_failovers(path, note, with_kept=False).errors:
@@ -179,11 +181,11 @@ def _list_test_sites(cloud: Cloud, records: Sequence[IsolatedFailoverResult]) ->
 
 
 def build_busy_error(run: str, lease: NetworkLease) -> GateRefused:
-    """Return the refusal for a test that somebody still wants."""
+    """Return the error for a test failover that is still running or was kept with --keep."""
     until = f"{lease.until:%Y-%m-%d %H:%M:%S} UTC"
     if lease.state == "kept":
         what = Text(
-            f"{lease.operator} has kept a test failover until {until}",
+            f"{lease.operator} is keeping a test failover running until {until}",
             f"{lease.operator} 保留了一个隔离切换测试，直到 {until}",
         )
         fix = Text(

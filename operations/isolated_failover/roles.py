@@ -1,4 +1,4 @@
-"""Runs production's own Ansible roles on the test servers, with variables that lead only into the test network."""
+"""Runs the production Ansible roles on the test servers, with variables that refer only to the test network."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from inventories.settings import application, object_store
 from operations.isolated_failover.credentials import IsolatedCredentials
 from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.packages import REPOSITORY
-from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan, PlannedCopy
+from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan, PlannedTestServer
 from playbooks.controller.events import AnsibleEvent, TaskOutcome, TaskResult
 from playbooks.controller.failure_hints import sanitize_reason, suggest_fix
 from playbooks.controller.runner import AnsibleRun, run_plays
@@ -32,9 +32,9 @@ DATA_DIRECTORIES = {
 
 
 def build_application_variables(
-    registry: HostRegistry, plan: IsolatedFailoverPlan, copy: PlannedCopy, passwords: Mapping[str, str]
+    registry: HostRegistry, plan: IsolatedFailoverPlan, copy: PlannedTestServer, passwords: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the variables of an application's only test instance: production's, without its peers and its jobs."""
+    """Return the Ansible variables of an application's test instance: as in production, but without peers or jobs."""
     department = registry.cloud.services[copy.service].department
     host = PlannedHost(copy.name, plan.site, copy.service, 1, department, "", copy.address)
     variables = application.variables(registry, host)
@@ -57,9 +57,9 @@ def build_application_variables(
 
 
 def build_store_variables(
-    registry: HostRegistry, plan: IsolatedFailoverPlan, copy: PlannedCopy, passwords: Mapping[str, str]
+    registry: HostRegistry, plan: IsolatedFailoverPlan, copy: PlannedTestServer, passwords: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the variables of an object store with one server, and with only the tested applications' accounts."""
+    """Return the Ansible variables of a single-server test object store with only the tested applications' accounts."""
     production = object_store.variables(registry, registry.by_name[copy.source_host])
     needs = plan.list_needs(copy.service)
     server = {"name": copy.name, "address": copy.address, "site": plan.site, "replica": 0, "loopback": "127.0.0.2"}
@@ -75,7 +75,7 @@ def build_store_variables(
 
 @dataclass(frozen=True)
 class RoleRunner:
-    """Configures test servers, each in an Ansible run of its own. Its methods raise OutsideFailed."""
+    """Runs Ansible roles on test failover servers, with one Ansible run per server. Its methods raise OutsideFailed."""
 
     inventory: LoadedInventory
     plan: IsolatedFailoverPlan
@@ -83,8 +83,8 @@ class RoleRunner:
     credentials: IsolatedCredentials
     stop: Event
 
-    def prepare_storage(self, copy: PlannedCopy, volume: str | None) -> None:
-        """Mount a server's volume and, on the copy of an object store, start an empty store."""
+    def prepare_storage(self, copy: PlannedTestServer, volume: str | None) -> None:
+        """Mount a test server's volume and, if the server is an object store, start it with no data."""
         roles, variables = [], dict[str, Any]()
         if volume:
             path, units = DATA_DIRECTORIES[copy.kind]
@@ -97,12 +97,12 @@ class RoleRunner:
         if roles:
             self._run_roles(copy, roles, variables)
 
-    def start_application(self, copy: PlannedCopy) -> None:
+    def start_application(self, copy: PlannedTestServer) -> None:
         """Install an application, and wait until its agent reports it as ready."""
         variables = build_application_variables(self.inventory.registry, self.plan, copy, self.credentials.passwords)
         self._run_roles(copy, ["application"], variables)
 
-    def _run_roles(self, copy: PlannedCopy, roles: list[str], variables: Mapping[str, Any]) -> None:
+    def _run_roles(self, copy: PlannedTestServer, roles: list[str], variables: Mapping[str, Any]) -> None:
         address, target = self.hosts.targets[copy.name]
         connection = {
             "ansible_host": address,
@@ -123,7 +123,7 @@ class RoleRunner:
         forms = [form for name, value in passwords.items() for form in (value, *list_secret_forms(name, value))]
         reason = make_printable(sanitize_reason(reasons[0] if reasons else end.text or end.status, forms), 1000)
         raise OutsideFailed(
-            Text(f"the installation failed: {reason}", f"安装失败：{reason}"),
+            Text(f"Ansible failed on this test server: {reason}", f"Ansible 在该测试服务器上执行失败：{reason}"),
             code="test-failover-install-failed",
             where=copy.name,
             fix=suggest_fix(reason),

@@ -1,4 +1,4 @@
-"""Runs an isolated test failover: checks that it may start, runs its phases, and removes it whatever happens."""
+"""Runs an isolated test failover: checks preconditions, runs the phases, and cleans up even after a failure."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ from operations.isolated_failover.credentials import create_credentials
 from operations.isolated_failover.databases import measure_databases
 from operations.isolated_failover.hosts import KEY_FILE
 from operations.isolated_failover.inspection import locate_access_folders, write_access_folders
-from operations.isolated_failover.lease import claim_site, hold_lease
+from operations.isolated_failover.lease import acquire_site_lease, hold_lease
 from operations.isolated_failover.network_spec import build_network_spec
 from operations.isolated_failover.objects import measure_objects
 from operations.isolated_failover.phases import PreparedTest, build_isolated_network
 from operations.isolated_failover.plan import plan_isolated_failover
 from operations.isolated_failover.production import ProductionCloud
-from operations.isolated_failover.record import RunRecord, list_untested, share_records
+from operations.isolated_failover.record import IsolatedRunRecord, list_untested, upload_test_records
 from operations.isolated_failover.removal import LeftoverRemover, build_busy_error, connect_to_site
 from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
 from stacks.isolated_network.build import write_lease
@@ -57,7 +57,11 @@ NoteCallback = Callable[[Text], None]
 
 @dataclass(frozen=True)
 class IsolatedFailoverRequest:
-    """What to test. No `applications` means all that allow it. The deadline is `lifetime_s` after the start."""
+    """The options of a test failover.
+
+    An empty `applications` selects every application that allows the test. The deadline is `lifetime_s` after the
+    start.
+    """
 
     applications: tuple[str, ...]
     source: DataSource
@@ -66,7 +70,7 @@ class IsolatedFailoverRequest:
 
 
 class RunAborter:
-    """Ends the main thread's work from another thread, as Ctrl-C would, and remembers why."""
+    """Lets another thread interrupt the main thread, as Ctrl-C would, and stores the reason."""
 
     def __init__(self) -> None:
         self._lock, self._is_armed = threading.Lock(), False
@@ -97,10 +101,10 @@ class RunAborter:
 
 def run_isolated_failover(
     path: Path, request: IsolatedFailoverRequest, find_lab: FindLab, note: NoteCallback
-) -> RunRecord:
-    """Run a test failover and return its closed record, which holds the errors of a test that has begun.
+) -> IsolatedRunRecord:
+    """Run a test failover and return its final record, which includes any errors that occurred during the test.
 
-    Raises GovcloudError if the test is refused. Nothing has then been created or recorded.
+    Raises GovcloudError if a precondition fails. In that case nothing was created or recorded.
     """
     connection = connect_to_cloud(path, find_lab, note)
     inventory, is_production = connection.inventory, connection.lab is None
@@ -123,18 +127,18 @@ def run_isolated_failover(
             watch_stop_switch(open_stop_switch(connection), run, stop, production=is_production),
             Journal.begin(folder, run, facts, targets=heads) as journal,
         ):
-            record = RunRecord(inventory.home, result, journal, note)
+            record = IsolatedRunRecord(inventory.home, result, journal, note)
             # A signal during the removal is delivered afterwards, when there is nothing left to interrupt.
             with suppress(KeyboardInterrupt), allow_interrupts(0):
                 run_and_remove(test, record, aborter, partial(_run_phases, test, record, aborter, keep=request.keep))
-    share_records(inventory.home, note)
+    upload_test_records(inventory.home, note)
     return record
 
 
 def _prepare_test(
     production: ProductionCloud, connection: CloudConnection, request: IsolatedFailoverRequest
 ) -> PreparedTest:
-    """Remove what earlier tests have left, and make every check that needs no new resource."""
+    """Clean up earlier test failovers, and check the bundle, data sources and quota without creating resources."""
     cloud, plan, inventory, note = production.cloud, production.plan, production.inventory, production.note
     topology_dir = production.path if production.path.is_dir() else production.path.parent
     api = connect_to_site(cloud, plan.site)
@@ -180,8 +184,10 @@ def _create_result(test: PreparedTest, *, is_production: bool) -> IsolatedFailov
     )
 
 
-def run_and_remove(test: PreparedTest, record: RunRecord, aborter: RunAborter, work: Callable[[], None]) -> None:
-    """Do the work, record its error, and then remove all resources unless the work has kept them."""
+def run_and_remove(
+    test: PreparedTest, record: IsolatedRunRecord, aborter: RunAborter, work: Callable[[], None]
+) -> None:
+    """Call `work`, record any error, and then delete the test's resources unless they are marked as kept."""
     try:
         with aborter.allow_abort():
             work()
@@ -198,17 +204,17 @@ def run_and_remove(test: PreparedTest, record: RunRecord, aborter: RunAborter, w
         record.end()
 
 
-def _remove_test(test: PreparedTest, record: RunRecord) -> None:
+def _remove_test(test: PreparedTest, record: IsolatedRunRecord) -> None:
     shutil.rmtree(locate_access_folders(record.home, test.spec.run), ignore_errors=True)
     try:
         with record.record_phase("remove"):
             remove_isolated_resources(test.api, test.spec.cloud, test.spec.run, lambda _: None)
             record.mark_removed()
     except GovcloudError as error:
-        record.add_error(error if error.code == "test-failover-removal-incomplete" else _explain_leftovers(error))
+        record.add_error(error if error.code == "test-failover-removal-incomplete" else _build_leftovers_error(error))
 
 
-def _explain_leftovers(error: GovcloudError) -> OutcomeUnknown:
+def _build_leftovers_error(error: GovcloudError) -> OutcomeUnknown:
     return OutcomeUnknown(
         Text(f"the test's resources may remain: {error.what.en}", f"测试资源可能仍然存在：{error.what.zh}"),
         code="test-failover-removal-unconfirmed",
@@ -220,7 +226,7 @@ def _explain_leftovers(error: GovcloudError) -> OutcomeUnknown:
     )
 
 
-def _run_phases(test: PreparedTest, record: RunRecord, aborter: RunAborter, *, keep: bool) -> None:
+def _run_phases(test: PreparedTest, record: IsolatedRunRecord, aborter: RunAborter, *, keep: bool) -> None:
     spec, production = test.spec, test.production
     overdue = OutcomeUnknown(
         Text("the test reached its deadline before it finished", "测试未完成即已到达截止时间"),
@@ -229,13 +235,13 @@ def _run_phases(test: PreparedTest, record: RunRecord, aborter: RunAborter, *, k
         fix=Text("run it again with a longer --deadline", "请加大 --deadline 后重新执行"),
     )
     record.save(EventKind.STEP_INTENT, "create", mark=spec.mark, servers=[server.name for server in spec.servers])
-    share_records(record.home, production.note)
-    network_id = claim_site(test.api, spec)
+    upload_test_records(record.home, production.note)
+    network_id = acquire_site_lease(test.api, spec)
     with (
         hold_lease(test.api, spec, network_id, partial(aborter.abort, overdue)),
         build_isolated_network(test, record, network_id) as network,
     ):
-        network.prove_isolation()
+        network.verify_isolation()
         network.bring_up_applications()
         if keep:
             write_access_folders(production, network.hosts, test.credentials.ca_certificate, spec.run)

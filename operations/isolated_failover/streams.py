@@ -20,25 +20,25 @@ from inventories.jumps import ssh_environment
 
 CHUNK_BYTES = 1 << 16
 MAX_BYTES_PER_SECOND = 50 << 20
-"""The most that is read from a production host. One stream runs at a time."""
+"""The rate limit for reading data from a production host. Only one stream runs at a time."""
 STALL_TIMEOUT_S = 900.0
 PROGRESS_INTERVAL_S = 15.0
 MAX_ERROR_BYTES = 1 << 16
 
 
-class _Program:
+class _ChildProcess:
     """A local process whose error output goes to a file, so that a full pipe can never block it."""
 
     def __init__(self, process: Popen[bytes], errors: IO[bytes], subject: str) -> None:
         self.process, self._errors, self._subject = process, errors, subject
 
     def require_success(self) -> None:
-        """Wait for the end, which the deadline of the test bounds. Raises OutsideFailed."""
+        """Wait for the process to exit and raise OutsideFailed if it failed. The test's deadline limits the wait."""
         if not self.process.wait():
             return
         self._errors.seek(0)
         lines = self._errors.read(MAX_ERROR_BYTES).decode(errors="replace").strip().splitlines()
-        # PostgreSQL's tools name the error first. Their further lines can quote rows, which no report may hold.
+        # PostgreSQL's tools name the error first. Later lines can quote rows, which must stay out of reports.
         tool_errors = [line for line in lines if line.startswith(("pg_dump: error", "pg_restore: error"))]
         reason = (tool_errors[:1] or lines[-1:] or [f"exit code {self.process.returncode}"])[0]
         if any("conflict with recovery" in line for line in lines):
@@ -59,11 +59,11 @@ def build_copy_error(subject: str, reason: str) -> OutsideFailed:
 
 
 @contextmanager
-def _start_program(argv: Sequence[str], subject: str, *, stdin: int, stdout: int) -> Iterator[_Program]:
+def _start_child_process(argv: Sequence[str], subject: str, *, stdin: int, stdout: int) -> Iterator[_ChildProcess]:
     with tempfile.TemporaryFile() as errors:
         process = Popen(argv, stdin=stdin, stdout=stdout, stderr=errors, env=ssh_environment(), start_new_session=True)
         try:
-            yield _Program(process, errors, subject)
+            yield _ChildProcess(process, errors, subject)
         finally:
             process.kill()
             process.wait()
@@ -73,10 +73,10 @@ def _start_program(argv: Sequence[str], subject: str, *, stdin: int, stdout: int
 
 
 def pipe_commands(source: Sequence[str], target: Sequence[str], subject: str, note: Callable[[Text], None]) -> int:
-    """Send the output of `source` to `target` at a bounded rate, and return its size. Raises OutsideFailed."""
+    """Pipe the command `source` into `target` with a rate limit, and return the bytes sent. Raises OutsideFailed."""
     with (
-        _start_program(source, subject, stdin=DEVNULL, stdout=PIPE) as reader,
-        _start_program(target, subject, stdin=PIPE, stdout=DEVNULL) as writer,
+        _start_child_process(source, subject, stdin=DEVNULL, stdout=PIPE) as reader,
+        _start_child_process(target, subject, stdin=PIPE, stdout=DEVNULL) as writer,
     ):
         assert reader.process.stdout
         assert writer.process.stdin
@@ -107,11 +107,12 @@ def _read_chunks(stream: IO[bytes], subject: str) -> Iterator[bytes]:
 
 
 def send_files(unpack: Sequence[str], files: Mapping[str, Path | str], subject: str) -> None:
-    """Send local files and texts, by absolute path, as a tar archive to the command `unpack`. Raises OutsideFailed.
+    """Pipe a tar archive of `files` into the command `unpack`. Raises OutsideFailed.
 
-    A path that ends in `.key` is readable only by root, and one in a folder `sbin` is executable.
+    `files` maps each absolute target path to a local file or a string. A `.key` file is readable only by root, and a
+    file in an `sbin` directory is executable.
     """
-    with _start_program(unpack, subject, stdin=PIPE, stdout=DEVNULL) as writer:
+    with _start_child_process(unpack, subject, stdin=PIPE, stdout=DEVNULL) as writer:
         assert writer.process.stdin
         with suppress(BrokenPipeError), writer.process.stdin as pipe, tarfile.open(fileobj=pipe, mode="w|") as archive:
             for path, content in files.items():

@@ -10,7 +10,7 @@ from typing import Any
 
 from govcloud.text import Text
 from health.probes.exporter import read_host
-from health.status.upkeep import build_upkeep_view
+from health.status.upkeep import build_host_maintenance_view
 from inventories.operator_credentials import open_vault
 from inventories.renewal import renew_expiring
 from operations.maintenance.deployed_cloud import DeployedCloud
@@ -67,7 +67,7 @@ def _list_impacts_by_host(cloud: DeployedCloud) -> Iterator[tuple[str, str]]:
         parts = changed_parts(entries[host], chosen.digests[host]) or ("settings",)
         yield from ((host, part) for part in parts if part in IMPACT_DESCRIPTIONS)
     readings = cloud.read(read_host)
-    view = build_upkeep_view(cloud.fleet, readings)
+    view = build_host_maintenance_view(cloud.fleet, readings)
     for host in view.hosts_to_patch:
         yield (
             host,

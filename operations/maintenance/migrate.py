@@ -45,7 +45,7 @@ class MigrationDatabase:
     host: str
     name: str
     need_path: str = ""
-    """Where the topology declares the need for this database; empty for the database of a `kind: app` service."""
+    """The topology path of the `needs` entry for this database; empty for the database of a `kind: app` service."""
 
     def run_action(self, verb: str) -> Any:
         return self.service.run_tool(self.host, "migrate", verb, self.name, seconds=300.0)
@@ -68,7 +68,7 @@ class MigrationResult:
 
 
 def find_source_database(cloud: Cloud, app: str) -> tuple[str, str, str]:
-    """Return the service, the name and the topology path of the need (if any) of the database that `app` stands for.
+    """Resolve the APP argument to its PostgreSQL service, database name, and the topology path of its `needs` entry.
 
     `app` is a `kind: app` service, a department's application that has one database, or the name of a database.
     Raises WrongUsage with the valid choices.
@@ -102,7 +102,7 @@ def open_databases(
     if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
         fix = Text(
             "declare and deploy the target PostgreSQL service first; see docs/maintenance.md",
-            "请先声明并部署：docs/maintenance.md",
+            "请先声明并部署目标 PostgreSQL 服务，见 docs/maintenance.md",
         )
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
@@ -213,7 +213,7 @@ def _require_target_closed(old: MigrationDatabase, new: MigrationDatabase) -> No
             code="migration-target-in-use",
             where=new.service.name,
             fix=Text(
-                f"after a cut-over, replace {old.service.name} in the application's {key} and deploy, or --cancel",
+                f"after a cut-over, replace {old.service.name} in the application's {key} and deploy, or use --cancel",
                 f"若已切换，请替换应用 {key} 中的 {old.service.name} 并部署，或使用 --cancel",
             ),
         )

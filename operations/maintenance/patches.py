@@ -16,7 +16,7 @@ from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
 from health.probes.exporter import read_host
-from health.status.upkeep import build_upkeep_view
+from health.status.upkeep import build_host_maintenance_view
 from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.restart_order import (
     POLL_INTERVAL_S,
@@ -31,21 +31,21 @@ from stacks.rollout.locking import lock_cloud
 PATCH_TOOL = "/usr/local/sbin/govcloud-patch"
 PATCH_TIMEOUT_S, COMMAND_TIMEOUT_S = 3600.0, 20.0
 RESYNC_TIMEOUT_S = 120.0
-"""How long a patched host's services may go without progress in getting back in sync, once the host is up."""
+"""Timeout for a patched host's services to resync once the host is up. Any progress restarts the timeout."""
 READ_BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
 
 
 def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable[[Text], None]) -> HostRollout | None:
     """Patch the chosen hosts that are outdated; return None if none is. Raises GateRefused if not confirmed."""
-    view, home = build_upkeep_view(cloud.fleet, cloud.read(read_host)), cloud.inventory.home
+    view, home = build_host_maintenance_view(cloud.fleet, cloud.read(read_host)), cloud.inventory.home
     record_installed_packages(
         home, ((system.release, *row) for system in view.systems.values() for row in system.packages.items())
     )
     if unreachable := ", ".join(host for host in chosen if host not in view.systems):
         cloud.note(
             Text(
-                f"not checked for patches because their metrics are unreachable: {unreachable}",
-                f"无法读取指标，未检查更新：{unreachable}",
+                f"these hosts were not checked for patches because their metrics are unreachable: {unreachable}",
+                f"无法读取以下主机的指标，未检查更新：{unreachable}",
             )
         )
         # Hosts with an interrupted patch go first, because other services may be waiting for them.

@@ -35,7 +35,7 @@ from topology.model import SiteRole
 
 REBUILD_TIMEOUT_S = 1800.0
 LOCAL_DATA_CAUSES = frozenset({ProtectionCause.VOLUME, ProtectionCause.UNDECLARED, ProtectionCause.OWN_REPLICATION})
-"""The causes of a protection state with which an application may have data on its hosts' own disks."""
+"""The protection causes which indicate that an application may store data on its hosts' local disks."""
 _connection = cache(connect)
 
 
@@ -95,7 +95,7 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
 
 
 def _list_application_blockers(register: HostRegistry, host: PlannedHost) -> Iterator[Text]:
-    """Yield a reason unless the topology says that the application keeps nothing on its hosts' own disks."""
+    """Yield a reason not to reimage a host if its application may store data on the host's local disks."""
     application = find_application(register.cloud, host.service)
     assert application
     if assess_own_protection(register.cloud, application).cause in LOCAL_DATA_CAUSES:

@@ -202,12 +202,15 @@ class RestartCoordinator:
     def _request_switchover(self, service: str, primary: str) -> bool:
         """Move the primary to a standby, and return whether that is confirmed. Raises GateRefused if it is not safe."""
         self.cloud.note(
-            Text(f"{service}: switchover, {primary} restarts last", f"{service}：主备切换，{primary} 最后重启")
+            Text(
+                f"{service}: switching the primary away from {primary} before restarting it",
+                f"{service}：重启 {primary} 之前先将主库切走",
+            )
         )
         return switch_over_from(self.cloud, primary)
 
     def _is_configured(self, service: str) -> bool:
-        """Return whether any host of a service has been configured; until then, a restart cannot disrupt it."""
+        """Return whether any host of a service has been configured. An unconfigured service can be restarted freely."""
         return self.cloud.credentials is not None and any(host.service == service for host in self.cloud.fleet.hosts)
 
     def observe_service(self, service: str) -> ServiceRestartState:

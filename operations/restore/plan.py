@@ -17,9 +17,9 @@ TableStats = Mapping[str, Mapping[str, Any]]
 DatabaseStats = Mapping[str, TableStats]
 """Table statistics by database name."""
 MAINTENANCE_DATABASE = "postgres"
-"""Patroni is connected to this database, so it is never replaced as a whole."""
+"""The database to which Patroni stays connected. A restore never replaces it as a whole."""
 REHEARSAL_MAX_BYTES = 256 << 20
-"""A restore rehearsal test-loads all of a database only if its data and WAL need at most this many bytes."""
+"""Size limit (data plus WAL) for test-loading a whole database in a restore rehearsal. Larger ones are sampled."""
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class BaseBackup:
 
 @dataclass(frozen=True)
 class WalHead:
-    """The end of a WAL history: the last complete segment, and the LSN at which each earlier timeline was left."""
+    """The end of the WAL archive: the last complete segment, and the LSN at which each earlier timeline ended."""
 
     segment: str
     forks: Mapping[str, str]
@@ -147,7 +147,7 @@ def plan_changes(restored: DatabaseStats, live: DatabaseStats, table: str) -> li
 
 
 def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
-    """Return what a rehearsal test-loads on the primary: all of a small database, or a sample of a large one."""
+    """Plan the test load of a restore rehearsal: the whole database if it is small, otherwise a sample."""
     if _estimate_space(tables) <= REHEARSAL_MAX_BYTES:
         return RestoreChange("rehearse-database", database, tables, overwrites=False, room=_estimate_space(tables))
     return RestoreChange("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_MAX_BYTES)

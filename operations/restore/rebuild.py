@@ -43,7 +43,10 @@ COMMAND = "govcloud restore --rebuild"
 
 @dataclass(frozen=True)
 class RebuildSource:
-    """The backup and WAL to restore. `archived` is when the last segment arrived; `system` is the system identifier."""
+    """The backup and WAL from which a cluster is rebuilt.
+
+    `archived` is when the last WAL segment was archived; `system` is the PostgreSQL system identifier.
+    """
 
     repository: str
     backup: BaseBackup
@@ -175,8 +178,10 @@ def _has_data(service: RestoreService, source: RebuildSource, results: Mapping[s
             code="rebuild-member-running",
             where=", ".join(running),
             fix=Text(
-                f"govcloud recover {service.path}, or --at TIME --put-back; if it is damaged: systemctl stop patroni",
-                f"govcloud recover {service.path}，或 --at 时刻 --put-back；若其已损坏：systemctl stop patroni",
+                f"run `govcloud recover {service.path}`, or restore with --at TIME --put-back; "
+                "if that member is damaged, run `systemctl stop patroni` on it first",
+                f"请执行 `govcloud recover {service.path}`，或用 --at 时刻 --put-back 恢复；"
+                "若该节点已损坏，请先在其上执行 `systemctl stop patroni`",
             ),
         )
     return any(result["has_data"] for result in results.values())
@@ -298,9 +303,9 @@ def _call_on_all_hosts(
     for host, result in results.items():
         if isinstance(result, Unknown):
             fix = Text(
-                "every database host is needed, or an old member could return with stale data: "
+                "a rebuild must reach every database host, or an old member could return with stale data: "
                 "start or redeploy this host",
-                "需要该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
+                "重建时必须能连到该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
             )
             raise failure(result.reason, code="rebuild-host-unavailable", where=host, fix=fix)
     return results

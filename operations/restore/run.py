@@ -67,8 +67,8 @@ class RestoreRequest:
 
 
 @dataclass(frozen=True)
-class DatabaseMark:
-    """The table checksums of a live database, and the time at which they were exact."""
+class DatabaseChecksums:
+    """The table checksums of a live database at the time `at`, against which a restore rehearsal is compared."""
 
     database: str
     at: datetime
@@ -124,7 +124,7 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
             for host, repository_backups in service.list_backups().items()
             if stanza in service.stanzas[host]
         }
-        if marks := _mark_databases(service, primary, report):
+        if marks := _checksum_databases(service, primary, report):
             head = _flush_wal(service, primary)
             for host, repository_backups in backups.items():
                 try:
@@ -147,8 +147,8 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
     return report
 
 
-def _mark_databases(service: RestoreService, primary: str, report: RestoreReport) -> list[DatabaseMark]:
-    """Checksum the databases that have tables, in turn. A failure is recorded, and does not stop the others."""
+def _checksum_databases(service: RestoreService, primary: str, report: RestoreReport) -> list[DatabaseChecksums]:
+    """Compute the table checksums of each non-empty database. A failure is recorded, and the others continue."""
     marks = []
     for database in service.run_tool(primary, "tables", "databases"):
         try:
@@ -158,7 +158,7 @@ def _mark_databases(service: RestoreService, primary: str, report: RestoreReport
         except OutsideFailed as error:
             report.record_error(error)
         else:
-            marks += [DatabaseMark(database, datetime.fromisoformat(marked), tables)] if tables else []
+            marks += [DatabaseChecksums(database, datetime.fromisoformat(marked), tables)] if tables else []
     return marks
 
 
@@ -166,11 +166,11 @@ def _verify_repository(
     service: RestoreService,
     host: str,
     backups: list[BaseBackup] | Unknown,
-    marks: list[DatabaseMark],
+    marks: list[DatabaseChecksums],
     head: WalHead,
     report: RestoreReport,
 ) -> None:
-    """Restore the cluster once from a repository, and compare each database when the replay reaches its time."""
+    """Restore the cluster from one repository, and compare each database with its checksums as of their time."""
     began, compared = time.monotonic(), {table.database for copy in report.copies for table in copy.tables}
     with open_scratch_copy(service, host, backups, marks[0].at, head, pauses=len(marks) > 1) as scratch:
         for mark in marks:
@@ -309,7 +309,7 @@ def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str,
 
 
 def _describe_database(service: RestoreService, scratch: ScratchCopy, database: str) -> dict[str, Any]:
-    """Return what the loader must create before it can load a restored database's dump."""
+    """Return a restored database's definition and extensions, which must be created before its dump is loaded."""
     source = scratch.socket, database
     return {verb: service.run_tool(scratch.host, "scratch", verb, *source) for verb in ("definition", "extensions")}
 

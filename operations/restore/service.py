@@ -32,7 +32,7 @@ from topology.model import Cloud
 NoteCallback = Callable[[Text], None]
 QUERY_TIMEOUT_S = 20.0
 LONG_TASK_TIMEOUT_S = 14 * 86400.0
-"""Effectively no timeout: SSH calls require one, but these programs stop by themselves if they stall."""
+"""A practically unlimited SSH timeout for long restore tasks. The tools on the hosts exit by themselves on a stall."""
 TOOL_MISSING_PATTERN = re.compile(
     r"\.py: No such file|exit code 127: .*No such file|KeyError: '(newest|advance|extensions)'"
 )

@@ -90,7 +90,9 @@ def _send_chunk(pipe: IO[bytes], chunk: bytes) -> None:
 def _build_unchanged_error(where: str, err: bytes) -> OutsideFailed:
     why = err.decode(errors="replace").strip()
     return OutsideFailed(
-        Text(f"the load failed and this database is unchanged: {why}", f"载入失败，该数据库未被修改：{why}"),
+        Text(
+            f"loading the dump failed, and this database is unchanged: {why}", f"载入转储失败，该数据库未被修改：{why}"
+        ),
         code="dump-load-failed",
         where=where,
         fix=Text(

@@ -24,7 +24,7 @@ SETTINGS = {"swift_dir": "/run/govcloud-objects/site-proxy", "account_autocreate
 
 
 class LimitedReader:
-    """Reads one object's content from the stream, which continues with the next object."""
+    """A file-like reader that returns only the next `size` bytes of a stream: the content of one object."""
 
     def __init__(self, stream: IO[bytes], size: int) -> None:
         self._stream, self._remaining = stream, size
@@ -36,7 +36,7 @@ class LimitedReader:
 
 
 class SwiftAccount:
-    """An account in this site's replica of the store."""
+    """A client for one Swift account in the local site's replica of the object store."""
 
     def __init__(self, name: str) -> None:
         self._proxy = import_module("swift.proxy.server").Application(SETTINGS)
@@ -44,7 +44,7 @@ class SwiftAccount:
         self._root = f"/v1/AUTH_{name}"
 
     def send(self, method: str, path: str, query: str = "", headers: Any = None, body: Any = None) -> Any:
-        """Return the response. Exits unless it is a success, or says that an object to read is gone."""
+        """Send a request to Swift and return the response. Exits on any failure except a 404 for a GET."""
         request = self._requests.blank(f"{self._root}{quote(path)}?{query}", method=method, headers=headers)
         if body:
             request.environ["wsgi.input"] = body
@@ -93,7 +93,7 @@ def export_objects(account: SwiftAccount) -> None:
 
 
 def import_objects(account: SwiftAccount) -> None:
-    """Store the stream. Swift rejects an object whose content does not match the ETag that the source had."""
+    """Import the buckets and objects on stdin. Swift rejects an object that does not match its original ETag."""
     stream = sys.stdin.buffer
     while (line := stream.readline()) != b"\n":
         if not line:

@@ -13,8 +13,8 @@ from typing import Any
 CONNECT_TIMEOUT_S = 3
 
 
-def is_answered(address: str, port: int) -> bool:
-    """Return whether a packet reached the address. A refusal also shows that."""
+def is_port_reachable(address: str, port: int) -> bool:
+    """Return whether a TCP port is reachable. A refused connection counts, because the packet arrived."""
     try:
         socket.create_connection((address, port), CONNECT_TIMEOUT_S).close()
     except OSError as error:
@@ -28,13 +28,18 @@ def change_routes(verb: str, addresses: set[str], gateway: str) -> None:
 
 
 def try_connections(request: dict[str, Any]) -> dict[str, Any]:
-    """Try `inside` and `outside`, which list (address, port). `gateway` is tried as a router for the outside."""
+    """Try a TCP connection to each (address, port) in the request's `inside` and `outside` lists; return the results.
+
+    If the request has a `gateway`, the `outside` addresses are temporarily routed through it.
+    """
     addresses = {address for address, _ in request["outside"]}
     routes = [line.split() for line in Path("/proc/net/route").read_text(encoding="ascii").splitlines()[1:]]
     change_routes("replace", addresses, request["gateway"])
     try:
         with ThreadPoolExecutor(32) as pool:
-            tried = {side: [pool.submit(is_answered, *one) for one in request[side]] for side in ("inside", "outside")}
+            tried = {
+                side: [pool.submit(is_port_reachable, *one) for one in request[side]] for side in ("inside", "outside")
+            }
     finally:
         change_routes("delete", addresses, request["gateway"])
     return {

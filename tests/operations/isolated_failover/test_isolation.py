@@ -9,7 +9,7 @@ import pytest
 
 from govcloud.errors import GovcloudError
 from operations.isolated_failover import isolation
-from operations.isolated_failover.isolation import list_outside_targets, prove_isolation
+from operations.isolated_failover.isolation import list_outside_targets, verify_isolation
 from operations.isolated_failover.on_hosts.try_connections import try_connections
 from operations.isolated_failover.plan import ACCESS_SERVER, plan_isolated_failover
 from tests.operations.isolated_failover.cloud import PORTAL, build_registry
@@ -51,9 +51,9 @@ class FakeHosts:
 def test_leak_or_failed_control_stops_the_test(hosts: FakeHosts, code: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The same network without the one change passes."""
     monkeypatch.setattr(isolation, "TIMER_TIMEOUT_S", 0)
-    prove_isolation(PLAN, TARGETS, FakeHosts(), FakeHosts())
+    verify_isolation(PLAN, TARGETS, FakeHosts(), FakeHosts())
     with pytest.raises(GovcloudError) as caught:
-        prove_isolation(PLAN, TARGETS, hosts, hosts)
+        verify_isolation(PLAN, TARGETS, hosts, hosts)
     assert caught.value.code == code
 
 

@@ -29,8 +29,8 @@ from govcloud.home import StateDirectory
 from govcloud.interrupts import SIGNALS
 from govcloud.text import Text
 from operations.isolated_failover import lease, record
-from operations.isolated_failover.lease import claim_site, hold_lease
-from operations.isolated_failover.record import RunRecord
+from operations.isolated_failover.lease import acquire_site_lease, hold_lease
+from operations.isolated_failover.record import IsolatedRunRecord
 from operations.isolated_failover.removal import LeftoverRemover
 from operations.isolated_failover.run import RunAborter, run_and_remove
 from stacks.isolated_network import resources
@@ -51,7 +51,7 @@ def _isolate_process(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.fixture
-def running(tmp_path: Path) -> Iterator[RunRecord]:
+def running(tmp_path: Path) -> Iterator[IsolatedRunRecord]:
     """The record of a test in which all has gone well so far."""
     home = StateDirectory(tmp_path / "here", CLOUD)
     facts = {"cloud": CLOUD, "site": "away", "source": "replica", "operator": "li", "deadline": SPEC.deadline}
@@ -60,13 +60,13 @@ def running(tmp_path: Path) -> Iterator[RunRecord]:
         run=SPEC.run, began=datetime.now(UTC), isolation="pass", applications=applications, **facts
     )
     journal = Journal.begin(locate_isolated_failover(home, SPEC.run), SPEC.run, {})
-    opened = RunRecord(home, result, journal, lambda _: None)
+    opened = IsolatedRunRecord(home, result, journal, lambda _: None)
     opened.save(EventKind.STEP_INTENT)
     yield opened
     journal.close()
 
 
-def finish(site: FakeSite, running: RunRecord, work=lambda: None, aborter: RunAborter | None = None):
+def finish(site: FakeSite, running: IsolatedRunRecord, work=lambda: None, aborter: RunAborter | None = None):
     """Build the test, do `work`, end the run, and return its stored result."""
     build_test(site, SPEC)
     run_and_remove(SimpleNamespace(api=site, spec=SPEC), running, aborter or RunAborter(), work)
@@ -79,7 +79,7 @@ def remove_leftovers(site: FakeSite, home: StateDirectory, *, with_kept: bool = 
 
 
 @pytest.mark.parametrize("verdict", ["pass", "fail", "unknown"])
-def test_finished_run_is_removed_and_judged_by_its_applications(running: RunRecord, verdict) -> None:
+def test_finished_run_is_removed_and_judged_by_its_applications(running: IsolatedRunRecord, verdict) -> None:
     """The journal's last event has the same result as the report."""
     site, running.result.applications[0].verdict = FakeSite(), verdict
     result = finish(site, running)
@@ -88,14 +88,14 @@ def test_finished_run_is_removed_and_judged_by_its_applications(running: RunReco
     assert events[-1].data["result"] == result.model_dump(mode="json")
 
 
-def test_ctrl_c_removes_the_test_and_is_no_pass(running: RunRecord) -> None:
+def test_ctrl_c_removes_the_test_and_is_no_pass(running: IsolatedRunRecord) -> None:
     """The signal is a real one."""
     site = FakeSite()
     result = finish(site, running, lambda: signal.raise_signal(signal.SIGTERM))
     assert (result.verdict, result.errors[0].code, site.count()) == ("unknown", "interrupted", 0)
 
 
-def test_abort_from_another_thread_ends_a_long_wait(running: RunRecord) -> None:
+def test_abort_from_another_thread_ends_a_long_wait(running: IsolatedRunRecord) -> None:
     """The stop switch and the deadline work this way. Their reason is recorded."""
     site, aborter = FakeSite(), RunAborter()
 
@@ -107,7 +107,7 @@ def test_abort_from_another_thread_ends_a_long_wait(running: RunRecord) -> None:
     assert ([error.code for error in result.errors], site.count()) == (["drills-stopped"], 0)
 
 
-def test_full_disk_does_not_stop_the_removal(running: RunRecord, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_disk_does_not_stop_the_removal(running: IsolatedRunRecord, monkeypatch: pytest.MonkeyPatch) -> None:
     """The report cannot be written any more, but the resources go."""
 
     def fail(*_) -> None:
@@ -127,7 +127,7 @@ def test_full_disk_does_not_stop_the_removal(running: RunRecord, monkeypatch: py
     ],
 )
 def test_failed_removal_is_no_pass_and_the_next_command_completes_it(
-    running: RunRecord, error, method, verdict, code
+    running: IsolatedRunRecord, error, method, verdict, code
 ) -> None:
     """The verdict stays what it was."""
     site = FakeSite()
@@ -144,7 +144,7 @@ def test_failed_removal_is_no_pass_and_the_next_command_completes_it(
     assert (result.verdict, result.resources, site.count()) == (verdict, "removed", 0)
 
 
-def test_test_is_removed_here_as_soon_as_its_controller_is_dead(running: RunRecord) -> None:
+def test_test_is_removed_here_as_soon_as_its_controller_is_dead(running: IsolatedRunRecord) -> None:
     """While the controller lives, not even an explicit removal touches it."""
     site = FakeSite()
     build_test(site, SPEC)
@@ -186,7 +186,7 @@ def test_two_teams_that_start_at_once_leave_one_test() -> None:
 
     def start(run: str) -> str:
         try:
-            claim_site(site, build_spec(run))
+            acquire_site_lease(site, build_spec(run))
         except GateRefused as refusal:
             remove_isolated_resources(site, CLOUD, run, lambda _: None)
             return refusal.code
@@ -201,14 +201,14 @@ def test_earlier_name_does_not_displace_a_running_test(monkeypatch: pytest.Monke
     """The order of the names decides only who gives up first."""
     monkeypatch.setattr(lease, "RIVAL_WAIT_S", 0.05)
     site = FakeSite()
-    claim_site(site, build_spec("run-b"))
+    acquire_site_lease(site, build_spec("run-b"))
     with pytest.raises(GateRefused):
-        claim_site(site, build_spec("run-a"))
+        acquire_site_lease(site, build_spec("run-a"))
 
 
 def test_lease_holder_is_told_when_the_deadline_passes() -> None:
     """The servers power off then, so the run cannot go on."""
     site, reached = FakeSite(), Event()
     spec = replace(SPEC, deadline=datetime.now(UTC))
-    with hold_lease(site, spec, claim_site(site, spec), reached.set):
+    with hold_lease(site, spec, acquire_site_lease(site, spec), reached.set):
         assert reached.wait(10)
