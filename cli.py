@@ -41,7 +41,7 @@ def main() -> None:
 
 
 @app.callback()
-def everywhere(
+def accept_global_options(
     *, as_json: AsJson = False, lang: LanguageOption = None, debug: Debug = False, version: Version = False
 ) -> None: ...
 

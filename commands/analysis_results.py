@@ -67,7 +67,7 @@ def tabulate_findings(findings: Iterable[Finding]) -> Table:
 
 
 def tabulate_acknowledged(checked: Checked) -> Table:
-    """Return the table of what a change accepts, with the reasons."""
+    """Return the table of findings that the topology acknowledges as intended, each with its stated reason."""
     rows = ((f"{one.finding.id} {one.finding.path}", one.finding.message, one.reason) for one in checked.acknowledged)
     return Table(_ACKNOWLEDGED_COLUMNS, tuple(rows))
 

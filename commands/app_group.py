@@ -23,11 +23,11 @@ def add(
     store: a.Store = None,
     dns: a.Dns = None,
 ) -> int:
-    from commands.app_tables import print_addition
+    from commands.app_tables import print_added_application
     from topology.editing.add_application import NewApplication, add_application
 
     request = NewApplication(department, name, template, tier, database, store, dns, source)
-    return print_addition(console, path, add_application(path, request))
+    return print_added_application(console, path, add_application(path, request))
 
 
 @command(applications, "list", "app")

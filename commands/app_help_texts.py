@@ -11,7 +11,7 @@ _HOTLINE = f"{EXAMPLE_TOPOLOGY} petitions-hotline"
 APP_COMMAND_HELP: dict[str, CommandHelp] = {
     "app add": CommandHelp(
         Text(
-            "Write a new application into the topology, if it is valid and fits the quota, the sites and the database.",
+            "Add an application to the topology file, after checking quota, site capacity and database connections.",
             "将新应用写入拓扑文件；须通过校验，且配额、中心容量与数据库连接数均足够。",
         ),
         (
@@ -21,7 +21,7 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "app list": CommandHelp(
         Text(
-            "List the applications, who runs each, and whether its data is protected.",
+            "List the applications, whether each is managed or self-managed, and whether its data is protected.",
             "列出各应用、其运行方式及数据是否受到保护。",
         ),
         (f"govcloud app list {EXAMPLE_TOPOLOGY}",),
@@ -35,8 +35,8 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "app secret": CommandHelp(
         Text(
-            "Set or rotate the secret, database password or S3 key of one need. The next deploy applies it.",
-            "设置或轮换某项需求的密钥、数据库口令或 S3 密钥；下次部署时生效。",
+            "Set or rotate an application's secret, database password or S3 key. The next deploy applies it.",
+            "设置或轮换应用的某个密钥、数据库口令或 S3 密钥；下次部署时生效。",
         ),
         (
             f"govcloud app secret {_HOTLINE} sms_token --from-file token.txt",

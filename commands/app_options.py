@@ -36,11 +36,21 @@ SourceFolder = Annotated[
 ]
 Database = Annotated[
     str | None,
-    _option("--database", "the postgresql service for its database", "其数据库所在的 postgresql 服务", "SERVICE"),
+    _option(
+        "--database",
+        "the postgresql service for the application's database",
+        "应用数据库所在的 postgresql 服务",
+        "SERVICE",
+    ),
 ]
 Store = Annotated[
     str | None,
-    _option("--store", "the object store for its bucket or folder", "其存储桶或文件夹所在的对象存储", "SERVICE"),
+    _option(
+        "--store",
+        "the object store for the application's bucket or folder",
+        "应用的存储桶或文件夹所在的对象存储",
+        "SERVICE",
+    ),
 ]
 Dns = Annotated[
     str | None, _option("--dns", "the dns service, if the cloud has several", "有多个 dns 服务时指定其一", "SERVICE")
@@ -49,8 +59,8 @@ AccessFolder = Annotated[
     Path | None,
     _option(
         "--output",
-        "write the values, the CA and a server certificate to a new directory instead",
-        "改为写入新目录：各项值、CA 证书与服务器证书",
+        "write the credentials, the CA and a server certificate to a new directory instead of printing them",
+        "不打印，改为写入新目录：连接信息、CA 证书与服务器证书",
         "DIR",
     ),
 ]

@@ -18,7 +18,7 @@ STDIN = Path("-")
 
 
 def output_credentials(console: Console, path: Path, name: str, folder: Path | None) -> None:
-    """Print an application's values, or write them into a new folder and print only the names of the files."""
+    """Print an application's connection details and secrets, or write them to `folder` and print the file names."""
     from inventories.application_access import read_connection_details, write_access_files
     from inventories.loading import open_inventory
 
@@ -45,7 +45,7 @@ def _flatten_values(values: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
 
 
 def read_secret_option(console: Console, file: Path | None, *, rotate: bool) -> str | None:
-    """Return the value that --from-file gives, or None for --rotate. A single line loses its line break."""
+    """Return the secret from --from-file, or None for --rotate. A one-line value's trailing newline is removed."""
     if rotate == (file is not None):
         what = Text("use exactly one of --from-file and --rotate", "--from-file 与 --rotate 须且只能使用一个")
         raise WrongUsage(what, code="options-conflict")
@@ -59,7 +59,7 @@ def read_secret_option(console: Console, file: Path | None, *, rotate: bool) -> 
 
 
 def change_secret(console: Console, path: Path, name: str, need: str, value: str | None, *, yes: bool) -> None:
-    """Store the secret of one need. None generates a new one."""
+    """Store a new secret for one entry of an application's `needs`. If `value` is None, a random one is generated."""
     from inventories.application_access import set_application_secret
     from inventories.loading import open_inventory
     from topology.derived.applications import find_application
@@ -77,16 +77,16 @@ def change_secret(console: Console, path: Path, name: str, need: str, value: str
 
 
 def _confirm_replacement(console: Console, name: str, need: str) -> None:
-    """Ask before a generated secret is replaced, because nobody else has a copy and it may be an encryption key."""
+    """Confirm before replacing a generated secret, which may be the only copy of an encryption key."""
     risk = Text(
-        f"the present value of {need} will be lost, and data that {name} encrypted with it will be unreadable",
+        f"the current value of {need} will be lost, and data that {name} encrypted with it will be unreadable",
         f"{need} 的当前值将丢失，{name} 用它加密的数据将无法读取",
     )
     question = Text(f"Warning: {risk.en}. Type yes to continue:", f"警告：{risk.zh}。输入 yes 继续：")
     if not (sys.stdin.isatty() and console.confirm(question)):
         fix = Text(
-            "save it with `govcloud app credentials`, then add --yes",
-            "请先用 `govcloud app credentials` 保存，再加 --yes",
+            "save the current value with `govcloud app credentials`, then add --yes",
+            "请先用 `govcloud app credentials` 保存当前值，再加 --yes",
         )
         raise GateRefused(risk, code="secret-replacement-unconfirmed", where=name, fix=fix)
 
@@ -103,10 +103,10 @@ def change_certificate(console: Console, path: Path, name: str, chain_file: Path
 
 def _print_stored(console: Console, path: Path, hosts: Sequence[str]) -> None:
     console.print_document({"ok": True, "exit_code": 0, "hosts": list(hosts)})
-    stored = Text("Stored; no host has to change.", "已保存；没有主机需要变更。")
+    stored = Text("Stored the new value; no host needs to be reconfigured.", "已保存新值；没有主机需要重新配置。")
     pending = Text(
-        f"Stored. It takes effect when `govcloud deploy {path}` reconfigures {', '.join(hosts)}.",
-        f"已保存。执行 `govcloud deploy {path}` 重新配置 {'、'.join(hosts)} 后生效。",
+        f"Stored the new value. It takes effect when `govcloud deploy {path}` reconfigures {', '.join(hosts)}.",
+        f"已保存新值。执行 `govcloud deploy {path}` 重新配置 {'、'.join(hosts)} 后生效。",
     )
     console.say(pending if hosts else stored)
 

@@ -39,8 +39,8 @@ _LIST_COLUMNS = (
 )
 
 
-def print_addition(console: Console, path: Path, result: AdditionResult) -> int:
-    """Print whether the application fits and what was written, and return the exit code."""
+def print_added_application(console: Console, path: Path, result: AdditionResult) -> int:
+    """Print the result of `app add` (resource usage against the limits, and files written); return the exit code."""
     name, code = result.application.current_name, 0 if result.fits else AnswerNo.exit_code
     console.print_document(
         {
@@ -67,14 +67,23 @@ def print_addition(console: Console, path: Path, result: AdditionResult) -> int:
     for finding in result.findings:
         console.say(finding.say(console.lang))
     if not result.fits:
-        console.say(Text(f"{name} does not fit; nothing was changed.", f"资源不足以容纳 {name}；未做任何更改。"))
+        console.say(
+            Text(
+                f"{name} does not fit within the limits above; nothing was changed.",
+                f"资源不足以容纳 {name}；未做任何更改。",
+            )
+        )
         return code
     written, label, reason = (
         ", ".join(map(str, result.written)),
         result.protection.state.label,
         result.protection.reason,
     )
-    console.say(Text(f"{name} fits, and was written to {written}.", f"资源足以容纳 {name}，已写入 {written}。"))
+    console.say(
+        Text(
+            f"{name} fits within the limits, and was written to {written}.", f"资源足以容纳 {name}，已写入 {written}。"
+        )
+    )
     console.say(Text(f"Protection: {label.en} ({reason.en}).", f"保护状态：{label.zh}（{reason.zh}）。"))
     steps = [f"govcloud bundle {path}"] if result.application.is_managed else []
     steps.append(f"govcloud deploy {path}")
@@ -83,7 +92,7 @@ def print_addition(console: Console, path: Path, result: AdditionResult) -> int:
 
 
 def print_applications(console: Console, cloud: Cloud) -> None:
-    """Print each application with how it is run and how well it is protected."""
+    """Print each application with its tier, mode (managed or self-managed) and DR protection state."""
     listed = list_protection(cloud)
     console.print_document({"ok": True, "exit_code": 0, "applications": [_describe(cloud, one) for one in listed]})
     rows = tuple(

@@ -55,7 +55,7 @@ def change_tables(since: TopologyComparison) -> Iterator[Table]:
 
 
 def _protection_rows(since: TopologyComparison) -> Iterator[tuple[Cell, ...]]:
-    """Yield the rows of applications whose protection changed. Applications that changed alike share a row."""
+    """Yield a row for the applications whose DR protection changed. Those with the same change share a row."""
     alike: dict[tuple[Text, Text, Text], list[str]] = {}
     for before, after, _ in since.protection_changes:
         key = before.label if before else _NEW, after.state.label, after.reason
@@ -64,7 +64,7 @@ def _protection_rows(since: TopologyComparison) -> Iterator[tuple[Cell, ...]]:
 
 
 def _verdict_rows(rows: Sequence[JSON], titles: Titles) -> Iterator[tuple[Cell, ...]]:
-    """Yield one row per failure whose assessed outcome changed. Failures that changed alike share a row."""
+    """Yield a row for the failures whose assessed outcome changed. Those with the same change share a row."""
     alike: dict[tuple[Any, ...], list[Text]] = {}
     for row in rows:
         key = row["tier"], row["before"], row["after"], tuple(row["names"])
@@ -98,7 +98,7 @@ def _server_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
 
 
 def list_change_notes(since: TopologyComparison) -> Iterator[Text]:
-    """Yield notes on what is not protected or does not work at all, on renumbered subnets, and on drills to repeat."""
+    """Yield notes on unprotected applications, non-working services, renumbered subnets, and drills to repeat."""
     document, assessment = since.document(), since.after.assessment
     yield from summarize_protection(assessment.protection, assessment.titles)
     if unhealthy := document["unwell"]:

@@ -34,7 +34,7 @@ MAP_LABELS = {
 _GRADE_TO_MAP_STATE = {"broken": "lost", "down": "lost", "unknown": "hit", "person": "hit"}
 
 
-def write_page(
+def write_assessment_page(
     console: Console, report: AssessmentReport, changes: Sequence[Text | Table], output: OutputOptions
 ) -> None:
     """Write the HTML assessment to the --html file, or else to the state directory; with --open, open a browser."""

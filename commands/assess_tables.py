@@ -19,7 +19,7 @@ JSON = dict[str, Any]
 Titles = Mapping[str, Text]
 MAX_PAIRS = 15
 MAX_APPLICATIONS = 45
-"""How many applications with the same protection a terminal or a comment lists."""
+"""Maximum number of applications listed per protection state and reason, in a terminal or pull request comment."""
 
 GRADES = {
     "kept": Text("automatic", "自动恢复"),
@@ -72,7 +72,7 @@ def _protection_table(document: JSON, titles: Titles, *, is_complete: bool) -> T
             abbreviate_titles(shown[at : at + MAX_NAMES_SHOWN], titles) for at in range(0, len(shown), MAX_NAMES_SHOWN)
         ]
         if left := len(names) - len(shown):
-            cells.append(Text(f"... {left:,} more: --json", f"……另有 {left:,} 个：--json"))
+            cells.append(Text(f"... {left:,} more: see --json", f"……另有 {left:,} 个：见 --json"))
         rows += [(state.label, reason, cells[0]), *(("", "", cell) for cell in cells[1:])]
     return Table(make_columns(("protection", "reason", "applications"), ("保护状态", "原因", "应用")), tuple(rows))
 
@@ -102,13 +102,13 @@ def label_failures(failures: Sequence[Sequence[JSON]], titles: Titles) -> Text:
     A single failure is named in full. Several failures are each named by their first failed component.
     """
     if len(failures) == 1:
-        return failure_name(failures[0], titles)
+        return format_failure_name(failures[0], titles)
     hosts = [parts[0] for parts in failures]
     if all(one["kind"] == "host" and not one["service"] for one in hosts):
         who = abbreviate_titles(list(dict.fromkeys(name for one in hosts for name in one["any_of"])), titles)
         sites = list(dict.fromkeys(one["site"] for one in hosts))
         return Text(f"a server at {' or '.join(sites)} of {who.en}", f"{'或'.join(sites)} 的一台服务器（{who.zh}）")
-    first = [failure_name(parts[:1], titles) for parts in failures]
+    first = [format_failure_name(parts[:1], titles) for parts in failures]
     en, zh = abbreviate_names([text.en for text in first]), abbreviate_names([text.zh for text in first])
     return Text(en.en, zh.zh)
 
@@ -136,14 +136,16 @@ def _failure_pairs_table(document: JSON, titles: Titles) -> Table:
     ended: dict[tuple[Text, Text], list[str]] = {}
     for row in document["pairs"]:
         if row["subject"] in judged and row["grade"] in {"broken", "down"}:
-            one, other = (failure_name(parts, titles) for parts in row["parts"])
+            one, other = (format_failure_name(parts, titles) for parts in row["parts"])
             ended.setdefault((one, other), []).extend(members[row["subject"]])
     rows = [(one, other, abbreviate_titles(names, titles)) for (one, other), names in ended.items()]
     columns = make_columns(
         ("first failure", "second failure", "down or objective missed"), ("故障一", "故障二", "中断或未达目标的对象")
     )
     left = len(rows) - MAX_PAIRS
-    more = [(Text(f"... {left} more pairs: --json", f"……另有 {left} 种组合：--json"), "", "")] if left > 0 else []
+    more = (
+        [(Text(f"... {left} more pairs: see --json", f"……另有 {left} 种组合：见 --json"), "", "")] if left > 0 else []
+    )
     return Table(columns, (*rows[:MAX_PAIRS], *more))
 
 
@@ -219,7 +221,7 @@ def _describe_last_drill(drilled: JSON | None, topology: str) -> Text:
     return Text(shown, shown) if same else Text(f"{shown}, topology changed since", f"{shown}，此后拓扑已改动")
 
 
-def failure_name(parts: Sequence[JSON], titles: Titles) -> Text:
+def format_failure_name(parts: Sequence[JSON], titles: Titles) -> Text:
     """Return the display name of a failure. A host failure names the host's service or owners."""
     if parts[0]["kind"] == "host":
         one, names = parts[0], abbreviate_titles(parts[0]["any_of"], titles)

@@ -1,4 +1,4 @@
-"""The verdict on a topology change that `validate --base` and `assess --base` share: its worst consequence."""
+"""Decides whether a topology change passes `validate --base` or `assess --base`, and finds its worst consequence."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 
 def plan_stacks(cloud: Cloud, addresses: AddressPlan) -> object:
-    """Derive a cloud's stacks, to learn whether `deploy` would refuse it. The images' content does not affect that."""
+    """Plan a cloud's Pulumi stacks to detect errors that `deploy` would raise. Image files are not read."""
     from stacks.shards import plan_shards
 
     return plan_shards(cloud, addresses, dict.fromkeys(cloud.images, ""))
@@ -54,7 +54,7 @@ def validate_changes(paths: Sequence[Path], revision: str, *, strict: bool) -> A
 
 
 def report_deleted_topology(path: Path, revision: str) -> AnalysisResult | None:
-    """Return the result for a topology that existed at a revision and is gone, or None if that is not the case."""
+    """Return the assessment of deleting a topology that existed at a git revision, or None if it did not exist."""
     from topology.formats.differences import validate_since
 
     try:
@@ -68,7 +68,7 @@ def report_deleted_topology(path: Path, revision: str) -> AnalysisResult | None:
 def assess_change(
     console: Console, path: Path, report: AssessmentReport, places: Places, revision: str
 ) -> tuple[AnalysisResult, Sequence[Text | Table]]:
-    """Return the assessment of the change since a git revision, and the part of it that opens the HTML report."""
+    """Assess the topology change since a git revision. Return the result, and the summary for the HTML report."""
     from topology.addressing.ledger import load_address_plan
     from topology.assess.assessment import assess_cloud
     from topology.changes.review import ReviewSettings
@@ -123,7 +123,7 @@ def _build_change_result(
 
 
 def build_headline(checked: Checked) -> Text | None:
-    """Return the worst consequence of a change. One that is not acknowledged goes before one that is."""
+    """Return the message of a topology change's worst finding. Unacknowledged findings take precedence."""
     if findings := [one for one in checked.findings if one.severity is not Severity.NOTE]:
         return _select_worst(findings).message
     if checked.acknowledged:
@@ -133,7 +133,10 @@ def build_headline(checked: Checked) -> Text | None:
 
 
 def _select_worst(findings: Sequence[Finding]) -> Finding:
-    """Rank what destroys or moves something first, then errors, then the other harm, and ordinary warnings last."""
+    """Return the most serious finding of a topology change.
+
+    The order is: destructive or renumbering changes, validation errors, other harmful changes, ordinary warnings.
+    """
 
     def rank(one: Finding) -> tuple[int, str]:
         if one.id in CHANGE_RULE_IDS:
@@ -146,7 +149,7 @@ def _select_worst(findings: Sequence[Finding]) -> Finding:
 def add_change_verdict(answer: AnalysisResult, checked: Checked) -> AnalysisResult:
     """Return the result of `assess --base` with the findings about the change, which decide its exit code.
 
-    New warnings about the design fail only `validate --strict`, but they also keep the comment from showing a tick.
+    New warnings about the design fail only `validate --strict`, but the pull request comment shows a warning sign.
     """
     blocking = [one for one in checked.findings if one.id in CHANGE_RULE_IDS or one.severity is Severity.ERROR]
     messages = tuple(_list_failures(blocking))
@@ -175,7 +178,7 @@ def add_change_verdict(answer: AnalysisResult, checked: Checked) -> AnalysisResu
 
 
 def _list_failures(blocking: Sequence[Finding]) -> Iterator[GovcloudError]:
-    """Yield the error for the worst finding. A known harm goes before an unknown one."""
+    """Yield the error for the worst blocking finding. Confirmed harm takes precedence over unknown impact."""
     if known := [one for one in blocking if one.id not in {*NOT_COMPARED_IDS, UNKNOWN_OUTCOME.id}]:
         yield AnswerNo(_select_worst(known).message, code="change-harmful")
     elif blocking:
@@ -183,7 +186,10 @@ def _list_failures(blocking: Sequence[Finding]) -> Iterator[GovcloudError]:
 
 
 def _drop_failures(suite: JunitSuite) -> JunitSuite:
-    """Keep only the notes of a passing result, whose other findings are acknowledged or not due to the change."""
+    """Return a JUnit suite with all findings except notes removed, for a topology change that passes.
+
+    The removed findings are acknowledged, or were not caused by the change.
+    """
     cases = (
         case._replace(findings=tuple(one for one in case.findings if one.severity is Severity.NOTE))
         for case in suite.cases

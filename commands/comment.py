@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 MAX_ROWS = 50
 MAX_CHARACTERS = 32_000
-"""GitHub allows 65,536 characters, and the output of `assess` and `validate` may share one comment."""
+"""Maximum length of the Markdown output: half of GitHub's limit, as `assess` and `validate` may share a comment."""
 _SIGNS = {0: "✅", 6: "❔"}
 _CAUTION = "⚠️"
-"""Marks a change that passes although it has consequences, such as acknowledged ones."""
+"""The pull request comment's icon for a change that passes but has warnings or acknowledged consequences."""
 _DETAILS = Text("Details", "详情")
 _TOO_LONG = Text("The details are too long for a comment.", "详情过长，未列入评论。")
 _MARKDOWN_SPECIALS = re.compile(r"([\\`*_\[\]|~$#])")

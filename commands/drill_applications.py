@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from dr_drills.workloads.attempts import Attempt
 
 WINDOW_S = 10.0
-"""The rate and the latency are computed over this many most recent seconds."""
+"""The length of the sliding window over which an application's request rate and latency are computed."""
 MAX_NAMED = 3
 _COLUMNS = (
     Text("application", "应用"),
@@ -44,7 +44,10 @@ class ApplicationStatus:
 def summarize_application(
     title: Text, attempts: Sequence[Attempt], now_s: float, max_pause_s: float
 ) -> ApplicationStatus:
-    """Return the status of a client that has made an attempt. A slow answer within `max_pause_s` is no failure."""
+    """Return an application's live status from its test client's attempts, of which there must be at least one.
+
+    The application is failing if the last attempt failed, or if none has succeeded for `max_pause_s`.
+    """
     served_s = next((one.ended_s for one in reversed(attempts) if one.acknowledged), attempts[0].began_s)
     is_failing = not attempts[-1].acknowledged or now_s - served_s > max_pause_s
     recent = takewhile(lambda one: now_s - one.ended_s < WINDOW_S, reversed(attempts))
@@ -55,7 +58,7 @@ def summarize_application(
 
 
 def format_application_status(rows: Sequence[ApplicationStatus]) -> Text:
-    """Return the status of the applications on one line. Of many applications, only the failing ones are named."""
+    """Return the applications' status on one line. If there are more than MAX_NAMED, only failing ones are named."""
     if len(rows) <= MAX_NAMED:
         parts = [_format_status(row) for row in rows]
     else:
@@ -66,7 +69,7 @@ def format_application_status(rows: Sequence[ApplicationStatus]) -> Text:
 
 
 def build_application_tables(entries: Sequence[Mapping[str, Any]]) -> Iterator[Table]:
-    """Yield a table of the applications that a run measured, and one of the others, if there are any."""
+    """Yield a table of the applications that a drill measured and a table of those it did not, unless empty."""
     from dr_drills.evidence.report.words import APPLICATION_RESULTS
 
     if measured := [entry for entry in entries if not entry["not_measured"]]:
@@ -94,7 +97,7 @@ def _build_cells(entry: Mapping[str, Any]) -> tuple[Text | str, ...]:
     if count := outage["other_interruptions"]:
         longest = "?" if outage["longest_high_s"] is None else f"{outage['longest_high_s']:.1f}"
         measured = Text(
-            f"{measured.en}; {count} more, longest of all {longest} s",
+            f"{measured.en}; {count} more outage(s), longest overall {longest} s",
             f"{measured.zh}；另有 {count} 次，全部中断最长 {longest} 秒",
         )
     records = _format_losses(entry["records"]) if entry["records"] or entry["data"] == "none" else NOT_MEASURED

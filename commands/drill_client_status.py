@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 WIDTH = 120
 WINDOW_S = 3.0
-"""Throughput and latency are computed over this many most recent seconds."""
+"""The length of the sliding window over which the test clients' throughput and latency are computed."""
 CLIENT_KINDS: dict[str, Text] = {
     "writer": Text("writes", "写入"),
     "reader": Text("reads", "查询"),

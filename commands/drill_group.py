@@ -1,6 +1,6 @@
 """Typer definitions of the `govcloud drill` commands.
 
-A module named `commands/drill_*_command.py` declares further ones, with their options and help, in its own `commands`.
+A module named `commands/drill_*_command.py` adds further subcommands through its own Typer app, `commands`.
 """
 
 from __future__ import annotations

@@ -45,16 +45,24 @@ Source = Annotated[
 ]
 Keep = Annotated[
     bool,
-    _option("--keep", Text("keep the test until its deadline, for inspection", "保留测试环境至截止时间，供人检查")),
+    _option(
+        "--keep", Text("keep the test servers until the deadline, for inspection", "保留测试环境至截止时间，供人检查")
+    ),
 ]
 Deadline = Annotated[
     str,
     _option(
-        "--deadline", Text("when the test servers power themselves off", "测试服务器在多久之后自行关机"), "DURATION"
+        "--deadline",
+        Text("time after which the test servers power themselves off", "测试服务器在多久之后自行关机"),
+        "DURATION",
     ),
 ]
 Expired = Annotated[
-    bool, _option("--expired", Text("leave a kept test alone until its deadline", "不清除尚未到截止时间的已保留测试"))
+    bool,
+    _option(
+        "--expired",
+        Text("do not remove a test kept with --keep before its deadline", "不清除尚未到截止时间的已保留测试"),
+    ),
 ]
 
 
@@ -63,8 +71,8 @@ Expired = Annotated[
     "test-failover",
     about=CommandHelp(
         Text(
-            "Start copies of applications at the DR site in a network with no route out, probe them, and remove them.",
-            "在灾备中心与外界不通的网络中启动应用的副本，探测后将其清除。",
+            "Start test instances of applications in an isolated network at the DR site, probe them, and remove them.",
+            "在灾备中心的隔离网络中启动应用的测试实例，探测后将其清除。",
         ),
         (
             "govcloud drill test-failover city.yaml --application health-tickets",

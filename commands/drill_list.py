@@ -1,4 +1,4 @@
-"""`govcloud drill list`: the scenarios and, for a topology, its drills and what they have covered."""
+"""`govcloud drill list`: lists the scenarios and, for a topology, its declared drills and drill coverage."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ FAILURE_LABELS = {
     "site": Text("site", "中心故障"),
 }
 RESULT_LABELS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "未通过"), "unknown": Text("unknown", "未知")}
-ENVIRONMENT_LABELS = {"lab": Text("lab", "实验环境"), "unknown": Text("place unknown", "环境未知")}
+ENVIRONMENT_LABELS = {"lab": Text("lab", "实验环境"), "unknown": Text("environment unknown", "环境未知")}
 OVERDUE = Text("OVERDUE", "逾期")
 NAMES_WIDTH = 46
 
@@ -67,7 +67,7 @@ def _describe_cloud(console: Console, path: Path) -> tuple[dict[str, object], tu
 
 
 def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> Table:
-    """Return the coverage with one row for all subjects that have the same results, and only the columns in use."""
+    """Return the table of when each application and database was last drilled. Identical results share a row."""
     kinds = [kind for kind in FAILURE_LABELS if any(_is_in_use(one.failures[kind]) for one in coverage)]
     groups: dict[tuple[Text | str, ...], list[str]] = defaultdict(list)
     for one in coverage:
@@ -87,7 +87,7 @@ def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> T
     )
     overdue = sum(one.is_overdue for one in coverage)
     title = Text(
-        f"\nLast rehearsals: {overdue} of {len(coverage)} overdue. Only a pass on production counts",
+        f"\nLast rehearsals: {overdue} of {len(coverage)} overdue. Only drills that passed on production count",
         f"\n最近一次演练：共 {len(coverage)} 项，{overdue} 项逾期。只有在生产环境通过的演练才计入",
     )
     return Table(columns, rows, title)
@@ -120,7 +120,7 @@ def _describe_next_due(cloud: Cloud, coverage: SubjectCoverage) -> Text:
 
 
 def _list_due_times(coverage: SubjectCoverage) -> Iterator[datetime]:
-    """Yield the times at which a subject becomes overdue: for each required failure, and for lack of any pass."""
+    """Yield the due dates of an application or database: one per required failure type, and one for any drill."""
     current = [failure for failure in coverage.failures.values() if failure.is_current]
     yield from (failure.due for failure in current if failure.due and failure.is_required)
     yield max(failure.due for failure in current if failure.due)

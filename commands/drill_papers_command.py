@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from dr_drills.papers.writing import WrittenPapers
 
 FIRST_YEAR, LAST_YEAR = 2000, 2198
-"""systemd evaluates calendar expressions only until 2199."""
+"""The allowed range of `--year`. systemd evaluates calendar expressions only until 2199."""
 MAX_NAMED_RUNS = 5
 
 commands = typer.Typer()
 HELP = CommandHelp(
     Text(
         "Write the yearly drill plan, and each run's record and summary, as printable pages in Chinese and English "
-        "(after annex A of GB/T 38645-2020).",
+        "(based on annex A of GB/T 38645-2020).",
         "参照 GB/T 38645—2020 附录 A，生成年度演练计划以及每次执行的记录单和总结报告（中英文，可打印）。",
     ),
     (
@@ -58,21 +58,21 @@ RunNames = Annotated[
     _build_option(
         "--run",
         Text(
-            "only this run's papers: its ID, or `latest`; may be repeated",
+            "write only this run's record and summary: a run ID, or `latest` (repeatable)",
             "仅生成该次执行的材料：记录编号或 `latest`，可重复",
         ),
         "RUN",
     ),
 ]
-PlanOnly = Annotated[bool, _build_option("--plan-only", Text("only the yearly plan", "仅生成年度计划"))]
+PlanOnly = Annotated[bool, _build_option("--plan-only", Text("write only the yearly plan", "仅生成年度计划"))]
 PaperFolder = Annotated[Path, _build_option("--to", Text("output directory", "写入的目录"), "DIR")]
 Offline = Annotated[
     bool,
     _build_option(
         "--offline",
         Text(
-            "contact neither etcd nor any archive; no run is then shown as passed",
-            "不访问 etcd 和任何存档；此时任何执行都不会显示为通过",
+            "do not verify the evidence against etcd or any archive; no run is then shown as passed",
+            "不与 etcd 和任何存档核对证据；此时任何执行都不会显示为通过",
         ),
     ),
 ]
@@ -80,7 +80,7 @@ Offline = Annotated[
 
 @dataclass(frozen=True)
 class PapersResult:
-    """The result of `drill papers`. Like `report verify`, it exits by the state of the evidence and not by verdicts."""
+    """The result of `drill papers`. Its exit code reflects the integrity of the evidence, not the drills' verdicts."""
 
     written: WrittenPapers
 
@@ -91,21 +91,21 @@ class PapersResult:
     @property
     def messages(self) -> tuple[GovcloudError, ...]:
         errors: list[GovcloudError] = []
-        if invalid := self._name_runs("invalid"):
+        if invalid := self._format_run_names("invalid"):
             what = Text(
-                "the evidence was modified or is unreadable, so the papers give no result",
+                "the evidence was modified or is unreadable, so the drill documents state no result",
                 "证据已被改动或无法读取，材料中不出具结论",
             )
             fix = Text("restore the run's directory from a backup", "请从备份恢复该次执行的目录")
             errors.append(AnswerNo(what, code="evidence-modified", where=invalid, fix=fix))
-        if unconfirmed := self._name_runs("unconfirmed"):
+        if unconfirmed := self._format_run_names("unconfirmed"):
             what = Text(
-                "cannot verify that the evidence is complete, so the papers show no pass",
+                "cannot verify that the evidence is complete, so the drill documents do not show a pass",
                 "无法确认证据是否完整，材料中不显示为通过",
             )
             fix = Text(
-                "run this without --offline on a machine that reaches the cloud's etcd, the state backend or the "
-                "supervisor's archive; the papers give the exact reason",
+                "run this command without --offline on a machine that reaches the cloud's etcd, the state backend or "
+                "the supervisor's archive; the drill documents give the exact reason",
                 "请在能访问该云的 etcd、状态后端或监管方存档的机器上执行，且不加 --offline；具体原因见材料",
             )
             errors.append(OutsideFailed(what, code="evidence-unverifiable", where=unconfirmed, fix=fix))
@@ -114,7 +114,7 @@ class PapersResult:
     def document(self) -> dict[str, Any]:
         return {"ok": not self.exit_code, "exit_code": self.exit_code, **self.written.document()}
 
-    def _name_runs(self, state: str) -> str:
+    def _format_run_names(self, state: str) -> str:
         names = [run.name for run in self.written.runs if run.verification.state == state]
         return ", ".join(names[:MAX_NAMED_RUNS]) + (", ..." if len(names) > MAX_NAMED_RUNS else "")
 

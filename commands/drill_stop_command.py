@@ -1,4 +1,4 @@
-"""`govcloud drill stop` and `govcloud drill allow`: set, show and lift the switch that stops all drills."""
+"""`govcloud drill stop` and `govcloud drill allow`: set, show and clear the emergency stop for all drills."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from govcloud.text import Text
 
 commands = typer.Typer()
 
-_REASON_HELP = Text("why; shown to everyone whose drill is refused", "停止的原因；演练被拒绝时显示")
+_REASON_HELP = Text("the reason for the stop, shown whenever a drill is refused", "停止的原因；演练被拒绝时显示")
 _WAIT_HELP = Text(
     "give up waiting when a running drill makes no progress for this long; 0 does not wait",
     "正在进行的演练在此时长内没有进展即不再等待；0 表示不等待",
@@ -51,7 +51,7 @@ def drill_stop(
     from dr_drills.drills.guards.stop import stop_drills
 
     if status:
-        return _show_switch(console, path)
+        return _show_stop_status(console, path)
     result = stop_drills(path, reason, wait, console.note)
     problems, activity = result.list_problems(path), result.activity
     code = problems[0].exit_code if problems else 0
@@ -77,14 +77,14 @@ def drill_stop(
     if not problems:
         console.say(
             Text(
-                f"no drill is running, and none starts until: govcloud drill allow {path}",
+                f"no drill is running, and new drills are refused until you run: govcloud drill allow {path}",
                 f"没有正在进行的演练；在执行以下命令之前不会开始新的演练：govcloud drill allow {path}",
             )
         )
     return code
 
 
-def _show_switch(console: Console, path: Path) -> int:
+def _show_stop_status(console: Console, path: Path) -> int:
     from dr_drills.drills.guards.stop import connect_stop_switch
     from topology.load import load_cloud
 

@@ -143,7 +143,7 @@ def run_table(runs: Iterable[RecordedRun]) -> Table:
 
 
 def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
-    """Return a table of past automatic failovers: time, service, old and new primary, and who confirmed the failure."""
+    """Return a table of past automatic failovers: time, service, old and new primary, and the confirming observers."""
     columns = (
         Text("time", "时间"),
         Text("service", "服务"),

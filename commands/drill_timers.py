@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def schedule_drills(console: Console, path: Path, folder: Path) -> int:
     """Write a systemd service and timer for each drill of the topology that has a schedule."""
-    from commands.timers import describe_invocation, write_units
+    from commands.timers import capture_unit_environment, write_units
     from dr_drills.drills.scenarios.catalogue import load_named_scenario
     from dr_drills.drills.timers import needs_approval, render_drill_units
     from govcloud.home import get_state_directory
@@ -37,7 +37,7 @@ def schedule_drills(console: Console, path: Path, folder: Path) -> int:
     approvals = home.folder / "approvals"
     if losing:
         _prepare_approvals_folder(console, losing, home, approvals)
-    texts = render_drill_units(cloud, path.absolute(), describe_invocation(), dict.fromkeys(losing, approvals))
+    texts = render_drill_units(cloud, path.absolute(), capture_unit_environment(), dict.fromkeys(losing, approvals))
     removed = _remove_obsolete_units(console, cloud, texts, folder)
     if texts and not cloud.of_kind("monitoring"):
         console.note(

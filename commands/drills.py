@@ -81,7 +81,10 @@ def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptio
 def _check_production_plan(
     planned: PlannedDrill, options: DrillOptions
 ) -> tuple[GateRefused | None, list[GateRefused]]:
-    """Return why production can never run a drill, and every reason why it would refuse the drill now.
+    """Return the error if a drill can only run in the lab, and all reasons why production would refuse it now.
+
+    Only the first makes `drill plan` fail, because a plan is usually reviewed outside the drill's time window. Tabletop
+    exercises inject no faults and are never refused.
 
     Only the former fails the plan, because a plan is usually reviewed outside the window. A tabletop exercise injects
     nothing, so any scenario will do.
@@ -99,7 +102,7 @@ def _check_production_plan(
 
 def _note_untested(console: Console, untested: Iterable[Mapping[str, str]]) -> None:
     for row in untested:
-        console.note(Text(f"limit of this drill: {row['en']}", f"本次演练的局限：{row['zh']}"))
+        console.note(Text(f"limitation of this drill: {row['en']}", f"本次演练的局限：{row['zh']}"))
 
 
 def run_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:

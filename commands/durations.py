@@ -12,7 +12,7 @@ def format_duration(seconds: float) -> str:
 
 
 def add_write_outage(what: Text, seconds: float | None, *, stop: bool) -> Text:
-    """Append to the description of a server change (`what`) how long writes will stop, if `stop` says they will."""
+    """Append the expected write outage to `what`, the description of a server change, if `stop` is true."""
     if not stop:
         return what
     en = "until each server is back" if seconds is None else f"for up to {seconds:.0f} s"

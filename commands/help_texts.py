@@ -250,7 +250,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "drill list": CommandHelp(
         Text(
-            "List the drill scenarios and, for a topology, what was last rehearsed and what is overdue.",
+            "List the drill scenarios and, for a topology, when each service was last drilled and which are overdue.",
             "列出全部演练场景；指定拓扑时，还列出各项最近一次演练及逾期情况。",
         ),
         ("govcloud drill list", f"govcloud drill list {_EXAMPLE}"),

@@ -10,9 +10,9 @@ if TYPE_CHECKING:
 
 
 def find_lab(cloud: Cloud) -> LabAccess | None:
-    """Return the means to inject faults into the cloud's lab and to fence it; None if no lab runs on this machine.
+    """Return fault injection and fencing access to the cloud's local lab, or None if no lab runs on this machine.
 
-    With GOVCLOUD_FAULTS=production the lab's files are not even looked at.
+    With GOVCLOUD_FAULTS=production, return None without looking for a lab.
     """
     from dr_drills.drills.fault_environment import FaultEnvironment, read_requested_environment
 

@@ -24,7 +24,7 @@ TABLES_FILE = "report.txt"
 VERDICTS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "未通过"), "unknown": Text("unknown", "未知")}
 SOURCES = {"replica": Text("replica", "备库"), "backup": Text("backup", "备份")}
 RESOURCE_STATES = {
-    "removed": Text("removed, and confirmed as gone", "已清除并确认无残留"),
+    "removed": Text("removed, with no leftovers", "已清除并确认无残留"),
     "kept": Text("kept until the deadline", "保留至截止时间"),
     "present": Text("NOT REMOVED", "未清除"),
 }
@@ -46,7 +46,7 @@ COPY_COLUMNS = (
 
 @dataclass(frozen=True)
 class IsolatedFailoverReport:
-    """The result of `drill test-failover`. `access` is the folder with the keys of a kept test."""
+    """The result of `drill test-failover`. `access` is the folder with the SSH keys if the test ran with --keep."""
 
     result: IsolatedFailoverResult
     messages: Sequence[GovcloudError]
@@ -65,7 +65,7 @@ class IsolatedFailoverReport:
 
 
 def parse_lifetime(text: str) -> int:
-    """Return the seconds of `--deadline`. Raises WrongUsage."""
+    """Parse the duration given with `--deadline` into seconds. Raises WrongUsage."""
     from pydantic import TypeAdapter, ValidationError
 
     from topology.language.values import Duration

@@ -30,7 +30,11 @@ def power_off(console: Console, path: Path, targets: PowerTargets) -> int:
         names = power_off(cloud, resolve_layout(cloud.name), targets)
         console.print_document({"ok": True, "exit_code": 0, "off": list(names)})
         _print_power_state(console, names, Text("is powered off", "已断电"))
-        console.note(Text(f"to undo it: govcloud lab power on {path} ...", f"恢复：govcloud lab power on {path} ..."))
+        console.note(
+            Text(
+                f"to restore the power: govcloud lab power on {path} ...", f"恢复供电：govcloud lab power on {path} ..."
+            )
+        )
     return 0
 
 

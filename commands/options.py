@@ -80,16 +80,22 @@ TryServer = Annotated[
         "另在每个数据中心新建一台小型服务器，登录后清除",
     ),
 ]
-FaultSites = Annotated[list[str], _option("--site", "this site (repeatable)", "此数据中心（可重复）", "S")]
+FaultSites = Annotated[list[str], _option("--site", "the target site (repeatable)", "目标数据中心（可重复）", "S")]
 FaultLinks = Annotated[
     list[str],
-    _option("--link", "this link, as named by `lab status` (repeatable)", "此线路，名称见 `lab status`（可重复）", "L"),
+    _option(
+        "--link",
+        "the target link, as named by `lab status` (repeatable)",
+        "目标线路，名称见 `lab status`（可重复）",
+        "L",
+    ),
 ]
 FaultCarriers = Annotated[
     list[str], _option("--carrier", "all links of this carrier (repeatable)", "该运营商的所有线路（可重复）", "C")
 ]
 FaultHosts = Annotated[
-    list[str], _option("--host", "this booted server (repeatable)", "此已启动的服务器（可重复）", "H")
+    list[str],
+    _option("--host", "the target server, which must be booted (repeatable)", "目标服务器，须已启动（可重复）", "H"),
 ]
 OffOrOn = Annotated[Literal["off", "on"], _argument("off|on", "cut or restore the power", "断电或恢复供电")]
 FaultFeeds = Annotated[
@@ -200,8 +206,8 @@ DrillLevel = Annotated[
     Literal["tabletop", "functional", "full"] | None,
     _option(
         "--level",
-        "tabletop: plan only; functional: one service; full: all (default)",
-        "tabletop：仅推演；functional：单个服务；full：全部（默认）",
+        "tabletop: only show the plan; functional: drill one service; full: drill all services (default)",
+        "tabletop：仅推演；functional：单个服务；full：全部服务（默认）",
     ),
 ]
 OneSite = Annotated[str, _option("--site", "the affected site", "受影响的数据中心", "S")]
@@ -265,7 +271,9 @@ TimerFolder = Annotated[Path, _option("--to", "output directory", "写入的目�
 MaybeBoot = Annotated[
     Literal["services", "all"] | None,
     _option(
-        "--boot", "which servers to actually boot; remembered for later runs", "实际启动哪些服务器；后续运行沿用此设置"
+        "--boot",
+        "which lab servers really boot: service hosts only, or all; remembered for later runs",
+        "实际启动哪些实验环境服务器：仅服务主机或全部；后续运行沿用此设置",
     ),
 ]
 RefreshBundle = Annotated[
@@ -279,7 +287,10 @@ RefreshBundle = Annotated[
 KeepDatabases = Annotated[
     bool, _option("--keep", "keep the lab's databases for the next `lab up`", "保留数据库供下次 up 使用")
 ]
-ImportEngine = Annotated[StateEngine, _option("--engine", "the engine that keeps the state", "由哪个引擎保存状态")]
+ImportEngine = Annotated[
+    StateEngine,
+    _option("--engine", "the deployment engine that will manage the imported state", "管理所导入状态的部署引擎"),
+]
 Listing = Annotated[bool, _option("--list", "print all groups and hosts", "输出所有主机组与主机")]
 MaybeHost = Annotated[str | None, _option("--host", "print the variables of one host", "输出一台主机的变量", "NAME")]
 SshExportFolder = Annotated[
@@ -317,7 +328,7 @@ HeadFrom = Annotated[
     str | None,
     _option(
         "--head-from",
-        "fetch off-site copies of the journal's last hash from here, to detect tampering: etcd or a URL",
+        "where to fetch off-site copies of the journal's last hash, to detect tampering: etcd or a URL",
         "从何处获取日志哈希链的链头：etcd 或地址",
         "PLACE",
     ),
@@ -353,11 +364,14 @@ RestoreAt = Annotated[
 OneDatabase = Annotated[
     str | None,
     _option(
-        "--database", "only this database, such as an application's db.name", "仅此数据库，如应用的 db.name", "NAME"
+        "--database",
+        "restore only this database, such as an application's db.name",
+        "仅恢复此数据库，如应用的 db.name",
+        "NAME",
     ),
 ]
-OneTable = Annotated[str | None, _option("--table", "only this table", "仅此表", "[SCHEMA.]NAME")]
-Repository = Annotated[str, _option("--from", "only this backup repository", "仅使用此备份库", "HOST|SITE")]
+OneTable = Annotated[str | None, _option("--table", "restore only this table", "仅恢复此表", "[SCHEMA.]NAME")]
+Repository = Annotated[str, _option("--from", "use only this backup repository", "仅使用此备份库", "HOST|SITE")]
 PutBack = Annotated[
     bool,
     _option(

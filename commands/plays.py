@@ -110,7 +110,7 @@ def _play_row(play: PlayProgress) -> tuple[Cell, ...]:
 
 
 def _describe_progress(play: PlayProgress) -> str:
-    """Return one host's report and the number of other hosts that report, so that the line fits a terminal."""
+    """Return the first host's progress message and the number of other reporting hosts, short enough for one line."""
     if not play.progress:
         return ""
     first, *others = play.progress

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 WATCH_S, POLL_S = 5.0, 2.0
 MAX_PLANS = 5
-"""The most recovery plans that one command runs in a row. No recovery needs more, so further plans would not help."""
+"""Maximum number of recovery plans that one `govcloud recover` runs. No recovery needs more."""
 
 
 @dataclass(frozen=True)
@@ -64,7 +64,7 @@ class RecoverResult:
 
 @dataclass(frozen=True)
 class CloudDiagnosis:
-    """What one inspection of the cloud found: the recovery plan needed, failed components and the client impact."""
+    """The result of inspecting the cloud once: the recovery plan needed, failed components and the client impact."""
 
     assessment: RecoveryAssessment
     findings: tuple[RepairFinding, ...]
@@ -114,7 +114,8 @@ class RecoverCommand:
     def stop_drills(self) -> bool:
         """Stop the drills that are running on any machine, and return whether none is running now.
 
-        --plan-only changes nothing, and --watch would otherwise stop every drill, so both only say that one runs.
+        With --plan-only or --watch, running drills are only reported: --plan-only must change nothing, and --watch
+        would stop every drill.
         """
         from dr_drills.drills.handover import list_running_drills, stop_running_drills
 
@@ -123,7 +124,7 @@ class RecoverCommand:
             return True
         console.note(
             Text(
-                f"drill {names} is running, so a failure may be one that it injected",
+                f"drill {names} is running, so the current failures may have been injected by it",
                 f"演练 {names} 正在进行，当前的故障可能是演练注入的",
             )
         )
@@ -166,7 +167,7 @@ class RecoverCommand:
 
     def run(self) -> int:
         """Repair, recover and re-check the cloud until it is healthy or nothing more helps; return the exit code."""
-        diagnosis = self._await_work() if self._options.watch else self._diagnose()
+        diagnosis = self._wait_for_failure() if self._options.watch else self._diagnose()
         self.result.findings = self.result.remaining
         self._show(diagnosis)
         if self._options.plan_only:
@@ -176,7 +177,7 @@ class RecoverCommand:
             output.show_repairs(self._console, diagnosis.findings)
             output.show_plan(self._console, diagnosis.assessment)
             return 0 if diagnosis.is_healthy else AnswerNo.exit_code
-        while not diagnosis.is_healthy and self._act(diagnosis):
+        while not diagnosis.is_healthy and self._run_next_action(diagnosis):
             diagnosis = self._diagnose()
         self._show(diagnosis)
         if diagnosis.is_healthy:
@@ -195,8 +196,8 @@ class RecoverCommand:
                 )
         return (self._plan_code if diagnosis.assessment.planned else 0) or AnswerNo.exit_code
 
-    def _act(self, diagnosis: CloudDiagnosis) -> bool:
-        """Run the due repairs or a recovery plan, or wait for a moment. Return False if none of these can help."""
+    def _run_next_action(self, diagnosis: CloudDiagnosis) -> bool:
+        """Take the next recovery action: run repairs, run a recovery plan, or wait. Return False if none can help."""
         now, planned, progress = time.monotonic(), diagnosis.assessment.planned, self._progress
         # A repair could change the plan that a second person has signed.
         is_signed = planned is not None and bool(
@@ -275,7 +276,7 @@ class RecoverCommand:
         result.clients = {client.service: client.document() for client in state.clients}
         return CloudDiagnosis(assessment, findings, state.clients)
 
-    def _await_work(self) -> CloudDiagnosis:
+    def _wait_for_failure(self) -> CloudDiagnosis:
         """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
         from dr_drills.drills.handover import list_running_drills
 

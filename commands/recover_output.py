@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from topology.planning.recovery import ServiceDiagnosis
 
 PROVE_OFF = "prove-off"
-"""The step that verifies that a lost site is powered off. If that cannot be checked remotely, a person must attest."""
+"""The id of the step that verifies that a lost site is powered off, remotely or by an on-site attestation."""
 MAX_LISTED_APPLICATIONS = 5
-"""If more of the departments' applications than this serve their clients, they are counted instead of listed."""
+"""Maximum number of working applications that `recover` lists by name; above it, only their count is printed."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
 SERVED = {
     Tristate.YES: Text("served", "业务正常"),
@@ -111,7 +111,8 @@ def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
             yield Text(f"  run: {command}", f"  请执行：{command}")
     if causes and (count := len(checks) - len(links)):
         yield Text(
-            f"other checks that do not pass: {count} (govcloud status)", f"另有 {count} 项检查未通过（govcloud status）"
+            f"other checks that do not pass: {count} (see govcloud status)",
+            f"另有 {count} 项检查未通过（见 govcloud status）",
         )
 
 
@@ -173,7 +174,7 @@ def _describe_data_loss(planned: PlannedDrill, loss: DataLossEstimate | None) ->
 
 
 def describe_services(assessment: RecoveryAssessment, clients: Sequence[ClientImpact]) -> dict[str, Any]:
-    """Return the situation of each database; it is `served` if it and all of its applications pass their probes."""
+    """Return each database's diagnosis as JSON. `served` is yes if it and all its applications pass their probes."""
     return {
         name: {
             "situation": one.situation,

@@ -28,7 +28,7 @@ class Lang(StrEnum):
     ZH = "zh"
 
 
-class Defect(GovcloudError):
+class InternalError(GovcloudError):
     """An unexpected exception: a bug in govcloud, not a user error."""
 
     code = "internal-error"
@@ -159,10 +159,10 @@ def run_command(console: Console, work: Callable[[], int | None]) -> int:
         return console.print_error(_with_cause(_to_internal_error(error), error))
 
 
-def _to_internal_error(error: Exception) -> Defect:
+def _to_internal_error(error: Exception) -> InternalError:
     detail = f"{type(error).__name__}: {error}"
     what = Text(f"internal error (a bug in govcloud): {detail}", f"内部错误，这是程序缺陷：{detail}")
-    return Defect(
+    return InternalError(
         what,
         fix=Text("run the command again with --debug and report the output", "请加 --debug 重新执行并反馈输出内容"),
     )

@@ -41,9 +41,10 @@ COMPARISON_COLUMNS = (
     Text("live table", "现网表"),
 )
 LOAD_TEST_MESSAGES = {
-    "database": Text("the dump of the restored data loads on the primary", "恢复数据的转储可在主库载入"),
+    "database": Text("a dump of the restored data was test-loaded on the primary", "恢复数据的转储已在主库试载入"),
     "sample": Text(
-        "the restored schema and a sample of rows load on the primary", "恢复出的结构与抽样数据可在主库载入"
+        "the restored schema and a sample of rows were test-loaded on the primary",
+        "恢复出的结构与抽样数据已在主库试载入",
     ),
 }
 
@@ -137,21 +138,25 @@ def run_restore_test(console: Console, service: RestoreService) -> int:
 
     report = run.rehearse_restore(service)
     _show_comparison(console, report)
-    console.say(Text("not passed", "未通过") if report.exit_code else Text("passed", "通过"))
+    console.say(
+        Text("restore test: not passed", "恢复测试：未通过")
+        if report.exit_code
+        else Text("restore test: passed", "恢复测试：通过")
+    )
     return _finish_report(console, report)
 
 
 def schedule_restore_test(
     console: Console, service: RestoreService, calendar: str, repository: str, folder: Path
 ) -> int:
-    from commands.timers import describe_invocation, write_units
+    from commands.timers import capture_unit_environment, write_units
     from operations.restore.timer import build_rehearsal_units
     from topology.language.time_zones import add_time_zone
 
     argv = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
     argv += ["--from", repository] if repository else []
     texts = build_rehearsal_units(
-        f"{service.cloud.name}-{service.name}", add_time_zone(service.cloud, calendar), argv, describe_invocation()
+        f"{service.cloud.name}-{service.name}", add_time_zone(service.cloud, calendar), argv, capture_unit_environment()
     )
     write_units(console, texts, folder.absolute())
     return 0

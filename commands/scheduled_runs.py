@@ -25,10 +25,10 @@ _STALE_TIMER = Text(
 
 
 def run_and_record(console: Console, path: Path, invocation: Invocation, run: Callable[[], int]) -> int:
-    """Call `run` and return its exit code.
+    """Run a drill by calling `run`, record its outcome if it matches a scheduled drill, and return the exit code.
 
-    With --window, which every timer passes, each outcome is recorded. Without it the operator sees the outcome, and
-    only a pass is recorded, because it makes up for a scheduled run that was missed, refused or failed.
+    Timers pass --window, and every outcome of such a run is recorded. For a manual run only a pass is recorded, because
+    a pass makes up for a scheduled run that was missed, refused or failed.
     """
     from dr_drills.drills.schedule_recorder import ScheduleRecorder
     from dr_drills.drills.scheduled_runs import find_scheduled_drills

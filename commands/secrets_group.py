@@ -102,7 +102,7 @@ def renew(
 
 @command(secrets, "schedule", "secrets")
 def schedule(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None) -> None:
-    from commands.timers import describe_invocation, write_units
+    from commands.timers import capture_unit_environment, write_units
     from dr_drills.drills.timers import render_service_unit, render_timer_unit
     from topology.load import load_cloud
 
@@ -110,7 +110,7 @@ def schedule(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None) 
     line = ["secrets", "renew", str(path.absolute()), "--due", "--yes"]
     units = {
         f"govcloud-secrets-{name}.service": render_service_unit(
-            f"renewal of {name}", line, describe_invocation(), note
+            f"renewal of {name}", line, capture_unit_environment(), note
         ),
         f"govcloud-secrets-{name}.timer": render_timer_unit(f"renewal of {name}", "*-*-* 04:00", note),
     }

@@ -37,7 +37,9 @@ def create_confirmation(console: Console, *, yes: bool) -> Callable[[Text], None
 
 
 def backend_tables(report: BackendReport) -> Iterator[Table]:
-    yield Table((Text("replica in use", "使用中的副本"),), tuple((address,) for address in report.replicas))
+    yield Table(
+        (Text("backend replica in use", "使用中的状态后端副本"),), tuple((address,) for address in report.replicas)
+    )
     for title, paths in (
         (Text("changed on this machine", "本机已改变的文件"), report.changed_files),
         (Text("changed on both sides", "双方均有改动的文件"), report.conflicts),

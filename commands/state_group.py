@@ -14,7 +14,10 @@ from govcloud.text import Text
 
 state = create_group("state")
 
-_PREFER_HELP = Text("the side whose file is kept if both sides changed it", "双方都改动了同一文件时以哪一方为准")
+_PREFER_HELP = Text(
+    "which version to keep if a file changed both locally and in the backend",
+    "本机与状态后端都改动了同一文件时以哪一方为准",
+)
 _TO_HELP = Text("URL of the new state backend; separate replicas by spaces", "新状态后端的地址；多个副本以空格分隔")
 PreferredSide = Annotated[Literal["local", "backend"] | None, typer.Option("--prefer", help=_PREFER_HELP.say(LANG))]
 NewBackendUrl = Annotated[str, typer.Option("--to", metavar="STORE", help=_TO_HELP.say(LANG))]

@@ -165,7 +165,7 @@ def _component_row(one: EvaluatedView) -> tuple[Cell, ...]:
 
 
 def _application_rows(applications: tuple[EvaluatedApplication, ...]) -> Iterator[tuple[Cell, ...]]:
-    """Yield a row for each application that is probed or has a finding. The others share a row if they are alike."""
+    """Yield a row for each application that is probed or has a finding. The others are grouped by identical status."""
     alike: dict[tuple[Text, Text, Text], list[Text]] = {}
     for one in applications:
         view, status, title = one.view, _APPLICATION_LABELS[one.health], one.view.protection.application.title

@@ -35,7 +35,7 @@ Secrets are never written into a systemd unit, so a timer must read them from fi
 """
 
 
-def describe_invocation() -> UnitEnvironment:
+def capture_unit_environment() -> UnitEnvironment:
     """Return the executable, user, directory and environment of this command, for a systemd timer to reuse."""
     from dr_drills.drills.timers import UnitEnvironment
     from dr_drills.evidence.approvals.operator_identity import get_operator_name
@@ -48,7 +48,10 @@ def describe_invocation() -> UnitEnvironment:
         environ["PATH"] = os.pathsep.join(dict.fromkeys(folders))
     if not str(Path.cwd()).isprintable() or str(Path.cwd()).endswith(("\\", " ")):
         raise InputInvalid(
-            Text("a systemd unit cannot name this working directory", "systemd 单元无法使用该工作目录"),
+            Text(
+                "the working directory's path has characters that a systemd unit cannot contain",
+                "工作目录的路径含有 systemd 单元不支持的字符",
+            ),
             code="timer-directory-unsupported",
             where=repr(str(Path.cwd())),
             fix=Text("run the command in another directory", "请在其他目录执行本命令"),

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def validate(console: Console, paths: Sequence[Path], base: str | None, output: OutputOptions, *, strict: bool) -> int:
-    """Validate topologies and return the exit code. With `base`, judge the change since that revision."""
+    """Validate topologies and return the exit code. With `base`, validate only the change since that git revision."""
     from topology.validate import validate as check
 
     console.as_json |= output.stdout_format is Format.JSON
@@ -59,9 +59,9 @@ def assess(console: Console, path: Path, base: str | None, output: OutputOptions
 
         answer, changes = assess_change(console, path, report, reading.places, base)
     if output.page or output.open_browser:
-        from commands.assess_page import write_page
+        from commands.assess_page import write_assessment_page
 
-        write_page(console, report, changes, output)
+        write_assessment_page(console, report, changes, output)
     return emit_result(console, answer, output)
 
 

@@ -14,7 +14,7 @@ from typer.main import get_command
 
 import cli
 from commands.help_texts import COMMAND_HELP, GROUP_HELP
-from commands.registration import Defect, run_cli, run_command
+from commands.registration import InternalError, run_cli, run_command
 from govcloud.console import Console, choose_language, strip_control_characters
 from govcloud.errors import (
     AnswerNo,
@@ -157,7 +157,7 @@ def test_help_in_a_chinese_locale_is_chinese() -> None:
         (GateRefused, 4),
         (OutsideFailed, 5),
         (OutcomeUnknown, 6),
-        (Defect, 5),
+        (InternalError, 5),
     ],
 )
 def test_error_class_determines_the_exit_code(failure: type[GovcloudError], code: int) -> None:
