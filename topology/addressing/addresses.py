@@ -97,7 +97,7 @@ class AddressPlan:
         return self._slot(zone, site, self.ledger.departments[department])
 
     def zone_subnet(self, zone: str, site: str) -> IPv4Network:
-        """Return the subnet of a zone at a site that belongs to no department.
+        """Return a zone's shared subnet at a site: the subnet that is not assigned to any department.
 
         In a tenant zone this is the first subnet of the site's address block; in an edge zone it is the whole block.
         """

@@ -75,7 +75,7 @@ def _read_text(path: Path) -> str | None:
         return path.read_text(encoding="utf-8")
     except OSError as error:
         raise _unreadable_error(
-            path, Text(f"cannot be read: {error.strerror}", f"无法读取：{error.strerror}")
+            path, Text(f"the address ledger cannot be read: {error.strerror}", f"无法读取地址台账：{error.strerror}")
         ) from error
     except UnicodeDecodeError as error:
         raise _unreadable_error(path, Text("the address ledger is not UTF-8 text", "不是 UTF-8 文本")) from error

@@ -145,7 +145,7 @@ class _LedgerParser:
         if not isinstance(node, yaml.MappingNode):
             self.report(
                 ledger_rules.SHAPE,
-                Text("this must be a mapping of names", "此处应为名称映射"),
+                Text("this section of the address ledger must be a YAML mapping", "地址台账的此节应为 YAML 映射"),
                 path,
                 node,
                 RESTORE_HINT,

@@ -44,7 +44,10 @@ def find_free_slot(name: str, capacity: int, taken: Container[int]) -> int:
 
 
 def name_address_owner(application_key: str) -> str:
-    """Return the name under which a self-managed application holds addresses. No service can have this name."""
+    """Return the owner name that the address ledger uses for a self-managed application: `application.KEY`.
+
+    The name cannot collide with a service's name.
+    """
     return f"application.{application_key}"
 
 
@@ -53,7 +56,7 @@ def servers_by_subnet(
 ) -> dict[tuple[str, str, str], list[ServerIdentity]]:
     """Return the servers with fixed IP addresses by department, zone and site, for one department or for all.
 
-    The servers of services come first, in the order of the file. `held` has the keys that the ledger records.
+    The servers of services come first, in file order. `held` has the server keys recorded in the address ledger.
     """
     default = next((name for name, zone in cloud.zones.items() if zone.kind == "tenant"), "")
     found: dict[tuple[str, str, str], list[ServerIdentity]] = {}
@@ -68,9 +71,10 @@ def servers_by_subnet(
 
 
 def _list_self_managed_servers(cloud: Cloud, department: str, held: Container[str]) -> Iterator[ServerIdentity]:
-    """Yield the servers of a department's self-managed applications that are routed, or were routed earlier.
+    """Yield the servers of a department's self-managed applications that have a fixed IP address.
 
-    Neutron leaves a port its address when none is specified any more, so the slot is taken until the server is removed.
+    These applications declare a `port`, or did so earlier. A Neutron port keeps its address when the fixed IP is no
+    longer specified, so the address stays reserved until the server is removed.
     """
     for key, application in cloud.departments[department].applications.items():
         if application.template not in cloud.templates:

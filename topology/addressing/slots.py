@@ -129,7 +129,10 @@ def find_conflicts(ledger: AddressLedger, places: Mapping[str, Place], default: 
 
 
 def _describe_duplicate(number: int, path: str) -> Text:
-    return Text(f"number {number} is already assigned to {path}", f"编号 {number} 已被 {path} 占用")
+    return Text(
+        f"the address ledger's number {number} is already assigned to {path}",
+        f"地址台账中的编号 {number} 已被 {path} 占用",
+    )
 
 
 def _find_out_of_range(cloud: Cloud, ledger: AddressLedger) -> Iterator[Finding]:
@@ -151,7 +154,8 @@ def _find_out_of_range(cloud: Cloud, ledger: AddressLedger) -> Iterator[Finding]
 
 def _describe_out_of_range(number: int, numbers: range) -> Text:
     return Text(
-        f"number {number} is outside {numbers[0]}..{numbers[-1]}", f"编号 {number} 超出 {numbers[0]}..{numbers[-1]}"
+        f"the address ledger's number {number} is outside {numbers[0]}..{numbers[-1]}",
+        f"地址台账中的编号 {number} 超出 {numbers[0]}..{numbers[-1]}",
     )
 
 
@@ -188,7 +192,7 @@ def _check_zone_sizes(cloud: Cloud) -> Iterator[Finding]:
 
 
 def _sites_using_zone_range(cloud: Cloud, zone: str) -> tuple[str, ...]:
-    """Return the sites that declare no provider network for an edge zone, and so take addresses from its `cidr`."""
+    """Return the sites that take an edge zone's addresses from its `cidr` because they declare no provider network."""
     given = {
         name for name, site in cloud.sites.items() if (had := site.external.get(zone)) and (had.cidr or had.network)
     }
@@ -216,7 +220,10 @@ def _too_small_finding(name: str, zone: Zone, prefix: int, cloud: Cloud) -> Find
     max_departments = max(_count_zone_slots(zone) - 1, 0)
     per = f"/{zone.subnet_prefix}"
     if zone.kind == "edge":
-        what = Text(f"{zone.cidr} is too small for 8 site blocks", f"{zone.cidr} 不足以划分 8 个中心地址块")
+        what = Text(
+            f"{zone.cidr} is too small to be divided into address blocks for 8 sites",
+            f"{zone.cidr} 不足以划分 8 个中心地址块",
+        )
     else:
         what = Text(
             f"{zone.cidr} fits {max_departments} departments ({per} each, 8 site blocks), "
