@@ -50,7 +50,7 @@ def test_assess_with_base_reports_regressions(path: Path, capsys: pytest.Capture
     output = capsys.readouterr()
     assert "at HEAD it was" in output.out
     assert "portal" in output.out
-    assert "violate a tier's objectives" in output.err
+    assert "violate a tier's RTO or RPO" in output.err
 
 
 def test_assess_with_base_is_translated_to_chinese(path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -218,4 +218,4 @@ def test_hooks_of_pre_commit_judge_a_commit(repository: Path) -> None:
     path.write_text(path.read_text(encoding="utf-8").replace(*HARMFUL), encoding="utf-8")
     code, told = committed()
     assert code == 1
-    assert "this change would violate a tier's objectives" in told
+    assert "this topology change would violate a tier's RTO or RPO" in told

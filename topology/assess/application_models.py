@@ -1,4 +1,4 @@
-"""Builds the failure model of a department's application from its servers and from everything that it needs."""
+"""Builds the failure model of a department's application from its servers and its dependencies."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class ApplicationModelBuilder:
         return frozenset(name for application in self._by_name.values() for name in _list_needed(application))
 
     def _list_in_start_order(self, application: DeclaredApplication) -> list[DeclaredApplication]:
-        """Return the application, preceded by all that it needs, each after its own dependencies."""
+        """Return an application's direct and indirect dependencies in start order, followed by the application."""
         ordered, seen, pending = [], {application.name}, [application]
         while pending:
             name = next((name for name in _list_needed(pending[-1]) if name not in seen), None)
@@ -78,7 +78,7 @@ class ApplicationModelBuilder:
         return NeededStore(name, model, _build_role(name))
 
     def _add_dns(self, application: DeclaredApplication, hosts: HostGroups) -> DnsModel | None:
-        """Return the model of the DNS servers and proxies, or None if the application needs neither."""
+        """Return the model of the application's DNS servers and database proxies, or None if it uses neither."""
         # A managed application reaches object stores and other applications by address, through its local proxy.
         resolves_names = not application.is_managed and application.list_needs("bucket", "application")
         if not (application.is_routed or resolves_names or application.list_needs("database")):
@@ -93,7 +93,10 @@ class ApplicationModelBuilder:
 
     def _add_servers(self, application: DeclaredApplication, hosts: HostGroups, *, is_own: bool) -> ApplicationServers:
         spec, role = application.spec, OWN_SERVERS if is_own else _build_role(application.name)
-        active, dr = self._place(application, SiteRole.ACTIVE), self._place(application, SiteRole.DR)
+        active, dr = (
+            self._count_servers_by_site(application, SiteRole.ACTIVE),
+            self._count_servers_by_site(application, SiteRole.DR),
+        )
         is_shared = application.is_managed or application.name in self._needed_names
         for site, count in (*active, *dr):
             owner = application.name if is_shared else ""
@@ -113,7 +116,7 @@ class ApplicationModelBuilder:
             has_unreplicated_volume=spec.data is None and self._cloud.templates[spec.template].volume_gb > 0,
         )
 
-    def _place(self, application: DeclaredApplication, role: SiteRole) -> Placement:
+    def _count_servers_by_site(self, application: DeclaredApplication, role: SiteRole) -> Placement:
         sites = (site for site in self._cloud.sites_of(application.department) if self._cloud.sites[site].role is role)
         return tuple((site, count) for site in sites if (count := self._cloud.count_instances(application.spec, site)))
 

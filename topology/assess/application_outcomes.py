@@ -1,4 +1,4 @@
-"""Predicts the outcome of failures for a department's application, which is down while anything that it needs is."""
+"""Predicts the outcome of failures for a department's application, which is down while any dependency is down."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ Phases = tuple[OutagePhase, ...]
 
 
 class _DataOutcome(NamedTuple):
-    """The combined outcome for the databases and object stores of an application and of the applications it needs.
+    """The combined effect of a failure on all databases and object stores that an application depends on.
 
     `usable` holds, for each entry of the model's `servers`, the sites from which all its data can be reached.
-    `leader` is the site of the data service that fares worst. `moved` names the databases that have a new primary.
+    `leader` is the site of the worst-affected data service. `moved` names the databases that have a new primary.
     """
 
     usable: tuple[frozenset[str], ...]
@@ -75,7 +75,7 @@ def _add_database(
 def _list_sites_near_proxy(
     servers: ApplicationServers, database: DatabaseOutcome, failures: FailureState
 ) -> frozenset[str]:
-    """Return the sites that reach a proxy that can discover and reach the primary."""
+    """Return the sites that can connect to a database proxy that can discover and reach the primary."""
     proxies = failures.list_sites_up(servers.dns.role, servers.dns.servers) if servers.dns else ()
     working = database.discoverable_from & _list_sites_near((database.leader,), failures)
     return _list_sites_near(working.intersection(proxies), failures)
@@ -108,7 +108,7 @@ def _predict_outcome(model: ApplicationModel, data: _DataOutcome, failures: Fail
 def _list_ready_sites(
     servers: ApplicationServers, usable: frozenset[str], needed: list[frozenset[str]], failures: FailureState
 ) -> frozenset[str]:
-    """Return the `usable` sites where an application has a server that reaches DNS and the applications it needs."""
+    """Return the `usable` sites where an application has a running server that reaches DNS and its dependencies."""
     for sites in needed:
         usable &= _list_sites_near(sites, failures)
     if servers.dns:
@@ -127,7 +127,7 @@ def _predict_for_servers(
     data: _DataOutcome,
     failures: FailureState,
 ) -> FailureOutcome:
-    """Predict where an application serves and after which delays, given the outcomes of everything that it needs."""
+    """Predict an application's serving sites and outage duration from the outcomes of its dependencies."""
     active, dr = (tuple(site for site, _ in placed if site in ready) for placed in (servers.active, servers.dr))
     if not active and not dr:
         return FailureOutcome(Survival.NOT)

@@ -60,7 +60,7 @@ class Assessment:
         )
 
     def outcomes(self, key: FailureKey) -> Iterator[SubjectOutcome]:
-        """Yield each service or application group that is exposed to one failure, with the outcome for it."""
+        """Yield each service or application group that the failure `key` can affect, with its graded outcome."""
         return iter(self._outcomes_by_failure.get(key, ()))
 
     @cached_property
@@ -73,7 +73,7 @@ class Assessment:
 
     @property
     def shared_failures(self) -> tuple[FailureKey, ...]:
-        """The failures of sites, links and service hosts, each of which can affect several services or applications."""
+        """The site, link and service host failures: those that can affect several services or applications at once."""
         met = (key for found in self.findings for key in found.singles)
         return tuple(dict.fromkeys(key for key in met if isinstance(key, int) or key.service))
 
@@ -88,7 +88,7 @@ class Assessment:
 
 
 def assess_cloud(cloud: Cloud, measured: MeasuredDurations | None = None) -> Assessment:
-    """Assess how each service and application copes with every single failure and every pair of failures.
+    """Predict and grade the effect of every single and double failure on each service and application.
 
     `measured` holds the durations of recovery steps that were measured in this cloud's drills.
     """

@@ -1,4 +1,4 @@
-"""Resource usage per site, and whether the remaining sites can absorb the servers of a failed one."""
+"""Resource usage per site, and whether the surviving sites have capacity for the servers of a failed site."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ResourceAmounts = Counter[str]
 
 @dataclass(frozen=True)
 class SpareCapacity:
-    """The resources that the servers of the failed sites need (`lost`) and those free at each remaining site."""
+    """The capacity after a site failure: resources that the lost servers need, and those free per surviving site."""
 
     lost: ResourceAmounts
     free: Mapping[str, ResourceAmounts]

@@ -36,7 +36,7 @@ _COMPARABLE_KINDS = {
     ComponentKind.DUCT: ComponentKind.LINE,
     ComponentKind.CARRIER: ComponentKind.LINE,
 }
-"""The kind of component whose failure is the least that a failure of another kind causes."""
+"""For a power feed, duct or carrier, the kind of component (site or link) that its failure takes down."""
 NameAndTier = tuple[str, str]
 """The name of a service or application, and its tier."""
 OutcomesByPart = dict[FailureComponent, dict[NameAndTier, GradedOutcome]]
@@ -70,7 +70,7 @@ class MovedSubnet(NamedTuple):
 
 @dataclass(frozen=True)
 class TopologyRevision:
-    """One revision of a topology: its assessment and its address plan."""
+    """One git revision of a topology, with its failure assessment and its IP address plan."""
 
     assessment: Assessment
     addresses: AddressPlan = field(repr=False)
@@ -82,7 +82,10 @@ class TopologyRevision:
 
 @dataclass(frozen=True)
 class TopologyComparison:
-    """The comparison of a topology with an earlier `revision`. `drills` are the cloud's completed drills."""
+    """The comparison of a topology with an earlier git revision: changes in resilience, servers and subnets.
+
+    `drills` are the cloud's completed drills.
+    """
 
     revision: str
     before: TopologyRevision
@@ -93,8 +96,8 @@ class TopologyComparison:
     def verdicts(self) -> tuple[GradeChange, ...]:
         """The failure grades that differ between the two topology revisions.
 
-        A newly added service or application is included only if it fares worse than anything in its tier did before,
-        in a failure that its tier has to survive.
+        A new service or application is included only for a failure that its tier must survive, and only if its grade is
+        worse than the tier's previous worst grade.
         """
         before, after = _collect_grades(self.before.assessment), _collect_grades(self.after.assessment)
         declared = frozenset(one.after.application.name for one in self.protection_changes if one.declares_data)
@@ -102,12 +105,12 @@ class TopologyComparison:
 
     @cached_property
     def protection_changes(self) -> tuple[ProtectionChange, ...]:
-        """The applications whose protection changes, and the new applications that are not protected."""
+        """The applications whose disaster recovery (DR) protection changes, and new applications without protection."""
         return tuple(list_protection_changes(self.before.assessment, self.after.assessment))
 
     @property
     def worse(self) -> tuple[GradeChange, ...]:
-        """The failures that a service or application survives less well after the topology change than before."""
+        """The regressions: failures whose outcome for a service or application is worse after the topology change."""
         return tuple(one for one in self.verdicts if one.regression is not None)
 
     @cached_property
@@ -116,7 +119,7 @@ class TopologyComparison:
 
     @cached_property
     def drills_to_repeat(self) -> tuple[str, ...]:
-        """The drill scenarios that must be run again after the change, out of those passed or declared before it."""
+        """The previously passed or declared drill scenarios that must be run again after the topology change."""
         known = [drill.scenario for drill in self.drills if drill.verdict == "pass"]
         known += [drill.scenario for drill in self.before.cloud.drills.values()]
         return tuple(list_drills_to_repeat(self.before.cloud, self.after.cloud, known))
@@ -144,11 +147,14 @@ class TopologyComparison:
     @property
     def messages(self) -> Sequence[GovcloudError]:
         if self.exit_code == AnswerNo.exit_code:
-            what = Text("this change would violate a tier's objectives", "此变更会违反等级目标")
+            what = Text(
+                "this topology change would violate a tier's RTO or RPO", "此拓扑变更会违反等级的 RTO 或 RPO 目标"
+            )
             return (AnswerNo(what, code="change-violates-tier"),)
         if self.exit_code:
             what = Text(
-                "it is unknown whether this change violates a tier's objectives", "无法确定此变更是否违反等级目标"
+                "it is unknown whether this topology change violates a tier's RTO or RPO",
+                "无法确定此拓扑变更是否违反等级的 RTO 或 RPO 目标",
             )
             return (OutcomeUnknown(what, code="change-impact-unknown"),)
         return ()
@@ -212,16 +218,17 @@ def _collect_grades(assessment: Assessment) -> OutcomesByPart:
 
 
 def is_own_server(key: FailureKey, subject: AssessedSubject) -> bool:
-    """Return whether the subject is a department's application, and the failure is that of one of its servers."""
+    """Return whether a failure is the loss of one of the assessed application's own servers."""
     return subject.kind == APPLICATION and not isinstance(key, int) and key.service in {"", subject.name}
 
 
 def _compare_grades(
     before: OutcomesByPart, after: OutcomesByPart, declared: Collection[str], tiers: Mapping[str, Tier]
 ) -> Iterator[GradeChange]:
-    """Yield the changed grades. `declared` names the applications whose data the change puts under protection.
+    """Yield the failure grades that differ between two topology revisions.
 
-    What such an application can lose was not known before, so a known loss is not a regression. An outage still is.
+    `declared` names the applications whose data becomes protected with this change. Their possible data loss was
+    unknown before, so a known loss is not a regression. An outage still is.
     """
     existing = {name for outcomes in before.values() for name, _ in outcomes}
     worst_by_kind = {kind: _merge_worst(before, kind) for kind in {part.kind for part in after if part not in before}}
@@ -245,7 +252,7 @@ def _compare_grades(
 
 
 def _merge_worst(grades: OutcomesByPart, kind: ComponentKind) -> dict[NameAndTier, GradedOutcome]:
-    """Return the worst outcome for each service and application over all components that are comparable to a kind."""
+    """Return each service's and application's worst outcome over the failures of all components of a similar kind."""
     worst: dict[NameAndTier, GradedOutcome] = {}
     for part, outcomes in grades.items():
         for key, graded in outcomes.items() if part.kind in {kind, _COMPARABLE_KINDS.get(kind)} else ():
@@ -254,7 +261,7 @@ def _merge_worst(grades: OutcomesByPart, kind: ComponentKind) -> dict[NameAndTie
 
 
 def _must_survive(tier: Tier, part: FailureComponent, graded: GradedOutcome) -> bool:
-    """Return whether a tier's own objectives rule out this outcome for a new service or application."""
+    """Return whether a tier's objectives require a new service or application to survive a component's failure."""
     if part.kind is ComponentKind.CITY and tier.gbt20988 < CITY_LOSS_LEVEL:
         return False
     return tier.rto < REBUILD_S or graded.prediction.loss is DataLoss.UNREPLICATED

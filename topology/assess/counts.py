@@ -1,4 +1,4 @@
-"""Counts the single and double failures that a cloud survives, per host, without enumerating every pair."""
+"""Counts a cloud's single and double failures by grade, without enumerating every pair of hosts."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class FailureCounter:
                     self._shared[key] = max(graded.grade, self._shared[key])
 
     def count_singles(self) -> GradeCounts:
-        """Return how many single failures there are of each grade."""
+        """Return the number of single failures per grade, from "RTO and RPO met" to "service down"."""
         counts: GradeCounts = Counter()
         for key, grade in self._shared.items():
             counts[grade] += self._count_failures(key)
@@ -46,7 +46,7 @@ class FailureCounter:
         return counts
 
     def count_singles_if_verified(self) -> GradeCounts:
-        """Return how many single failures there would be of each grade if every application worked as declared."""
+        """Return the number of single failures per grade, assuming that unverified applications recover as declared."""
         counts: GradeCounts = Counter()
         shared = dict.fromkeys(self._shared, Grade.KEPT)
         for found in self._judged:
@@ -60,7 +60,7 @@ class FailureCounter:
         return counts
 
     def count_doubles(self) -> GradeCounts:
-        """Return how many pairs of failures there are of each grade.
+        """Return the number of double failures (pairs of failed components) per grade.
 
         If no service or application is exposed to both failures, the pair gets the grade of the worse failure.
         """

@@ -14,7 +14,10 @@ from topology.assess.recovery_options import RecoveryOption, list_recovery_optio
 
 
 class Survival(IntEnum):
-    """How a service survives, best first: unaffected, automatically, by an operator's decision, unknown, not at all."""
+    """How a service recovers from a failure.
+
+    Best first: unaffected, automatically, after an operator's decision, unknown, not at all.
+    """
 
     UNTOUCHED = 0
     ITSELF = 1
@@ -24,7 +27,7 @@ class Survival(IntEnum):
 
 
 class DataLoss(StrEnum):
-    """The loss of acknowledged writes, best first: none, unknown, those not yet replicated, or a whole volume."""
+    """The acknowledged data that a failure loses, best first: none, unknown, unreplicated writes, or a whole volume."""
 
     NONE = "none"
     UNKNOWN = "unknown"

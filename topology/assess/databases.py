@@ -14,7 +14,7 @@ MAX_MODELLED_SERVERS = 4
 
 
 class DatabaseModel(NamedTuple):
-    """The model of a database service: its servers at active sites and at DR sites, and its etcd cluster.
+    """The failure model of a PostgreSQL service: its servers at active sites and DR sites, and its etcd cluster.
 
     `sync`: a commit waits for one standby in the city. `strict`: it waits even if no standby is left.
     `lease_s` is the TTL of the primary's leader lease.
@@ -82,14 +82,14 @@ def list_healthy_states(database: DatabaseModel, failures: FailureState) -> froz
     return frozenset(found)
 
 
-def settle_states(
+def predict_states_after_failures(
     database: DatabaseModel, states: Iterable[DatabaseModelState], failures: FailureState
 ) -> frozenset[DatabaseModelState]:
-    """Return the states in which the database cluster can end up after `failures`, without operator action."""
-    return frozenset(after for state in states for after in _settle_state(database, state, failures))
+    """Return the states that a Patroni cluster can reach after `failures` through automatic failover alone."""
+    return frozenset(after for state in states for after in _predict_next_states(database, state, failures))
 
 
-def _settle_state(
+def _predict_next_states(
     database: DatabaseModel, state: DatabaseModelState, failures: FailureState
 ) -> Iterator[DatabaseModelState]:
     if not state.has_primary or state.unmeasured:

@@ -95,7 +95,7 @@ def serialize_outcome(assessment: Assessment, pair: SubjectOutcome) -> JSON:
 
 
 def serialize_components(assessment: Assessment, key: FailureKey, found: SubjectResults | None = None) -> list[JSON]:
-    """Return, as JSON values, the components that can cause a failure.
+    """Return, as JSON values, the infrastructure components behind one failure of the assessment.
 
     These are all sites or links whose failure has the same effect, or one host group in which any one host fails.
 
@@ -145,7 +145,7 @@ def _serialize_capacity(room: SpareCapacity | None) -> JSON | None:
 
 
 def _serialize_phases(assessment: Assessment) -> JSON:
-    """Return, as JSON values, what happens in each part of a predicted outage and where its duration comes from."""
+    """Return, as JSON values, the description of each outage phase and the source of its predicted duration."""
     measured = assessment.measured
     graded = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
     graded += [one for _, one in assessment.city_lost]

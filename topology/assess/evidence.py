@@ -26,7 +26,7 @@ class DrillEvidence:
 
     @property
     def gone(self) -> tuple[str, ...]:
-        """The components whose failure the drill's scenario simulates."""
+        """The components that the drill's scenario takes down, such as `site` or `primary-host`."""
         known = SCENARIO_REQUIREMENTS.get(self.scenario)
         return known.gone if known else ()
 
@@ -35,6 +35,6 @@ class DrillEvidence:
 
 
 def find_last_passed_drill(drills: Iterable[DrillEvidence], gone: str) -> DrillEvidence | None:
-    """Return the latest passed drill that simulated the failure of the component `gone`."""
+    """Return the latest passed drill that took down a given kind of component (`gone`), such as `site`."""
     passed = (one for one in drills if one.verdict == "pass" and gone in one.gone)
     return max(passed, key=lambda one: (one.day, one.run), default=None)

@@ -12,9 +12,10 @@ from topology.assess.failure_state import EtcdModel, Placement
 
 
 class AppModel(NamedTuple):
-    """The model of an `app` service: its servers, its DNS and database proxy servers (`entrance`), and its database.
+    """The failure model of a `kind: app` service: its servers, its DNS and database proxy servers, and its database.
 
-    `dns_delay_s` is how long clients may keep using the address of a failed server.
+    `entrance` is the placement of the DNS and proxy servers. `dns_delay_s` is how long clients may keep using the
+    address of a failed server.
     """
 
     active: Placement
@@ -46,8 +47,9 @@ class ObjectStoreModel(NamedTuple):
 
 
 class DnsModel(NamedTuple):
-    """The DNS servers of an application, which are also its database proxies. `active` are those at active sites.
+    """The failure model of an application's DNS servers, which are also its database proxies.
 
+    `active` is their placement at the active sites.
     `delay_s` is how long clients may keep using the address of a failed server.
     """
 
@@ -58,7 +60,10 @@ class DnsModel(NamedTuple):
 
 
 class NeededDatabase(NamedTuple):
-    """A database service that an application needs. `roles` pairs the application's server roles with the model's."""
+    """A database service that an application depends on, with its failure model.
+
+    `roles` maps the server roles in the application's failure model to those in the database's model.
+    """
 
     name: str
     model: DatabaseModel
@@ -66,7 +71,10 @@ class NeededDatabase(NamedTuple):
 
 
 class NeededStore(NamedTuple):
-    """An object store that holds an application's buckets or folders. `role` is the role of its servers."""
+    """The failure model of an object store that holds an application's buckets or replicated folders.
+
+    `role` identifies the object store's servers in the application's failure model.
+    """
 
     name: str
     model: ObjectStoreModel
@@ -74,7 +82,7 @@ class NeededStore(NamedTuple):
 
 
 class ApplicationServers(NamedTuple):
-    """The servers of one application, and the names of what they need.
+    """The placement of one application's servers and the names of its dependencies, as part of a failure model.
 
     `needed_roles` are the roles of the servers of the applications that it needs. `single_start_s` is the time limit
     for the program's start if only one instance runs at a time (`run: one`), and otherwise None.
@@ -94,7 +102,7 @@ class ApplicationServers(NamedTuple):
 
 
 class ApplicationModel(NamedTuple):
-    """The model of a department's application.
+    """The failure model of a department's application, including its dependencies.
 
     `servers` lists the applications that it needs, directly or not, in start order, and last the application itself.
     `databases` and `stores` are the services that hold the data of any of them.

@@ -12,7 +12,10 @@ Placement = tuple[tuple[str, int], ...]
 
 
 class ServerSlot(NamedTuple):
-    """The role and site of interchangeable servers. `votes` is false for a DR server without an etcd member."""
+    """Identifies interchangeable servers in a failure model by their role and site.
+
+    `votes` is false for a database server at a DR site that is not an etcd member.
+    """
 
     role: str
     site: str

@@ -27,12 +27,17 @@ OUTCOME_UNKNOWN = ValidationRule(
     Severity.WARNING,
 )
 OPERATOR_NEEDED = ValidationRule(
-    "A003", Text("Service continues without an operator's decision.", "无需人工决定即可继续服务。"), Severity.NOTE
+    "A003",
+    Text(
+        "After a single failure, service continues without an operator's decision.",
+        "发生单一故障后，无需人工决定即可继续服务。",
+    ),
+    Severity.NOTE,
 )
 NO_OBJECTIVE = ValidationRule(
     "A004",
     Text(
-        "A service that a single failure stops has no tier, so no objective is violated.",
+        "A single failure stops a service, but the service has no tier, so no RTO or RPO is violated.",
         "因单一故障而中断的服务未设等级，因此不违反任何目标。",
     ),
     Severity.NOTE,
@@ -53,7 +58,7 @@ NOTHING_FAILED = Text("no failure at all", "没有任何故障")
 
 
 class FailureFindings(NamedTuple):
-    """The names of failures that have the same effect, and the findings that they cause."""
+    """A group of failures with the same effect: their display names, and the assessment findings that they cause."""
 
     failures: tuple[Text, ...]
     findings: tuple[Finding, ...]
@@ -118,7 +123,7 @@ class _FindingBuilder:
                 yield self._finding(rule, (subject, graded), NOTHING_FAILED, names)
 
     def list_protection_regressions(self) -> Iterator[Finding]:
-        """Yield a finding for each application whose lack of protection fails the topology change."""
+        """Yield a finding for each application that the topology change leaves insufficiently protected."""
         for change in self.since.protection_changes if self.since else ():
             if change.grade is not Grade.KEPT:
                 after, title = change.after, change.after.application.title

@@ -29,7 +29,7 @@ class Grade(IntEnum):
 
 
 class GradedOutcome(NamedTuple):
-    """A failure outcome with its grade.
+    """The predicted outcome of a failure, with a grade for whether it meets the tier's RTO and RPO.
 
     `seconds` is the predicted outage without operator decision time, or None if the topology does not determine it.
     It includes time for manual checks; `usual` is the outage seen in drills.
@@ -48,7 +48,7 @@ class GradedOutcome(NamedTuple):
 
     @property
     def grade_if_verified(self) -> Grade:
-        """The grade if every application works as declared, and loses nothing that the topology does not show."""
+        """The failure's grade, assuming that every application recovers as declared and has no undeclared data."""
         return self.grade if self.before_protection is None else self.before_protection
 
 
@@ -78,7 +78,7 @@ def grade_worst_outcome(
 
 
 def grade_as_unprotected(graded: GradedOutcome, *, keeps_data: bool) -> GradedOutcome:
-    """Return the outcome for an application that is not protected: at best unknown, if the failure affects it."""
+    """Lower a failure's grade to at best `UNKNOWN` if it affects an application without verified DR protection."""
     prediction = graded.prediction
     if prediction.survival is Survival.UNTOUCHED:
         return graded

@@ -16,8 +16,8 @@ def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
     storing = sum(len(one.members) for one in placed if _has_declared_volume(one))
     if applications:
         yield Text(
-            f"how users of {applications} applications are routed to their servers at another site",
-            f"{applications} 个应用的用户如何转到其他中心的服务器",
+            f"how the users of {applications} applications are redirected to another site after a failure",
+            f"{applications} 个应用的用户在故障后如何转到其他中心",
         )
     if storing:
         yield Text(
@@ -40,6 +40,6 @@ def _is_unrouted_application(subject: AssessedSubject) -> bool:
 
 
 def _has_declared_volume(subject: AssessedSubject) -> bool:
-    """Return whether an application has volumes that are assumed, on its department's word, to be expendable."""
+    """Return whether an application has volumes whose contents its department declares safe to lose."""
     model = subject.failure_model
     return isinstance(model, ApplicationModel) and subject.has_volumes and not model.servers[-1].has_unreplicated_volume

@@ -14,7 +14,12 @@ from topology.assess.database_outcomes import (
     Survival,
     predict_database_outcomes,
 )
-from topology.assess.databases import DatabaseModel, DatabaseModelState, list_healthy_states, settle_states
+from topology.assess.databases import (
+    DatabaseModel,
+    DatabaseModelState,
+    list_healthy_states,
+    predict_states_after_failures,
+)
 from topology.assess.failure_models import ApplicationModel, AppModel, FailureModel, ObjectStoreModel, ServerPoolModel
 from topology.assess.failure_state import EtcdModel, FailureState, Placement, ServerSlot
 from topology.assess.outage_phases import OutagePhase
@@ -24,7 +29,7 @@ FailureSequence = tuple[FailureState, ...]
 
 
 class OutcomePredictor:
-    """Predicts failure outcomes for one cloud and caches them."""
+    """Predicts how failures affect one cloud's services and applications, and caches the predictions."""
 
     def __init__(self, whole: Connectivity) -> None:
         self._whole = FailureState(whole)
@@ -33,7 +38,7 @@ class OutcomePredictor:
         self._known: dict[tuple[type, FailureModel, FailureSequence], frozenset[FailureOutcome]] = {}
 
     def predict(self, model: FailureModel, path: FailureSequence) -> frozenset[FailureOutcome]:
-        """Return a service's possible outcomes after a failure sequence; they can differ by where the primary was."""
+        """Return a service's possible outcomes after a sequence of failures, over all initial primary locations."""
         # Models of different types can be equal as tuples, so the type is part of the cache key.
         cache_key = type(model), model, path
         if cache_key not in self._known:
@@ -92,7 +97,7 @@ class OutcomePredictor:
             before = (
                 self._predict_states(database, path[:-1]) if path[:-1] else list_healthy_states(database, self._whole)
             )
-            self._states[database, path] = settle_states(database, before, path[-1])
+            self._states[database, path] = predict_states_after_failures(database, before, path[-1])
         return self._states[database, path]
 
 
@@ -104,7 +109,7 @@ def _filter_database_failures(path: FailureSequence) -> FailureSequence:
 
 
 def _translate_roles(failures: FailureState, roles: Mapping[str, str]) -> FailureState:
-    """Return the failures as the model of one of an application's services sees them, without other services' hosts."""
+    """Return the failure state for one dependency of an application: only its hosts, renamed to its model's roles."""
     hosts = (host._replace(role=roles[host.role]) for host in failures.failed_hosts if host.role in roles)
     return FailureState(failures.connectivity, tuple(sorted(hosts)))
 
@@ -165,7 +170,7 @@ def _predict_for_app(model: AppModel, database_outcome: DatabaseOutcome, failure
 
 
 def _iter_ready_sites(model: AppModel, database_outcome: DatabaseOutcome, failures: FailureState) -> Iterator[str]:
-    """Yield the sites where the application reaches a proxy that can discover and reach the primary."""
+    """Yield the sites where the application can connect to a database proxy that can discover and reach the primary."""
     joined = failures.connectivity.are_connected
     proxies = [
         site

@@ -1,4 +1,4 @@
-"""Compares the protection of the applications in two revisions of a topology."""
+"""Compares the disaster recovery (DR) protection of the applications in two revisions of a topology."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from topology.assess.grading import Grade
 from topology.derived.protection import Protection, ProtectionState
 
 VERIFIED_LEVEL = 5
-"""The lowest GB/T 20988 level at which a new application must be as well protected as the others of its tier."""
+"""The lowest GB/T 20988 level at which a new application must match the DR protection of the others in its tier."""
 
 
 class ProtectionChange(NamedTuple):
-    """An application whose protection changes. `before` is None for a new application.
+    """A change in an application's disaster recovery protection between two topology revisions.
 
-    `grade` is how the change is judged: `BROKEN` or `UNKNOWN` if it fails the comparison, and otherwise `KEPT`.
+    `before` is None for a new application. `grade` is `BROKEN` or `UNKNOWN` if the change fails the comparison, and
+    otherwise `KEPT`.
     """
 
     before: ProtectionState | None
@@ -25,7 +26,7 @@ class ProtectionChange(NamedTuple):
 
     @property
     def declares_data(self) -> bool:
-        """Whether the protection improves from a state in which the topology could not show what is lost."""
+        """Whether the application's DR protection improves from `unprotected` or `claimed` (data loss unknown)."""
         was_opaque = self.before in {ProtectionState.UNPROTECTED, ProtectionState.CLAIMED}
         return was_opaque and self.before is not None and self.after.state.rank < self.before.rank
 
@@ -35,9 +36,10 @@ class ProtectionChange(NamedTuple):
 
 
 def list_protection_changes(before: Assessment, after: Assessment) -> Iterator[ProtectionChange]:
-    """Yield the applications whose protection state changes, and the new applications that are not protected.
+    """Yield the applications whose disaster recovery protection changes, and new applications without protection.
 
-    A new application usually gets its probe once it runs, so at a low tier it does not fail the change for lacking one.
+    A probe is usually added after an application is running. A new application in a low tier therefore does not fail
+    the comparison for lacking a probe.
     """
     known = {one.application.name: one.state for one in before.protection}
     worst_ranks: dict[str, int] = {}

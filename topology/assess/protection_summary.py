@@ -1,4 +1,4 @@
-"""Summarises, in a few lines, the applications that are not protected."""
+"""Summarises, in a few lines, the applications without verified disaster recovery protection."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from topology.derived.protection import Protection, ProtectionState
 _HEADINGS = {
     ProtectionState.UNPROTECTED: Text("unprotected (their data is not replicated)", "未保护（数据没有副本）"),
     ProtectionState.CLAIMED: Text(
-        "replicated by the department's own claim (not checked)", "由部门声明自行复制（未经核实）"
+        "declared as replicated by their department (not checked)", "由部门声明自行复制（未经核实）"
     ),
     ProtectionState.UNVERIFIED: Text("unverified (no probe)", "未验证（没有探测）"),
 }
 
 
 def summarize_protection(protection: Sequence[Protection], titles: Mapping[str, Text]) -> Iterator[Text]:
-    """Yield one line for each state other than `protected` that applications have, worst first."""
+    """Yield a summary line each for the unprotected, self-replicated and unverified applications, worst first."""
     total = len(protection)
     for state, heading in _HEADINGS.items():
         if names := [one.application.name for one in protection if one.state is state]:

@@ -19,7 +19,7 @@ _WRITES_BLOCKED = Text(
     "没有可用的同步备库，其严格等级要求此时停止写入",
 )
 _UNMEASURED = Text(
-    "its primary reaches all standbys but not the etcd quorum, which other nodes reach; this has not been measured",
+    "the primary reaches all standbys but not the etcd quorum, which other nodes reach; this case is untested",
     "主库能连到所有备库，却连不到 etcd 多数派，而其他节点可以：此情形未经实测",
 )
 _VOLUME_LOST = Text(
@@ -28,21 +28,28 @@ _VOLUME_LOST = Text(
 )
 _DATA_SERVICE_DOWN = Text("a database or object store that it needs is down", "其依赖的数据库或对象存储已中断")
 _PROTECTION_GAPS = {
-    ProtectionCause.NO_PROBE: Text("unverified: no probe can show that it recovers", "未验证：没有探测能证明其已恢复"),
+    ProtectionCause.NO_PROBE: Text(
+        "unverified: the application has no probe to verify its recovery", "未验证：没有探测能证明其已恢复"
+    ),
     ProtectionCause.OWN_REPLICATION: Text(
         "the department claims to replicate its data, which govcloud cannot check",
         "部门声明自行复制数据，govcloud 无法核实",
     ),
     ProtectionCause.VOLUME: Text("unprotected: nothing replicates its volumes", "未保护：其数据卷没有副本"),
     ProtectionCause.UNDECLARED: Text(
-        "unprotected: it does not declare where it keeps its data", "未保护：未声明数据保存在何处"
+        "unprotected: the application does not declare where it keeps its data", "未保护：未声明数据保存在何处"
     ),
-    ProtectionCause.SINGLE_SITE: Text("unprotected: its data is at one site only", "未保护：其数据只在一个中心"),
+    ProtectionCause.SINGLE_SITE: Text(
+        "unprotected: the application's data is at one site only", "未保护：其数据只在一个中心"
+    ),
 }
 _DEPENDENCY_GAPS = {
-    ProtectionState.UNVERIFIED: Text("it needs an unverified application", "其依赖的应用未经验证"),
+    ProtectionState.UNVERIFIED: Text(
+        "it depends on an application that has no probe to verify its recovery", "其依赖的应用没有可验证恢复的探测"
+    ),
     ProtectionState.CLAIMED: Text(
-        "it needs an application whose replication is only its department's claim", "其依赖的应用仅由部门声明自行复制"
+        "it depends on an application whose replication is declared by its department but not checked",
+        "其依赖的应用仅由部门声明自行复制",
     ),
     ProtectionState.UNPROTECTED: Text("it needs an unprotected application", "其依赖的应用未受保护"),
 }
@@ -93,7 +100,7 @@ def _explain_program_start(prediction: FailureOutcome) -> Text:
     if not (limit := _sum_time_limits(prediction)):
         return NOTHING
     return Text(
-        f"the program's start adds to this, which only a drill can measure (at most {limit:g} s)",
+        f"the program's start-up time adds to the outage, and only a drill can measure it (at most {limit:g} s)",
         f"另需程序启动的时间，只能由演练测得（至多 {limit:g} 秒）",
     )
 

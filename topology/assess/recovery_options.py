@@ -13,7 +13,10 @@ from topology.planning.steps import Plan, PlanContext, PlanKind
 
 
 class RecoveryOption(NamedTuple):
-    """A plan that promotes a site. `has_all_writes` is true if that site has every acknowledged write."""
+    """A manual recovery plan that promotes one site's standby.
+
+    `has_all_writes` is true if that site has every acknowledged write.
+    """
 
     plan: Plan
     has_all_writes: bool
@@ -26,7 +29,7 @@ class RecoveryOption(NamedTuple):
 def list_recovery_options(
     database: DatabaseModel, state: DatabaseModelState, failures: FailureState
 ) -> Iterator[RecoveryOption]:
-    """Yield every recovery plan that the planner accepts."""
+    """Yield every valid takeover or DR failover plan for a database that has lost its primary."""
     members = failures.list_sites_up("store", database.store.members)
     for site in failures.list_sites_up("database", database.city):
         if site in members:  # A takeover restarts etcd from the surviving site's own member.

@@ -24,7 +24,10 @@ DRILL_TARGET_BY_LOSS = {LossScope.SITE: "site", LossScope.CITY: "active-sites"}
 
 @dataclass(frozen=True)
 class AssessmentReport:
-    """The assessment report. `digest` identifies the topology files; `drills` are the cloud's completed drills."""
+    """The result of `govcloud assess`: failure analysis, compliance levels and drill evidence.
+
+    `digest` identifies the topology files; `drills` are the cloud's completed drills.
+    """
 
     assessment: Assessment
     digest: str = ""
@@ -43,7 +46,7 @@ class AssessmentReport:
         return tuple(limitations.list_not_assessed(found.subject for found in self.assessment.findings))
 
     def find_drill(self, lost: LossScope) -> DrillEvidence | None:
-        """Return the latest passed drill that simulated this loss: of one active site, or of all active sites."""
+        """Return the latest passed drill that simulated the loss of one active site or of all, as `lost` selects."""
         return find_last_passed_drill(self.drills, DRILL_TARGET_BY_LOSS[lost])
 
     @property
@@ -53,7 +56,7 @@ class AssessmentReport:
 
     @property
     def lacks_protection(self) -> bool:
-        """Whether any application is unprotected, unverified, or protected only by its department's claim."""
+        """Whether any application lacks verified DR protection: it is unprotected, unverified or self-replicated."""
         return not all(one.is_pass for one in self.assessment.protection)
 
     @property

@@ -33,7 +33,7 @@ class _Failure(NamedTuple):
 
 @dataclass(frozen=True)
 class SubjectResults:
-    """The graded failures of one service or application group.
+    """The graded outcomes of all single and double failures for one service or application group.
 
     `doubles` holds only the pairs of failures that are worse than either failure alone.
     """

@@ -20,7 +20,10 @@ OwnerAndSite = tuple[Path, str, str]
 
 @dataclass(frozen=True)
 class ServerChangeKind:
-    """A kind of server change. `count` returns how many servers it affects, given the old and the new server set."""
+    """A kind of server change, such as create, delete, replace or resize.
+
+    `count` returns how many servers it affects, given the old and the new server set.
+    """
 
     id: str
     meaning: Text
@@ -34,7 +37,10 @@ class WritePause(NamedTuple):
 
 
 class ServerChange(NamedTuple):
-    """A change to named servers at one site. `owner` is their topology path; `pause` is set for databases only."""
+    """The creation, deletion, replacement or other change of named servers at one site.
+
+    `owner` is the topology path of their service or application; `pause` is set for databases only.
+    """
 
     act: ServerChangeKind
     owner: str
@@ -88,7 +94,10 @@ SERVER_CHANGE_KINDS = (
 
 
 def list_server_changes(before: Cloud, after: Cloud) -> Iterator[ServerChange]:
-    """Yield the server changes in the order of the new file, then those of removed entries."""
+    """Yield the servers that a topology change creates, deletes, replaces or resizes, in the order of the new file.
+
+    The servers of removed services and applications come last.
+    """
     old, new = _index_server_sets(before), _index_server_sets(after)
     for place in dict.fromkeys((*new, *old)):
         known = old.get(place) or new[place]._replace(servers=0)

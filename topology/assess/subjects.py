@@ -21,7 +21,10 @@ APPLICATION = MANAGED_APPLICATION
 
 
 class SubjectProtection(NamedTuple):
-    """The protection that all applications of a group have. `keeps_data` is false if they can lose no writes."""
+    """The disaster recovery protection state shared by a group of applications.
+
+    `keeps_data` is false if the applications have no data to lose.
+    """
 
     state: ProtectionState
     cause: ProtectionCause
@@ -52,14 +55,14 @@ class AssessedSubject:
 
     @property
     def lacks_protection(self) -> bool:
-        """Whether the subject is an application that is unprotected, unverified, or protected only by a claim."""
+        """Whether this is an application without verified DR protection: unprotected, unverified or self-replicated."""
         return self.protection is not None and self.protection.state is not ProtectionState.PROTECTED
 
 
 def list_subjects(cloud: Cloud, protection: tuple[Protection, ...] | None = None) -> tuple[AssessedSubject, ...]:
-    """Return what is assessed: the services in file order, then the groups of identically placed applications.
+    """Return the services to assess, in file order, followed by the groups of identically placed applications.
 
-    Services and applications without servers are omitted. `protection` saves computing it again.
+    Services and applications without servers are omitted. Pass `protection` to avoid computing it again.
     """
     placed = (name for name, service in cloud.declared_services.items() if any(service.placement.values()))
     applications = _group_applications(cloud, list_protection(cloud) if protection is None else protection)
@@ -83,7 +86,10 @@ def _is_database_dependency(cloud: Cloud, name: str) -> bool:
 
 
 def _group_applications(cloud: Cloud, protection: tuple[Protection, ...]) -> Iterator[AssessedSubject]:
-    """Yield the groups of applications that fail alike. An application whose hosts have names is a group of one."""
+    """Yield the applications, grouped by identical failure behaviour.
+
+    A managed application, or one that other applications depend on, forms a group of its own.
+    """
     builder = ApplicationModelBuilder(cloud)
     groups: dict[object, tuple[AssessedSubject, list[str]]] = {}
     for one in protection:

@@ -69,7 +69,7 @@ def _summarize_doubles(counts: GradeCounts) -> Text:
 
 
 def _needs_explanation(graded: GradedOutcome) -> bool:
-    """Return whether an outcome is bad for a reason that the summary's lines on protection do not already give."""
+    """Return whether a failure's outcome is unknown or bad for a reason other than missing DR protection."""
     return graded.grade_if_verified >= Grade.UNKNOWN
 
 

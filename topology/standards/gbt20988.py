@@ -26,7 +26,7 @@ REQUIREMENTS = (
         _build_requirement(
             "some-equipment",
             3,
-            Text("some servers stand ready elsewhere", "异地配备部分设备"),
+            Text("some standby servers are ready at another site", "异地配备部分设备"),
             PROVIDER_DOCS_SOURCE,
             has_standby_servers,
         ),
@@ -35,15 +35,18 @@ REQUIREMENTS = (
     _build_requirement(
         "all-equipment",
         4,
-        Text("all servers stand ready elsewhere", "异地配备全部设备并就绪"),
+        Text("all standby servers are ready at another site", "异地配备全部设备并就绪"),
         REPRODUCED_TABLES_SOURCE,
         has_standby_servers,
     ),
     _build_requirement(
-        "people", 4, Text("people at the standby site", "灾难备份中心的技术支持人员"), REPRODUCED_TABLES_SOURCE
+        "people", 4, Text("support staff at the standby site", "灾难备份中心的技术支持人员"), REPRODUCED_TABLES_SOURCE
     ),
     _build_requirement(
-        "plan", 4, Text("a recovery plan, rehearsed as a whole", "经过完整测试和演练的预案"), REPRODUCED_TABLES_SOURCE
+        "plan",
+        4,
+        Text("a fully tested and rehearsed recovery plan", "经过完整测试和演练的预案"),
+        REPRODUCED_TABLES_SOURCE,
     ),
     _build_requirement(
         "daily-backup",
@@ -54,7 +57,7 @@ REQUIREMENTS = (
     _build_requirement(
         "live-copy",
         5,
-        Text("data is sent elsewhere as it is written", "数据实时复制到异地"),
+        Text("data is replicated to another site in real time", "数据实时复制到异地"),
         REPRODUCED_TABLES_SOURCE,
         is_replicated,
     ),

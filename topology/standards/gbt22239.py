@@ -17,7 +17,7 @@ SITE_LOSS_REQUIREMENTS = (
     StandardRequirement(
         "hot-redundancy",
         3,
-        Text("systems that process important data are redundant while they run", "重要数据处理系统的热冗余"),
+        Text("systems that process important data have hot redundancy", "重要数据处理系统的热冗余"),
         EDITION,
         _SOURCE,
         recovers_automatically,
@@ -28,7 +28,7 @@ CITY_LOSS_REQUIREMENTS = (
     StandardRequirement(
         "remote-copy",
         3,
-        Text("important data is copied to another place in real time", "异地实时备份"),
+        Text("important data is backed up to a remote site in real time", "异地实时备份"),
         EDITION,
         _SOURCE,
         is_replicated,

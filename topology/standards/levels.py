@@ -14,7 +14,7 @@ from topology.standards.requirement import StandardRequirement
 
 
 class LossScope(StrEnum):
-    """The scope of the loss for which a level is evaluated: one active site, or all of them."""
+    """The disaster for which compliance with a standard is evaluated: the loss of one active site, or of all."""
 
     SITE = "site"
     CITY = "city"
