@@ -1,4 +1,4 @@
-"""Finds the subnets, addresses, DNS names and ports that a change moves or takes away."""
+"""Finds the subnets, IP addresses, DNS names and ports that a topology change alters or removes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _RESTORE_LEDGER = Text("restore the entry in the address ledger", "请恢复地�
 
 
 def find_moved_addresses(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of every address, name or port that clients or peers know and that changes."""
+    """Yield a warning for each client-facing IP address, DNS name or port that a topology change alters or removes."""
     yield from _find_changed_zones(change)
     yield from _find_renumbered_entries(change)
     yield from _find_changed_edges(change)
@@ -60,7 +60,11 @@ def _find_changed_zones(change: TopologyChange) -> Iterator[Harm]:
 
 
 def _find_renumbered_entries(change: TopologyChange) -> Iterator[Harm]:
-    """Compare only what the base's ledger file records: `deploy` writes it, so nothing else is known to be deployed."""
+    """Yield a warning for each site, department or server whose number in the address ledger changes.
+
+    Only entries in the base revision's ledger file are compared: `deploy` writes that file, so no other entry is known
+    to be deployed.
+    """
     recorded, planned = change.base.recorded, change.head.addresses.ledger
     for section in ("sites", "departments"):
         for name, was, now in pair_entries(getattr(recorded, section), getattr(planned, section)):
@@ -93,7 +97,7 @@ def _find_changed_edges(change: TopologyChange) -> Iterator[Harm]:
     for site, old, new in change.pair_sites():
         for zone in kept:
             was, now = old.external.get(zone, External()), new.external.get(zone, External())
-            if was != now and _is_other_network(
+            if was != now and _invalidates_addresses(
                 was, now, _find_range(before, zone, site), _find_range(after, zone, site)
             ):
                 message = Text(
@@ -107,8 +111,11 @@ def _find_range(plan: AddressPlan, zone: str, site: str) -> IPv4Network | None:
     return plan.provider_ranges[zone, site] if (zone, site) in plan.provider_ranges else plan.site_block(zone, site)
 
 
-def _is_other_network(old: External, new: External, was: IPv4Network | None, now: IPv4Network | None) -> bool:
-    """Return whether existing addresses may not survive. A larger pool keeps them."""
+def _invalidates_addresses(old: External, new: External, was: IPv4Network | None, now: IPv4Network | None) -> bool:
+    """Return whether a change to an external network may invalidate its allocated addresses.
+
+    Enlarging the allocation pool does not.
+    """
     if old.network or new.network or was is None or now is None:
         return old.network != new.network or bool(was and now and not was.subnet_of(now))
     if (old.physical_network, old.type, old.segment, was) != (new.physical_network, new.type, new.segment, now):
@@ -174,7 +181,10 @@ def _find_newly_fixed_addresses(
 def _find_moved_proxy_ports(
     change: TopologyChange, old: DeclaredApplication, new: DeclaredApplication
 ) -> Iterator[Harm]:
-    """A deployment gives managed programs their new port, but a department configures its own servers by hand."""
+    """Yield a warning for each database proxy port that changes for a self-managed application.
+
+    A deployment reconfigures managed applications, but a department configures its own servers by hand.
+    """
     proxy = find_dns_service(change.before, old)
     if new.is_managed or proxy is None or proxy != find_dns_service(change.after, new):
         return

@@ -1,4 +1,4 @@
-"""Finds the artifacts whose source and checksum no longer belong together, and the new ones that are missing."""
+"""Finds the program artifacts whose URL and checksum do not change together, and missing new artifact files."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ _VERSION = re.compile(r"\d+(?:\.\d+)+")
 
 
 def find_mismatched_artifacts(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm to each artifact. The same file may move to a mirror, or into the repository."""
+    """Yield a warning for each artifact whose URL and checksum do not change together, or whose file is missing.
+
+    Moving the same file to a mirror or into the repository is allowed.
+    """
     for path, workload in change.head.workloads.items():
         earlier = _list_artifacts(change.base.workloads.get(path))
         for index, artifact in enumerate(_list_artifacts(workload)):
@@ -30,7 +33,7 @@ def _list_artifacts(workload: Workload | None) -> Sequence[Artifact]:
 
 
 def _is_same_release(old: Artifact, new: Artifact) -> bool:
-    """Return whether two sources name the same version or, if one names none, the same file."""
+    """Return whether two artifacts have the same version number in their paths, or else the same file name."""
     paths = [get_source_path(one) for one in (old, new)]
     names = [PurePosixPath(one).name for one in paths]
     for texts in (names, paths):
@@ -41,7 +44,10 @@ def _is_same_release(old: Artifact, new: Artifact) -> bool:
 
 
 def _explain_mismatch(new: Artifact, earlier: Sequence[Artifact], folder: Path) -> tuple[Text, Text] | None:
-    """Return the message and the advice for an artifact that `bundle` would refuse or take from its cache."""
+    """Return the warning and advice for an artifact whose URL and checksum mismatch or whose file is missing.
+
+    `govcloud bundle` would refuse such an artifact, or reuse the old version from its cache. Return None otherwise.
+    """
     if any((old.url, old.file, old.sha256) == (new.url, new.file, new.sha256) for old in earlier):
         return None
     if new.file:
@@ -57,7 +63,8 @@ def _explain_mismatch(new: Artifact, earlier: Sequence[Artifact], folder: Path) 
         ), advice
     if any(old.url == new.url for old in earlier):
         return Text(
-            f"the artifact {new.to} has a new checksum but its old URL, so it is wrong or the file was replaced",
+            f"the artifact {new.to} has a new checksum but its old URL, "
+            "so the checksum is wrong or the file was replaced",
             f"制品 {new.to} 的校验和已改变而 URL 未变：要么校验和有误，要么文件已被替换",
         ), advice
     return None

@@ -1,4 +1,4 @@
-"""Finds the same cloud at the base revision, even if its files were renamed, moved, split or linked since."""
+"""Finds a cloud's topology at the base git revision, even if its files were renamed, moved, split or linked since."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def checkout_baseline(path: Path, revision: str) -> Iterator[Path | None]:
     Yield None if the cloud is new.
 
     Raises:
-        BaseUnavailable: the repository cannot tell what the cloud was.
+        BaseUnavailable: the repository does not show which topology the cloud had.
         InputInvalid: `path` is not in a repository, or the revision does not exist.
     """
     root, relative = locate_in_repository(path)
@@ -55,7 +55,7 @@ def _find_cloud_name(path: Path | None) -> str | None:
 
 @dataclass(frozen=True)
 class _BaselineSearch:
-    """Searches the base revision for a cloud. A cloud's name identifies it, because it also selects its state."""
+    """Searches the base git revision for a cloud's topology by the cloud's name, which also selects its state."""
 
     base: BaseRevision
     temporary: Path
@@ -98,13 +98,13 @@ class _BaselineSearch:
         return next(iter(copies))
 
     def _require_tracked(self, path: PurePosixPath) -> None:
-        """Refuse an ignored topology, which would count as a new cloud in every change."""
+        """Raise BaseUnavailable if git does not track the topology, which would always look like a new cloud."""
         real = (self.base.root / path).resolve()
         if not real.is_relative_to(self.base.root) or self.base.is_ignored(
             PurePosixPath(real.relative_to(self.base.root))
         ):
             what = Text(
-                f"{path} is ignored by git or leads out of the repository, so it has no history",
+                f"{path} is ignored by git or points outside the repository, so it has no history",
                 f"{path} 被 git 忽略或指向仓库之外，因此没有历史版本",
             )
             raise BaseUnavailable(what, fix=Text("commit the topology to this repository", "请将拓扑提交到本仓库"))
@@ -113,7 +113,7 @@ class _BaselineSearch:
         return copy_topology(self.base, path, Path(mkdtemp(dir=self.temporary)))
 
     def _copy_whole(self, file: PurePosixPath) -> Path | None:
-        """Copy the topology that a file with the key `cloud` belongs to: the file alone, or a folder around it."""
+        """Copy from the base revision the topology that contains `file`: that file alone, or an enclosing folder."""
         best, best_size = None, (-1, False)
         for path in (file, *islice(file.parents, MAX_PARENT_FOLDERS)):
             if sum(other.is_relative_to(path) for other in self._earlier_clouds) > 1:

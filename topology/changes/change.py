@@ -1,4 +1,4 @@
-"""The input of the rules that judge a change: two revisions of a cloud, and the workloads that are in both."""
+"""The input of the change review rules: two revisions of a topology, and the workloads that are in both."""
 
 from __future__ import annotations
 
@@ -21,11 +21,14 @@ from topology.review.program_lines import ProgramText, read_program_texts
 
 _Entry = TypeVar("_Entry")
 SHARP_CUT_FACTOR = 2
-"""A size that is divided by this factor or more is cut sharply."""
+"""A size or quota that shrinks by this factor or more is reported as a sharp cut."""
 
 
 class Harm(NamedTuple):
-    """One harmful consequence of a change. `advice` is a way to avoid it other than reverting the change."""
+    """A warning about one harmful consequence of a topology change, such as deleted data.
+
+    `advice` is a way to avoid the consequence other than reverting the change.
+    """
 
     rule: ValidationRule
     path: Path
@@ -60,7 +63,7 @@ class Workload:
 
 
 class WorkloadChange(NamedTuple):
-    """A service or application that is in both revisions."""
+    """The old and the new version of a service or application that exists in both topology revisions."""
 
     old: Workload
     new: Workload
@@ -70,7 +73,11 @@ class WorkloadChange(NamedTuple):
         return any(site in self.new.servers for site in self.old.servers)
 
     def locate(self, *keys: str) -> Path:
-        """Return the path of the edit that changed a key of `spec`: in the service, the template, or its choice."""
+        """Return the topology path at which to report a changed setting of this service or application.
+
+        This is the key in the service or in the server template, or the application's `template` key if the application
+        now uses another template.
+        """
         if self.old.application is None or self.new.application is None:
             return (*self.new.path, *keys)
         template = self.new.application.spec.template
@@ -80,7 +87,10 @@ class WorkloadChange(NamedTuple):
 
 @dataclass(frozen=True)
 class CloudRevision:
-    """One revision of a cloud. `recorded` is the content of its ledger file, and `folder` holds its other files."""
+    """One git revision of a cloud's topology, with its IP address plan.
+
+    `recorded` is the content of its address ledger file, and `folder` holds its other files.
+    """
 
     cloud: Cloud
     addresses: AddressPlan
@@ -89,7 +99,7 @@ class CloudRevision:
 
     @cached_property
     def workloads(self) -> Mapping[Path, Workload]:
-        """The services and applications by their path, which a declared rename does not change."""
+        """The services and applications, keyed by topology path. A rename with `renamed_from` keeps the path."""
         return {one.path: one for one in _list_workloads(self.cloud)}
 
     @cached_property
@@ -99,7 +109,7 @@ class CloudRevision:
 
 @dataclass(frozen=True)
 class TopologyChange:
-    """A change from the `base` revision of a cloud to its `head` revision, as judged on the day `today`."""
+    """A topology change under review, from the `base` git revision to the `head` revision, on the date `today`."""
 
     base: CloudRevision
     head: CloudRevision
@@ -124,7 +134,7 @@ class TopologyChange:
         return pair_entries(self.before.sites, self.after.sites)
 
     def pair_services(self) -> Iterator[tuple[str, Service, Service]]:
-        """Yield the name, the old and the new version of each declared service that keeps its kind."""
+        """Yield the name, old version and new version of each service that has the same kind in both revisions."""
         pairs = pair_entries(self.before.declared_services, self.after.declared_services)
         return ((name, old, new) for name, old, new in pairs if old.kind == new.kind)
 

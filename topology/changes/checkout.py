@@ -1,4 +1,4 @@
-"""Copies a topology and its companion files out of the base revision."""
+"""Copies a topology and the files that it refers to out of the base git revision."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _COMMIT_FILES = Text("commit the topology's files to this repository", "请将�
 
 
 def copy_topology(base: BaseRevision, path: PurePosixPath, target: Path) -> Path | None:
-    """Write the topology that was at `path` below the folder `target`, and return the copy, or None if there was none.
+    """Copy the topology at `path` from the base git revision into `target`; return the copy, or None if it is absent.
 
     A symbolic link is replaced by the file that it led to. Raises BaseUnavailable if the commit lacks a part of the
     topology, or if the topology is too large.
@@ -53,7 +53,7 @@ def _require_target(base: BaseRevision, path: PurePosixPath) -> PurePosixPath:
 
 
 def _select_required(base: BaseRevision, sources: Mapping[Path, PurePosixPath]) -> dict[Path, TreeEntry]:
-    """Return the entry to write for each copy. A source that the commit does not have is left out."""
+    """Return the git tree entry for each destination path, omitting sources that the commit does not contain."""
     selected = {}
     for copy, path in sources.items():
         if entry := base.entries.get(_require_target(base, path)):
@@ -75,7 +75,7 @@ def _build_missing_error(base: BaseRevision, path: PurePosixPath) -> BaseUnavail
 
 
 def _list_companion_names(copy: Path) -> Iterator[str]:
-    """Yield the files and folders next to a topology file that it refers to."""
+    """Yield the names of the files and folders that a topology file refers to, such as images and program files."""
     yield from EXCLUDED_FOLDERS
     if cloud := read(copy).cloud:
         yield from (image.file for image in cloud.images.values() if image.file)
@@ -84,7 +84,7 @@ def _list_companion_names(copy: Path) -> Iterator[str]:
 
 
 def _write_companions(base: BaseRevision, folder: PurePosixPath, target: Path, names: Iterable[str]) -> None:
-    """Add the regular files under `names`, as far as they fit the size limits."""
+    """Copy the regular files under `names` from the base git revision into `target`, up to the size limits."""
     selected, remaining = dict[Path, TreeEntry](), MAX_TOTAL_BYTES
     for name in names:
         for path in (folder / name, *base.list_below(folder / name)):

@@ -17,7 +17,10 @@ _USE_TITLE = Text("to show another name, change `title` instead", "如需显示�
 
 
 def find_deletions(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of everything that is removed. What goes with a removed site or department is not repeated."""
+    """Yield a warning for each stack, department, server, volume or database that a change deletes or orphans.
+
+    The contents of a removed site or department are not reported separately.
+    """
     yield from _find_orphaned_stacks(change)
     yield from _find_other_clouds(change)
     yield from _find_deleted_departments(change)
@@ -173,7 +176,7 @@ def _find_dropped_data(change: TopologyChange) -> Iterator[Harm]:
                     f"{user} 不再使用其在 {need.service} 中的数据 {name}，将从空的存储开始",
                 )
                 advice = Text(
-                    f"to keep the data, leave the need in {need.service} and write `name: {name}`",
+                    f"to keep the data, keep this `needs` entry on {need.service} and write `name: {name}`",
                     f"如需保留数据，请将该需求留在 {need.service} 并写 `name: {name}`",
                 )
                 yield Harm(REPLACED_DATA, path, message, advice)
@@ -191,7 +194,8 @@ def _find_replaced_secrets(old: DeclaredApplication, new: DeclaredApplication) -
         return
     for name in (name for name in was if name not in now):
         message = Text(
-            f"{new.current_name} gets a new secret instead of {name}, and cannot read what it encrypted with that",
+            f"{new.current_name} gets a new secret instead of {name}, "
+            "and cannot decrypt data encrypted with the old secret",
             f"{new.current_name} 将得到新密钥而不再使用 {name}，用原密钥加密的数据将无法读取",
         )
         advice = Text(f"to keep the secret, write `name: {name}`", f"如需保留该密钥，请写 `name: {name}`")

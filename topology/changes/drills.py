@@ -21,7 +21,10 @@ _WEEKDAY = re.compile(r"(?<!\S)(mon|tue|wed|thu|fri|sat|sun)[a-z]*(?!\S)", re.IG
 
 
 def find_fewer_drills(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm to each drill. A drill may get another name, time of day, weekday or target."""
+    """Yield a warning for each drill that a topology change removes, runs less often or makes less thorough.
+
+    Changing a drill's name, time of day, weekday or target is allowed.
+    """
     before, after = change.before.drills, change.after.drills
     added = {name: drill for name, drill in after.items() if name not in before}
     for name, old in before.items():
@@ -40,7 +43,7 @@ def find_fewer_drills(change: TopologyChange) -> Iterator[Harm]:
 
 
 def _covers_scenario(new: Drill, old: Drill) -> bool:
-    """Return whether the new drill has the same scenario, or takes down all that the old one did."""
+    """Return whether the new drill has the old drill's scenario, or takes down at least the same components."""
     was, now = (set(SCENARIO_REQUIREMENTS[drill.scenario].gone) for drill in (old, new))
     return old.scenario == new.scenario or (bool(was) and was <= now)
 
@@ -65,7 +68,7 @@ def _compare_drills(name: str, old: Drill, new: Drill) -> Iterator[Harm]:
         yield Harm(FEWER_DRILLS, path, Text(f"the drill {name} is no longer scheduled", f"演练 {name} 不再定期执行"))
     elif (is_rarer := _is_less_frequent(was, now)) is None:
         message = Text(
-            f"it is unknown whether the drill {name} runs as often at '{now}' as at '{was}'",
+            f"it is unknown whether the drill {name} runs as often on the schedule '{now}' as on '{was}'",
             f"无法确定演练 {name} 按“{now}”执行是否与按“{was}”一样频繁",
         )
         advice = Text("install systemd-analyze, which evaluates schedules", "请安装用于计算时间表的 systemd-analyze")
@@ -79,7 +82,10 @@ def _compare_drills(name: str, old: Drill, new: Drill) -> Iterator[Harm]:
 
 
 def _is_less_frequent(old: str, new: str) -> bool | None:
-    """Compare two calendar expressions. Return None if that needs systemd and this machine lacks it."""
+    """Return whether the new systemd calendar expression fires less often than the old one.
+
+    Return None if the comparison needs systemd-analyze and it is not installed.
+    """
     if _strip_time_of_week(old) == _strip_time_of_week(new):
         return False
     schedules = evaluate_schedules((old, new), datetime.now(UTC))
@@ -90,7 +96,7 @@ def _is_less_frequent(old: str, new: str) -> bool | None:
 
 
 def _strip_time_of_week(expression: str) -> list[str]:
-    """Return the parts of a calendar expression that decide how often it fires."""
+    """Return the words of a systemd calendar expression without its time of day and its specific weekdays."""
     return _WEEKDAY.sub("DAY", _TIME_OF_DAY.sub("", expression)).split()
 
 

@@ -14,11 +14,11 @@ from topology.model import Site
 from topology.review.ingress import ENCRYPTED_PORTS, WEB_PORTS
 
 MAX_MANAGEMENT_GROWTH_BITS = 3
-"""A management network may grow to 8 times its size; more is no longer room for additional operators."""
+"""The management network may grow by this many prefix bits (8 times its size) before it is reported as exposure."""
 
 
 def find_changed_exposure(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of changed ingress rules, floating IPs, encryption and operator access."""
+    """Yield a warning for each change to ingress rules, floating IPs, TLS or SSH that widens or blocks access."""
     for pair in change.workloads:
         if pair.keeps_servers:
             yield from _find_wider_exposure(pair)
@@ -38,7 +38,7 @@ def _list_ports(workload: Workload, source: str) -> set[int]:
 
 
 def _list_shared_ports(workload: Workload) -> set[int]:
-    """Return the ports that are open to more than the workload's own department."""
+    """Return the ports of a service or application that are open to clients outside its own department."""
     return {opening.port for opening in workload.spec.openings if opening.source != DEPARTMENT}
 
 

@@ -1,4 +1,4 @@
-"""Finds the single failures that a service or application survives less well after a change."""
+"""Finds the single failures whose outcome for a service or application is worse after a topology change."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ _SEE_ASSESS = Text("`govcloud assess --base` gives the details", "详情见 `gov
 
 
 def find_worse_failures(comparison: TopologyComparison) -> Iterator[Harm]:
-    """Yield the regressions of the assessment. They are reported at the tier, since one can affect many workloads."""
+    """Yield a warning for each failure whose outcome a topology change makes worse.
+
+    The warning is attached to the tier, because one failure can affect many services and applications.
+    """
     titles = comparison.after.assessment.titles
     if comparison.newly_inoperable:
         names = abbreviate_titles(comparison.newly_inoperable, titles)

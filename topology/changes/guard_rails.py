@@ -1,4 +1,4 @@
-"""Finds the changes that let drills disturb production more, or that ask for fewer rehearsals."""
+"""Finds the topology changes that loosen the limits on drills in production, or require drills less often."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from topology.model import Cloud, Service, Tier
 from topology.review.calendars import ITERATIONS, evaluate_schedules
 
 MAX_WINDOW_S = 366 * 86400
-"""Longer windows are compared as if they had this length, which keeps their ends within the calendar."""
+"""The maximum length of a drill window in comparisons, which keeps its end date from overflowing."""
 
 
 def find_weaker_guard_rails(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of every wider permission for drills on production, and of every longer `rehearse_every`."""
+    """Yield a warning for each loosened limit on drills in production, and each longer `rehearse_every` interval."""
     was, now = change.before.rehearsals, change.after.rehearsals
     if now and not was:
         message = Text("drills may now inject faults into production", "演练从此可以向生产环境注入故障")
@@ -44,7 +44,7 @@ def _find_longer_interval(name: str, path: Path, old: Tier, new: Tier) -> Iterat
     # If both are defaults, the GB/T 20988 level was lowered, which rule T721 reports.
     if now > was and (old.rehearse_every, new.rehearse_every) != (None, None):
         message = Text(
-            f"{name} must be rehearsed only every {duration(now)} instead of every {duration(was)}",
+            f"{name} now requires a drill only every {duration(now)} instead of every {duration(was)}",
             f"{name} 的演练周期由 {duration(was)} 放宽为 {duration(now)}",
         )
         yield Harm(FEWER_DRILLS, path, message)
@@ -68,7 +68,9 @@ def _find_shorter_blackouts(old: Sequence[Blackout], new: Sequence[Blackout], to
 def _find_wider_windows(change: TopologyChange, was: Rehearsals, now: Rehearsals) -> Iterator[Harm]:
     path = ("rehearsals", "windows")
     if was.windows and not now.windows:
-        message = Text("all windows are removed, so drills may run at any time", "所有时间窗口被移除，演练可随时执行")
+        message = Text(
+            "all drill windows are removed, so drills may run at any time", "所有时间窗口被移除，演练可随时执行"
+        )
         yield Harm(WEAKER_GUARD_RAILS, path, message)
     is_same_zone = change.before.time_zone == change.after.time_zone
     for window in now.windows if was.windows else ():
@@ -77,7 +79,7 @@ def _find_wider_windows(change: TopologyChange, was: Rehearsals, now: Rehearsals
         shown, is_within = f"'{window.schedule}' ({duration(window.window)})", _is_within(change, window, was.windows)
         if is_within is None:
             message = Text(
-                f"it is unknown whether the window {shown} is within the earlier windows",
+                f"it is unknown whether the drill window {shown} is within the earlier windows",
                 f"无法确定时间窗口 {shown} 是否在原有窗口之内",
             )
             advice = Text(
@@ -86,14 +88,14 @@ def _find_wider_windows(change: TopologyChange, was: Rehearsals, now: Rehearsals
             yield Harm(UNKNOWN_OUTCOME, path, message, advice)
         elif not is_within:
             message = Text(
-                f"the window {shown} permits drills at times at which they were forbidden",
+                f"the window {shown} permits drills at times that were forbidden before",
                 f"时间窗口 {shown} 允许在原先禁止的时间演练",
             )
             yield Harm(WEAKER_GUARD_RAILS, path, message)
 
 
 def _is_within(change: TopologyChange, window: RehearsalWindow, earlier: Sequence[RehearsalWindow]) -> bool | None:
-    """Return whether a window is only open while an earlier one was; None if this machine lacks systemd."""
+    """Return whether the earlier drill windows fully cover a new window; None if systemd-analyze is not installed."""
     start = datetime.combine(change.today, time(), UTC)
     # An earlier window may already be open at the start.
     before_start = start - max(map(_get_length, earlier))

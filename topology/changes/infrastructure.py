@@ -13,13 +13,13 @@ from topology.diagnostics.rules import Path
 from topology.model import Cloud, Link, Site
 
 MIN_LATENCY_RISE_MS = 3
-"""A latency that doubles but rises by less than this is taken for a corrected measurement."""
+"""The smallest rise in link latency that is reported; a smaller rise is treated as a corrected measurement."""
 MIN_DISTANCE_LOSS_KM = 25
-"""Coordinates with one decimal place are accurate to 11 km, so a smaller loss of distance may be a correction."""
+"""The smallest decrease in site distance that is reported, since coordinates may be accurate to only 11 km."""
 
 
 def find_weaker_infrastructure(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm to the sites that are in both revisions, and to the links between them."""
+    """Yield a warning for each existing site or WAN link that a topology change makes less independent or reliable."""
     sites = list(change.pair_sites())
     for name, old, new in sites:
         yield from _find_weaker_site(change, name, old, new)
@@ -99,7 +99,10 @@ def _find_less_redundancy(path: Path, between: Text, old: Sequence[Link], new: S
 
 
 def _find_slower_links(path: Path, between: Text, old: Sequence[Link], new: Sequence[Link]) -> Iterator[Harm]:
-    """Compare the best link with the best, the second with the second, and so on: an added slow link is no harm."""
+    """Yield a warning for each WAN link between two sites whose bandwidth or latency becomes much worse.
+
+    Old and new links are compared in order of quality, so that adding a slow link is not reported.
+    """
     if len(new) < len(old):
         return
     bandwidths = (sorted((link.bandwidth_mbps for link in links), reverse=True) for links in (old, new))

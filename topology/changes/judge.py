@@ -1,4 +1,4 @@
-"""Runs all rules that judge a change, and turns what they find into findings."""
+"""Runs all review rules on a topology change, and converts their warnings to findings."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from topology.language.positions import Places
 from topology.model import Cloud
 
 StackPlanner = Callable[[Cloud, AddressPlan], object]
-"""Derives a cloud's stacks as `deploy` does, and raises InputInvalid if it cannot. It belongs to a later layer."""
+"""A function that derives a cloud's Pulumi stacks as `deploy` does, or raises InputInvalid. The caller supplies it."""
 
 _FINDERS = (
     find_deletions,
@@ -47,7 +47,7 @@ _FINDERS = (
 
 
 def find_harm(change: TopologyChange, plan_stacks: StackPlanner | None = None) -> Iterator[Harm]:
-    """Yield the harm that follows from the two revisions without an assessment of failures."""
+    """Yield the harmful consequences of a topology change from all review rules except the failure assessment."""
     for find in _FINDERS:
         yield from find(change)
     if plan_stacks and (error := _try_planning(plan_stacks, change.head)):
@@ -68,7 +68,10 @@ def _try_planning(plan_stacks: StackPlanner, revision: CloudRevision) -> InputIn
 
 
 def build_findings(harms: Iterable[Harm], places: Places) -> list[Finding]:
-    """Return one finding per rule and path, worst first, so that one acknowledgement covers one finding."""
+    """Convert the warnings about a topology change to findings, worst first.
+
+    There is one finding per rule and topology path, so that one `accepted` entry acknowledges one finding.
+    """
     grouped: dict[tuple[str, Path], list[Harm]] = {}
     for harm in dict.fromkeys(harms):
         grouped.setdefault((harm.rule.id, harm.path), []).append(harm)

@@ -19,7 +19,10 @@ _BACKUP_WORDS = re.compile("backup|dump", re.IGNORECASE)
 
 
 class TierSetting(NamedTuple):
-    """A key of a tier. `strength` is higher for a stronger value, and `show` formats the value."""
+    """A tier setting, such as `rto`, that the change review compares between two revisions.
+
+    `strength` returns a higher number for a stricter value, and `show` formats the value.
+    """
 
     key: str
     rule: ValidationRule
@@ -45,7 +48,7 @@ TIER_SETTINGS = (
 
 
 def find_weaker_objectives(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of every weakened tier, and of every workload that is less protected."""
+    """Yield a warning for each RTO, RPO, replication, backup or probe setting that a topology change weakens."""
     for name, was, now in pair_entries(change.before.tiers, change.after.tiers):
         for setting in _list_weaker_settings(was, now):
             key, old, new = setting.key, setting.show(was), setting.show(now)
@@ -132,7 +135,7 @@ def _find_removed_backup_jobs(old: DeclaredApplication, new: DeclaredApplication
 
 
 def _list_backup_jobs(application: DeclaredApplication) -> list[str]:
-    """Return the jobs whose name or command says that they make a backup. Nothing else tells what a job does."""
+    """Return the application's scheduled jobs whose name or command contains `backup` or `dump`."""
     jobs = application.spec.program.jobs if application.spec.program else {}
     return [name for name, job in jobs.items() if _BACKUP_WORDS.search(" ".join((name, *job.command)))]
 

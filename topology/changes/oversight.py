@@ -15,12 +15,13 @@ _TRUE_VALUES = frozenset({"on", "true", "yes", "1"})
 
 
 def find_weaker_oversight(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of every removed or loosened means of control."""
+    """Yield a warning for each supervisor, safety rule, preflight check, alert or audit log that a change weakens."""
     before, after = change.before, change.after
     was, now = before.rules.min_active_sites, after.rules.min_active_sites
     if now < was:
         message = Text(
-            f"plans may leave {now} active site(s) instead of {was}", f"计划须保有的生产中心数由 {was} 降为 {now}"
+            f"the minimum number of active sites that a plan must keep falls to {now} from {was}",
+            f"计划须保有的生产中心数由 {was} 降为 {now}",
         )
         yield Harm(WEAKER_OVERSIGHT, ("rules", "min_active_sites"), message)
     # Parties that only use the cloud have no cloud-wide group.
@@ -43,7 +44,7 @@ def _find_weaker_supervisor(name: str, old: Supervisor, new: Supervisor) -> Iter
     was, now = ({key.split()[1] for key in party.keys} for party in (old, new))
     if was and not was & now:
         message = Text(
-            f"none of the keys with which {name} signs the list of approvers is kept",
+            f"all keys with which the supervisor {name} signs the approvers list are removed",
             f"{name} 用于签署审批人名单的密钥均未保留",
         )
         advice = Text(
@@ -53,7 +54,7 @@ def _find_weaker_supervisor(name: str, old: Supervisor, new: Supervisor) -> Iter
         yield Harm(WEAKER_OVERSIGHT, ("duties", "supervise", name, "keys"), message, advice)
     if old.evidence and old.evidence != new.evidence:
         message = Text(
-            f"{name} no longer receives the evidence of drills where it has kept it so far",
+            f"{name} no longer receives drill evidence at its previous location",
             f"{name} 将不再在原位置收到演练证据",
         )
         yield Harm(WEAKER_OVERSIGHT, ("duties", "supervise", name, "evidence"), message)
@@ -71,14 +72,14 @@ def _find_weaker_site_controls(name: str, old: Site, new: Site) -> Iterator[Harm
         was = old.roles.get(role, role)
         if _rank_role(now, role) > _rank_role(was, role):
             message = Text(
-                f"at {name}, those who should have the role {role} get the more powerful role {now}",
+                f"at {name}, users who should have the Keystone role {role} get the more powerful role {now}",
                 f"在 {name}，应为 {role} 角色的用户将获得权限更大的 {now} 角色",
             )
             yield Harm(WEAKER_OVERSIGHT, ("sites", name, "roles", role), message)
 
 
 def _rank_role(name: str, standard: str) -> int:
-    """Return the power of a role by its name. An unfamiliar name counts as the standard role that it replaces."""
+    """Return a Keystone role's privilege rank, judged by its name; an unknown name ranks as the role `standard`."""
     ranks = (rank for rank, word in enumerate(ROLES_BY_POWER) if word in name.lower())
     return min(ranks, default=ROLES_BY_POWER.index(standard))
 

@@ -23,7 +23,10 @@ _URLS = ("url", "jdbc_url")
 
 
 class SuppliedValue(NamedTuple):
-    """Something that a program must know. Each of `fields` supplies it, and so does a text that matches `literal`."""
+    """A value that govcloud supplies to a program's configuration templates, such as a database password.
+
+    A program uses the value if it refers to one of `fields`, or contains a constant that matches `literal`.
+    """
 
     title: Text
     fields: tuple[str, ...]
@@ -47,7 +50,7 @@ _SECRET_VALUE = SuppliedValue(Text("value", "值"), ("",))
 
 @dataclass(frozen=True)
 class _ProgramUse:
-    """What one revision of a program's files refers to."""
+    """The template variables that one revision of a program's configuration files refers to."""
 
     text: ProgramText
 
@@ -57,7 +60,7 @@ class _ProgramUse:
 
     @cached_property
     def references(self) -> dict[tuple[str, str], list[ProgramLine]]:
-        """The template lines that use each (value, field). The field is empty if the whole value is used."""
+        """The template lines that use each variable, keyed by (variable, field). The field may be empty."""
         found: dict[tuple[str, str], list[ProgramLine]] = {}
         for line in (one for one in self.text.statements if one.is_template):
             for name, attribute, item in _REFERENCE.findall(" ".join(_EXPRESSION.findall(line.text))):
@@ -69,7 +72,7 @@ class _ProgramUse:
 
 
 def find_disconnected_needs(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of every supplied value that a program's files used before, and now lack or write out."""
+    """Yield a warning for each template variable, such as a password, that a program's files drop or now hard-code."""
     uses: dict[int, _ProgramUse] = {}
 
     def read_use(revision: CloudRevision, application: DeclaredApplication) -> _ProgramUse:
@@ -113,7 +116,7 @@ def _is_value_lost(key: str, value: SuppliedValue, was: _ProgramUse, now: _Progr
 
 
 def _list_constant_versions(old: ProgramLine, now: _ProgramUse) -> list[str]:
-    """Return the lines that now give a constant to a setting that came from a template value."""
+    """Return the lines that now hard-code a setting that the line `old` took from a template variable."""
     start = old.text.partition("{{")[0].rstrip("\"' ")
     lines = (one.text for one in now.text.files.get(old.installed_as, ()) if one.section == old.section)
     versions = [text for text in lines if start.endswith(("=", ":")) and text.startswith(start)]
@@ -123,7 +126,7 @@ def _list_constant_versions(old: ProgramLine, now: _ProgramUse) -> list[str]:
 def _describe_lost_value(application: DeclaredApplication, key: str, value: SuppliedValue) -> Harm:
     name, reference = application.current_name, "{{ " + f"{key}.{value.fields[0]}".rstrip(".") + " }}"
     message = Text(
-        f"the files of {name} no longer take the {value.title.en} from the need {key}",
+        f"the files of {name} no longer take the {value.title.en} from needs.{key}",
         f"{name} 的程序文件不再从需求 {key} 获取{value.title.zh}",
     )
     advice = Text(f"write {reference} in a *.j2 file", f"请在 *.j2 文件中写 {reference}")
@@ -133,7 +136,10 @@ def _describe_lost_value(application: DeclaredApplication, key: str, value: Supp
 def _find_lost_folder(
     application: DeclaredApplication, key: str, old_folder: str, was: _ProgramUse, now: _ProgramUse
 ) -> Iterator[Harm]:
-    """Yield the harm if the program is no longer pointed at a folder. One that never was uses it by default."""
+    """Yield a warning if a program's configuration no longer refers to its replicated folder.
+
+    A program that never referred to the folder is assumed to use it by default.
+    """
     folder, program = application.spec.needs[key].folder or "", application.spec.program
     hooks = " ".join(word for _, hook in program.hooks if hook for word in hook.command) if program else ""
     is_named = now.list_uses(key, ("path",)) or mentions_path(f"{now.whole}\n{hooks}", folder)
@@ -141,7 +147,8 @@ def _find_lost_folder(
     if not is_named and (was_named or folder != old_folder):
         name, reference = application.current_name, "{{ " + f"{key}.path" + " }}"
         message = Text(
-            f"nothing points {name} to its replicated folder {folder}, so new files would stay on one host",
+            f"the configuration of {name} does not refer to its replicated folder {folder}, "
+            "so new files would stay on one host",
             f"{name} 的配置未指向其共享文件夹 {folder}，新文件将只保存在一台主机上",
         )
         advice = Text(f"configure the program with {reference}", f"请在程序的配置中使用 {reference}")

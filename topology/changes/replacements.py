@@ -1,4 +1,4 @@
-"""Finds the changes that re-create servers or images, and those that a deployed cloud cannot take."""
+"""Finds the topology changes that re-create servers or images, or that cannot be applied to a deployed cloud."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _MIGRATE = Text(
 
 
 def find_replacements(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of everything that is re-created or that cannot be changed in place."""
+    """Yield a warning for each resource that a topology change re-creates, or that cannot be changed in place."""
     yield from _find_changed_kinds(change)
     yield from _find_site_changes(change)
     for pair in change.workloads:
@@ -111,7 +111,10 @@ def _find_shrunk_disks(pair: WorkloadChange) -> Iterator[Harm]:
 
 
 def _find_incompatible_images(change: TopologyChange, pair: WorkloadChange) -> Iterator[Harm]:
-    """Existing servers keep their image, but are configured as the declared one says."""
+    """Yield a warning if a changed image's login user or OS release does not match the existing servers.
+
+    Existing servers keep their old image, but are configured for the newly declared image.
+    """
     old, new = change.before.images.get(pair.old.spec.image), change.after.images.get(pair.new.spec.image)
     if old is None or new is None or pair.new.is_self_managed:
         return
@@ -140,7 +143,10 @@ def _find_incompatible_images(change: TopologyChange, pair: WorkloadChange) -> I
 
 
 def _find_switched_dependencies(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the services that stop using a service which still exists. A deleted service has its own finding."""
+    """Yield a warning for each service that stops using a dependency, such as its etcd cluster or backup store.
+
+    A dependency that is deleted is reported by another rule.
+    """
     before, after = change.before, change.after
     for name, old, _ in change.pair_services():
         kinds = [need.kind for need in get_kind_spec(old.kind).needs] + [before.services[one].kind for one in old.uses]
@@ -166,7 +172,7 @@ def _describe_switch(name: str, own_kind: str, other: str, kind: str) -> Harm:
         )
         return Harm(LOST_ACCESS, path, message)
     message = Text(
-        f"{name} no longer uses {other}, and would start without the data that it keeps there",
+        f"{name} no longer uses {other}, and would start without the data stored in that service",
         f"{name} 不再使用 {other}，将失去保存在其中的数据",
     )
     return Harm(REPLACED_DATA, path, message)
@@ -198,7 +204,7 @@ def _find_deleted_images(change: TopologyChange) -> Iterator[Harm]:
 
 
 def _has_other_content(change: TopologyChange, old: Image, new: Image) -> bool:
-    """Compare two image files by content if both are at hand, and otherwise by name."""
+    """Return whether two image files differ: by content if both files are available, and otherwise by name."""
     was, now = old.path_in(change.base.folder), new.path_in(change.head.folder)
     if was is None or now is None or old.disk_format != new.disk_format:
         return True

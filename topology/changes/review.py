@@ -1,4 +1,4 @@
-"""Reviews the change to one topology since a git revision: what it harms, and what the topology acknowledges."""
+"""Reviews a topology's changes since a git revision, and applies the acknowledgements under `accepted`."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ from topology.review.acceptance import Acceptance, apply_acceptances
 
 @dataclass(frozen=True)
 class ReviewSettings:
-    """How to review a change. `assess` may reuse an assessment or add the durations that drills measured."""
+    """The settings for reviewing a topology change: the base git revision, the date, and functions to call.
+
+    `assess` may reuse an assessment or add the durations that drills measured.
+    """
 
     revision: str
     today: date
@@ -37,7 +40,7 @@ class ReviewSettings:
 
 @dataclass(frozen=True)
 class ChangeReview:
-    """The result of a review. `comparison` is None if the revisions cannot be compared.
+    """The result of reviewing a topology change. `comparison` is None if the revisions cannot be compared.
 
     `known_acceptances` are the entries under `accepted` that the base revision already had.
     """
@@ -50,7 +53,7 @@ class ChangeReview:
 
 
 def review_change(path: Path, baseline: Path, settings: ReviewSettings) -> ChangeReview:
-    """Judge the change from `baseline`, a copy of the topology at the base revision, to the topology at `path`."""
+    """Review the topology at `path` for harmful changes since `baseline`, its copy from the base git revision."""
     reading = read(path)
     try:
         head = _load_revision(path, reading)
@@ -86,7 +89,7 @@ def review_change(path: Path, baseline: Path, settings: ReviewSettings) -> Chang
 
 
 def follow_renames(path: str, before: Cloud, after: Cloud) -> str:
-    """Return what a dotted topology path of the earlier cloud is called in the later one."""
+    """Translate a dotted topology path from the earlier revision to the later one, applying declared renames."""
     permanent = before.current_names.reverse.translate_path(tuple(path.split(".")))
     return ".".join(map(str, after.current_names.translate_path(permanent)))
 
@@ -99,7 +102,10 @@ def _load_revision(path: Path, reading: Reading) -> CloudRevision:
 def _review_without_base(
     cloud: Cloud, places: Places, earlier: Reading | None, baseline: Path, settings: ReviewSettings
 ) -> ChangeReview:
-    """Report that the base does not load. That can be acknowledged, or no change could ever repair it."""
+    """Return the review result for a base revision that does not load: a single finding.
+
+    The finding can be acknowledged; otherwise no change could ever repair an invalid topology.
+    """
     message = Text(
         f"the topology was invalid at {settings.revision}, so it is unknown what this change deletes or weakens",
         f"拓扑在 {settings.revision} 时存在错误，无法确定此变更删除或削弱了什么",
@@ -134,7 +140,7 @@ def _list_reasons(one: Accepted) -> set[str]:
 
 
 def _is_known(one: Accepted, known: tuple[Accepted, ...]) -> bool:
-    """Return whether the base has this entry. A new date or a translation does not make it a new decision."""
+    """Return whether the base revision already has this `accepted` entry, ignoring a new date or translation."""
     same_place = (other for other in known if (other.finding, other.at) == (one.finding, one.at))
     return any(other == one or _list_reasons(other) & _list_reasons(one) for other in same_place)
 
@@ -146,7 +152,10 @@ def _acknowledge(
     is_known: Callable[[Accepted], bool],
     settings: ReviewSettings,
 ) -> ChangeReview:
-    """Apply the acknowledgements that this change adds. Older ones were used up by the change that added them."""
+    """Apply the `accepted` entries that this change adds to its findings.
+
+    An older entry applied only to the change that added it.
+    """
     entries = [one for one in cloud.accepted if one.finding in CHANGE_RULE_IDS]
     used_up = [one for one in entries if is_known(one)]
     kept, acknowledged = apply_acceptances(
@@ -172,7 +181,7 @@ def _explain_used_up(finding: Finding) -> Finding:
 
 
 def _describe_declared_changes(change: TopologyChange) -> Iterator[Text]:
-    """Yield what the change declares with its own keys, which reviewers should see although it does not fail."""
+    """Yield an informational note for each rename and each new `accepted_drift` entry in a topology change."""
     for one in list_renames(change.before, change.after):
         yield Text(
             f"{one.old_name} is renamed to {one.new_name}, and keeps its servers and data",

@@ -1,4 +1,4 @@
-"""The rules that judge a topology change. Their findings exist only with `--base`."""
+"""The review rules for a topology change, which run only with `--base`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ OTHER_CLOUD = _define_rule(
 )
 ORPHANED_STACKS = _define_rule(
     "T702",
-    "the cloud and its sites keep their names, after which the stacks are named.",
+    "the cloud and its sites keep their names, because stack names are derived from them.",
     "云与中心不得改名或移除，因为堆栈以其命名。",
 )
 DELETED_DATA = _define_rule(
@@ -35,7 +35,7 @@ REPLACED_DATA = _define_rule(
 REFUSED_CHANGE = _define_rule("T705", "the change can be applied to a deployed cloud.", "变更须能应用于已部署的云。")
 MOVED_ADDRESSES = _define_rule(
     "T706",
-    "subnets, addresses, DNS names and ports stay as clients know them.",
+    "the subnets, addresses, DNS names and ports that clients use do not change.",
     "客户端已知的子网、地址、域名与端口不得改变。",
 )
 LOST_ACCESS = _define_rule(
@@ -79,8 +79,8 @@ SHARP_CUT = _define_rule(
 )
 UNKNOWN_OUTCOME = _define_rule(
     "T731",
-    "what was known to meet its objective does not become unknown or unverified.",
-    "已知能达到目标的对象不得变为未知或未验证。",
+    "a workload known to meet its RTO and RPO does not become unknown or unverified.",
+    "已知能达到 RTO 和 RPO 的服务或应用不得变为未知或未验证。",
 )
 MISMATCHED_ARTIFACT = _define_rule(
     "T732",
@@ -99,7 +99,7 @@ UNLIMITED_STORAGE = _define_rule(
 )
 WEAKER_GUARD_RAILS = _define_rule(
     "T735",
-    "drills on production get no more time, no more kinds of fault and no longer outages.",
+    "the time windows, fault types and outage limits of drills on production are not widened.",
     "不得放宽生产环境演练的时间、故障类型与中断时长。",
 )
 

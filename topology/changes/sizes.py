@@ -14,7 +14,10 @@ from topology.model import Capacity, Quota, Strict
 
 
 def find_sharp_cuts(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of every size that is cut by half or more. Another rule finds disks, which cannot shrink."""
+    """Yield a warning for each flavor, limit, quota or capacity that a topology change cuts by half or more.
+
+    Disks cannot shrink at all, which another rule reports.
+    """
     for pair in change.workloads:
         for key in ("vcpus", "ram_gb") if pair.keeps_servers else ():
             was, now = getattr(pair.old.spec.flavor, key), getattr(pair.new.spec.flavor, key)
@@ -47,7 +50,7 @@ def _describe_cut(owner: str, path: Path, key: str, was: int, now: int) -> Harm:
 
 
 def find_unlimited_storage(change: TopologyChange) -> Iterator[Harm]:
-    """Yield the harm of each need that can newly fill the volume of a service that other applications use.
+    """Yield a warning for each database, bucket or folder without a size limit that could now fill a shared service.
 
     A new bucket or folder needs a limit only in a store whose other accounts have one.
     """
@@ -61,7 +64,7 @@ def find_unlimited_storage(change: TopologyChange) -> Iterator[Harm]:
     for application, need in needs:
         if need.spec.database or need.spec.size_gb:
             users.setdefault(need.service, set()).add(application.name)
-    advice = Text("set `size_gb` in the need", "请在该需求中设置 `size_gb`")
+    advice = Text("set `size_gb` in this `needs` entry", "请在该需求中设置 `size_gb`")
     for application, need in needs:
         key, name, service = (need.service, need.storage_name), application.current_name, need.service
         is_shared = any(other != application.name for other in users.get(service, ()))

@@ -26,7 +26,7 @@ MAX_LISTED = 5
 def validate_since(
     paths: Sequence[Path], revision: str, *, strict: bool = False, plan_stacks: StackPlanner | None = None
 ) -> Checked:
-    """Validate like `validate`, but report the harm of the change since `revision`, and only the new findings.
+    """Validate topologies, reporting only harmful changes and new findings since the git revision `revision`.
 
     Pre-existing and fixed findings are summarised in the remarks. A new topology keeps all its findings.
     """
@@ -44,7 +44,10 @@ def validate_since(
 
 
 def validate_change(path: Path, settings: ReviewSettings) -> tuple[Checked, TopologyComparison | None]:
-    """Validate the change to one topology. Also return the comparison of the two assessments, if there is one."""
+    """Validate one topology's changes since the base revision.
+
+    Also return the comparison of the two revisions' failure assessments, or None if they were not compared.
+    """
     try:
         with checkout_baseline(path, settings.revision) as baseline:
             if baseline is None:
@@ -54,7 +57,8 @@ def validate_change(path: Path, settings: ReviewSettings) -> tuple[Checked, Topo
     except BaseUnavailable as error:
         return _report_no_comparison(path, error, settings.today), None
     message = Text(
-        f"the topology of {settings.revision} is no longer here; if it was deleted, all its stacks are orphaned",
+        f"the topology that existed at {settings.revision} is no longer at this path; if it was deleted, "
+        "all its stacks are orphaned",
         f"{settings.revision} 时的拓扑已不在此处；若已删除，其全部堆栈将无人管理",
     )
     fix = Text(
@@ -74,7 +78,10 @@ def _is_empty_folder(path: Path) -> bool:
 
 
 def _report_no_comparison(path: Path, error: BaseUnavailable, today: date) -> Checked:
-    """Return the topology's errors and why it was not compared. Its warnings may be old, so they are left out."""
+    """Return the validation result for a topology without a base revision: the reason, and the topology's errors.
+
+    Warnings are omitted, because they may not be new.
+    """
     checked, name = validate([path], today=today), printable_path(path)
     errors = (finding for finding in checked.findings if finding.severity is Severity.ERROR)
     unknown = NO_COMPARISON.make_finding(Place(name), (), error.what, error.fix)
@@ -102,7 +109,7 @@ def _compare(path: Path, baseline: Path, settings: ReviewSettings) -> tuple[Chec
 
 
 def _list_earlier_findings(baseline: Path, today: date, comparison: TopologyComparison | None) -> list[Finding]:
-    """Return the findings at the base revision, with the paths that they have after the change's declared renames."""
+    """Return the validation findings of the base revision, with their paths updated for declared renames."""
     try:
         findings = validate([baseline], today=today).findings
     except InputInvalid:  # the review reports the unreadable base
