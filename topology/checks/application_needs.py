@@ -1,4 +1,4 @@
-"""Checks of what applications need: the form of each need, its service, its storage name and its connections."""
+"""Checks of the entries under an application's `needs`: their form, service, storage name and connection limit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from topology.model import Cloud
 RESERVED_NEED_NAMES = frozenset(
     {APPLICATION_VALUE, MARK_VALUE, "true", "false", "none", "self", "loop", "and", "or", "not", "in", "is", "if"}
 )
-"""The values that every application has, and the words that Jinja does not read as variables."""
+"""The names that a `needs` entry cannot have: govcloud's own template variables, and Jinja keywords."""
 RESERVED_STORAGE_NAMES = RESERVED_NAMES | {"govcloud", "operator", "pgbouncer", "samegroup"}
 RESERVED_STORAGE_PREFIXES = ("pg_", "govcloud_")
 _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
@@ -29,22 +29,30 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
 }
 _SERVICE_KIND_BY_KEY = {"database": "postgresql", "bucket": "object-store", "store": "object-store"}
 _SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared
-"""A host needs these before the object store can be mounted, or empties them at boot."""
+"""Directories that cannot hold a replicated folder: a host needs them before the mount, or empties them at boot."""
 
 
 def _find_malformed_needs(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
     for key, need in application.spec.needs.items():
         if key in RESERVED_NEED_NAMES:
-            message = Text(f"{key} has another meaning in templates or probes", f"{key} 在模板或探针中另有含义")
-            yield Problem(("needs", key), message, Text("give the need another name", "请为该需求另取名称"))
+            message = Text(
+                f"the name {key} is reserved in templates and probes", f"名称 {key} 在模板和探针中为保留名称"
+            )
+            yield Problem(("needs", key), message, Text("rename this `needs` entry", "请为该需求另取名称"))
         kinds = _list_kinds(need)
         if not kinds:
-            message = Text("this need does not say what it needs", "该需求未说明所需资源的类型")
+            message = Text("this `needs` entry has no resource kind", "该需求未说明所需资源的类型")
             listed = ", ".join(NEED_KINDS)
             yield Problem(("needs", key), message, Text(f"add one of: {listed}", f"请添加以下之一：{listed}"))
         elif len(kinds) > 1:
-            message = Text(f"this need has several kinds: {', '.join(kinds)}", f"该需求有多种类型：{'、'.join(kinds)}")
-            yield Problem(("needs", key), message, Text("write a separate need for each", "请为每种类型单独写一项需求"))
+            message = Text(
+                f"this `needs` entry has several kinds: {', '.join(kinds)}", f"该需求有多种类型：{'、'.join(kinds)}"
+            )
+            yield Problem(
+                ("needs", key),
+                message,
+                Text("write a separate `needs` entry for each kind", "请为每种类型单独写一项需求"),
+            )
 
 
 def _list_kinds(need: Need) -> list[NeedKind]:
@@ -59,11 +67,14 @@ def _find_misplaced_options(_cloud: Cloud, application: DeclaredApplication) -> 
         for option, allowed in _KINDS_BY_OPTION.items():
             if kinds[0] not in allowed and getattr(need, option) != Need.model_fields[option].default:
                 message = Text(
-                    f"{option} has no effect on a need of kind {kinds[0]}", f"{option} 对 {kinds[0]} 类型的需求无效"
+                    f"{option} has no effect on a `needs` entry of kind {kinds[0]}",
+                    f"{option} 对 {kinds[0]} 类型的需求无效",
                 )
                 yield Problem(("needs", key, option), message, Text(f"remove {option}", f"请删除 {option}"))
         if need.folder and not need.store:
-            message = Text("the folder does not say where its files are kept", "该文件夹未说明文件保存在何处")
+            message = Text(
+                "the folder does not name the object store that holds its files", "该文件夹未指定保存其文件的对象存储"
+            )
             fix = Text(
                 "add store: SERVICE, a service of kind object-store", "请添加 store: 服务名（object-store 类型）"
             )
@@ -102,7 +113,14 @@ def _find_invalid_folders(_cloud: Cloud, application: DeclaredApplication) -> It
                 "govcloud cannot mount a folder on the servers of a self-managed application",
                 "govcloud 无法在自管应用的服务器上挂载文件夹",
             )
-            yield Problem(path, message, Text("use a bucket need, or add a program", "请改用 bucket，或添加 program"))
+            yield Problem(
+                path,
+                message,
+                Text(
+                    "use `bucket` instead of `folder`, or add a `program` to the application",
+                    "请改用 bucket，或添加 program",
+                ),
+            )
         elif (
             is_reserved_path(need.folder)
             or is_system_directory(need.folder)
@@ -110,7 +128,7 @@ def _find_invalid_folders(_cloud: Cloud, application: DeclaredApplication) -> It
         ):
             message = Text(f"a mount at {folder} would hide system files", f"挂载到 {folder} 会遮盖系统文件")
             own = f"/srv/{application.key}/{key}"
-            yield Problem(path, message, Text(f"use a path of its own, such as {own}", f"请使用专用路径，如 {own}"))
+            yield Problem(path, message, Text(f"use a dedicated path, such as {own}", f"请使用专用路径，如 {own}"))
         elif nested:
             message = Text(f"{folder} overlaps the folder of {nested[0]}", f"{folder} 与 {nested[0]} 的文件夹重叠")
             fix = Text("keep only the outer folder, or use separate paths", "请只保留外层文件夹，或使用互不包含的路径")
@@ -118,9 +136,12 @@ def _find_invalid_folders(_cloud: Cloud, application: DeclaredApplication) -> It
 
 
 def _find_storage_name_conflicts(cloud: Cloud) -> Iterator[Problem]:
-    """Yield each reserved or repeated storage name. They are unique in the cloud, because they also name passwords."""
+    """Yield a problem for each database, bucket, folder or secret whose storage name is reserved or already used.
+
+    Storage names must be unique in the cloud, because passwords are stored under them.
+    """
     owners = {name.replace("-", "_"): f"services.{name}" for name in cloud.of_kind("app")}
-    fix = Text("set another `name` for this need", "请为该需求另设 `name`")
+    fix = Text("set another `name` in this `needs` entry", "请为该需求另设 `name`")
     for application in list_described_applications(cloud):
         for need in application.list_needs("database", "bucket", "folder", "secret"):
             name, own = need.storage_name, (*application.path, "needs", need.key)
@@ -144,19 +165,22 @@ def _find_data_contradictions(_cloud: Cloud, application: DeclaredApplication) -
     held = [need.key for need in application.list_needs("database", "bucket", "folder")]
     if application.spec.data == "none" and held:
         message = Text(
-            f"it declares that it keeps no data, but its need {held[0]} holds data",
+            f"the application declares `data: none`, but needs.{held[0]} holds data",
             f"应用声明不保存数据，但其需求 {held[0]} 保存数据",
         )
         yield Problem(
-            ("data",), message, Text("write data: needs, or remove the need", "请写 data: needs，或删除该需求")
+            ("data",),
+            message,
+            Text("write data: needs, or remove that `needs` entry", "请写 data: needs，或删除该需求"),
         )
     elif application.spec.data == "needs" and not held:
         message = Text(
-            "it declares that its data is in its needs, but it has no database, bucket or folder",
+            "the application declares `data: needs`, but has no database, bucket or folder",
             "应用声明数据保存在 needs 中，但没有数据库、存储桶或文件夹",
         )
         fix = Text(
-            "add such a need, or write data: none if it keeps no data", "请添加此类需求；若不保存数据，请写 data: none"
+            "add one under `needs`, or write data: none if the application keeps no data",
+            "请添加此类需求；若不保存数据，请写 data: none",
         )
         yield Problem(("data",), message, fix)
 
@@ -195,12 +219,15 @@ NEED_CHECKS = (
     build_application_check(
         "T381",
         Text(
-            "A need has exactly one kind, and a name that is not reserved.", "需求有且只有一种类型，且不使用保留名称。"
+            "An entry under `needs` has exactly one kind, and a name that is not reserved.",
+            "需求有且只有一种类型，且不使用保留名称。",
         ),
         _find_malformed_needs,
     ),
     build_application_check(
-        "T382", Text("A need has only the keys of its kind.", "需求只能使用其类型对应的键。"), _find_misplaced_options
+        "T382",
+        Text("An entry under `needs` has only the keys that apply to its kind.", "需求只能使用其类型对应的键。"),
+        _find_misplaced_options,
     ),
     build_application_check(
         "T383",
@@ -222,7 +249,7 @@ NEED_CHECKS = (
     ),
     build_application_check(
         "T388",
-        Text("`data` agrees with the application's needs.", "`data` 须与应用的需求一致。"),
+        Text("An application's `data` key agrees with its entries under `needs`.", "`data` 须与应用的需求一致。"),
         _find_data_contradictions,
     ),
     TopologyCheck(CONNECTIONS_EXCEEDED, _find_overcommitted_connections),

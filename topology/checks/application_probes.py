@@ -1,4 +1,4 @@
-"""Checks that an application's probe can run, and that it can fail."""
+"""Checks that an application's probe (its end-to-end test) is runnable and would detect a lost record."""
 
 from __future__ import annotations
 
@@ -50,11 +50,11 @@ def _find_malformed_steps(_cloud: Cloud, application: DeclaredApplication) -> It
         actions, bodies = _list_set_keys(step, ACTIONS), _list_set_keys(step, BODIES)
         if not actions:
             listed = ", ".join(ACTIONS)
-            message = Text("this step does nothing", "该步骤没有任何操作")
+            message = Text("this probe step has no action", "该探针步骤没有任何操作")
             yield Problem(path, message, Text(f"add one of: {listed}", f"请添加以下之一：{listed}"))
         elif len(actions) > 1:
             message = Text(
-                f"this step has several actions: {', '.join(actions)}", f"该步骤有多个操作：{'、'.join(actions)}"
+                f"this probe step has several actions: {', '.join(actions)}", f"该步骤有多个操作：{'、'.join(actions)}"
             )
             yield Problem(path, message, Text("write a separate step for each", "请为每个操作单独写一个步骤"))
         elif actions[0] not in HTTP_METHODS:
@@ -65,12 +65,12 @@ def _find_malformed_steps(_cloud: Cloud, application: DeclaredApplication) -> It
             message = Text(
                 f"this request has several bodies: {', '.join(bodies)}", f"该请求有多个请求体：{'、'.join(bodies)}"
             )
-            yield Problem(path, message, Text("keep one of them", "请只保留一个"))
+            yield Problem(path, message, Text("keep only one request body", "请只保留一个请求体"))
         if step.counts == "file" and path[1] != "read":
-            message = Text("only read steps count records and files", "只有 read 步骤统计记录与文件")
+            message = Text("`counts` is allowed only in a probe's read steps", "`counts` 只能用于探针的 read 步骤")
             yield Problem((*path, "counts"), message, Text("remove counts", "请删除 counts"))
         if not _is_json(step.json_body):
-            message = Text("JSON has no infinity and no NaN", "JSON 不支持无穷大与 NaN")
+            message = Text("a JSON body cannot contain infinity or NaN", "JSON 不支持无穷大与 NaN")
             yield Problem((*path, "json_body"), message, Text("write a finite number", "请写有限的数字"))
         yield from _find_invalid_keep_places(path, step)
 
@@ -86,7 +86,9 @@ def _is_json(value: object) -> bool:
 def _find_invalid_keep_places(path: Path, step: ProbeStep) -> Iterator[Problem]:
     for name, place in step.keep.items():
         if not _KEEP_PLACE.fullmatch(place) or (place.startswith("header:") and (step.sql or step.command)):
-            message = Text(f"{place} is not a place in this step's response", f"{place} 不是该步骤响应中的位置")
+            message = Text(
+                f"{place} is not a valid location in this step's response", f"{place} 不是该步骤响应中的有效位置"
+            )
             fix = Text(
                 "write a dotted JSON path such as items.0.id, or body; for HTTP also header:NAME or header:NAME:last",
                 "请写以点分隔的 JSON 路径（如 items.0.id）或 body；HTTP 步骤还可写 header:名称 或 header:名称:last",
@@ -105,8 +107,13 @@ def _find_unknown_values(_cloud: Cloud, application: DeclaredApplication) -> Ite
             yield from _report_unknown_values(getattr(step, key), (*path, key), known)
         for name in step.keep:
             if name in given:
-                message = Text(f"{name} is already the mark or a secret", f"{name} 已是标记或密钥的名称")
-                yield Problem((*path, "keep", name), message, Text("keep it under another name", "请改用其他名称保留"))
+                message = Text(
+                    f"the name {name} is already used by the probe's unique marker or by a secret",
+                    f"{name} 已是探针唯一标记或密钥的名称",
+                )
+                yield Problem(
+                    (*path, "keep", name), message, Text("use another name under `keep`", "请改用其他名称保留")
+                )
         known |= dict.fromkeys(step.keep)
     # A header for all steps is sent as soon as any step has kept its value.
     yield from _report_unknown_values(probe.headers, ("probe", "headers"), known)
@@ -116,7 +123,7 @@ def _report_unknown_values(value: object, path: Path, known: Collection[str]) ->
     for place, name in _list_placeholders(value, path):
         if name not in known:
             message = Text(
-                f"{{{name}}} is not the mark, a secret of this application, or a value that an earlier step keeps",
+                f"{{{name}}} is not `mark`, a secret of this application, or a value saved by an earlier step's `keep`",
                 f"{{{name}}} 既不是标记或本应用的密钥，也不是之前步骤保留的值",
             )
             yield Problem(place, message, suggest_value(name, known))
@@ -137,12 +144,14 @@ def _find_inconclusive_probes(_cloud: Cloud, application: DeclaredApplication) -
     sent = [probe.headers, *(getattr(step, key) for step in probe.write for key in _REQUEST_KEYS)]
     if all(name != MARK_VALUE for _, name in _list_placeholders(sent, ())):
         message = Text(
-            f"no write step sends {MARK}, so it cannot be read back", f"没有 write 步骤发送 {MARK}，因此无法读回"
+            f"no write step sends {MARK}, so the probe cannot find its test record again",
+            f"没有 write 步骤发送 {MARK}，因此无法读回",
         )
         yield Problem(("probe", "write"), message, Text(f"put {MARK} in the record", f"请在记录中写入 {MARK}"))
     if not probe.read:
         message = Text(
-            "nothing reads the record back, so its loss would go unnoticed", "没有步骤读回记录，记录丢失也无法发现"
+            "no probe step reads the test record back, so its loss would go unnoticed",
+            "没有步骤读回记录，记录丢失也无法发现",
         )
         fix = Text(f'add read steps, one with contains: "{MARK}"', f'请添加 read 步骤，其中一步写 contains: "{MARK}"')
         yield Problem(("probe", "write"), message, fix)
@@ -182,7 +191,7 @@ PROBE_CHECKS = (
     build_application_check(
         "T392",
         Text(
-            "A probe step has exactly one action, and only keys that fit it.",
+            "A probe step has exactly one action, and only the keys that apply to that action.",
             "探针步骤有且只有一个操作，且只使用与之相符的键。",
         ),
         _find_malformed_steps,
@@ -190,7 +199,7 @@ PROBE_CHECKS = (
     build_application_check(
         "T393",
         Text(
-            "`{name}` in a probe is the mark, one of the application's own secrets, or a value kept earlier.",
+            "`{name}` in a probe is `mark`, one of the application's secrets, or a value saved earlier with `keep`.",
             "探针中的 `{名称}` 须为标记、本应用的密钥或之前保留的值。",
         ),
         _find_unknown_values,
@@ -198,7 +207,7 @@ PROBE_CHECKS = (
     build_application_check(
         "T394",
         Text(
-            "A probe that writes also reads its mark back, so that it fails if the record is lost.",
+            "A probe that writes a test record also reads it back, so that the probe fails if the record is lost.",
             "写入记录的探针须读回其标记，使记录丢失时探针失败。",
         ),
         _find_inconclusive_probes,

@@ -1,4 +1,4 @@
-"""Checks that the program of a managed application does not collide with the platform on its hosts."""
+"""Checks that a managed application's program does not use govcloud's own ports, paths, accounts or systemd units."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ RESERVED_USERS = (
     "root", "nobody", "_apt", "_chrony", "chrony", "haproxy", "messagebus", "prometheus", "sshd", "adm", "disk",
     "shadow", "sudo", "gov-operate", "gov-supervise", "govcloud*", "systemd-*",
 )  # fmt: skip
-"""Accounts of the platform, and groups with privileges, because a user's group has the user's name."""
+"""User names that a program must not run as: system accounts, and the names of privileged groups."""
 RESERVED_UNITS = (
     "govcloud*", "haproxy", "ssh", "sshd", "nftables", "chrony", "chronyd", "prometheus-node-exporter", "dbus",
     "networking", "cloud-init*", "cloud-config", "cloud-final", "systemd-*",
@@ -35,7 +35,7 @@ RESERVED_UNITS = (
 
 
 def find_covering_folder(application: DeclaredApplication, path: str) -> str | None:
-    """Return the replicated folder whose mount would hide a path on the application's hosts."""
+    """Return the replicated folder whose mount point would hide `path` on the application's hosts, or None."""
     folders = (need.folder for need in application.spec.needs.values() if need.folder)
     return next((folder for folder in folders if PurePosixPath(path).is_relative_to(folder)), None)
 
@@ -56,15 +56,19 @@ def _find_invalid_artifacts(_cloud: Cloud, application: DeclaredApplication) -> 
     program = application.spec.program
     targets: set[str] = set()
     own = f"/opt/{application.key}"
-    move = Text(f"use a path of its own, such as {own}", f"请使用专用路径，如 {own}")
+    move = Text(f"use a dedicated path, such as {own}", f"请使用专用路径，如 {own}")
     for index, artifact in enumerate(program.artifacts if program else ()):
         path: Path = ("program", "artifacts", index)
         if bool(artifact.url) == bool(artifact.file):
             message = Text("an artifact needs exactly one source", "制品须有且只有一个来源")
             yield Problem(path, message, Text("write either url or file", "请填写 url 或 file 之一"))
         elif artifact.url and "@" in artifact.url.split("/")[2]:
-            message = Text("the URL holds a login, but a topology is not secret", "URL 含有登录信息，而拓扑文件不保密")
-            yield Problem((*path, "url"), message, Text("download it, and use `file`", "请先下载，再改用 `file`"))
+            message = Text(
+                "the URL contains credentials, but a topology file is not secret", "URL 含有登录信息，而拓扑文件不保密"
+            )
+            yield Problem(
+                (*path, "url"), message, Text("download the artifact, and use `file`", "请先下载，再改用 `file`")
+            )
         if is_reserved_path(artifact.to) or is_system_directory(artifact.to):
             message = Text(
                 f"{artifact.to} is maintained by govcloud or the operating system",
@@ -75,7 +79,9 @@ def _find_invalid_artifacts(_cloud: Cloud, application: DeclaredApplication) -> 
             message = Text(f"an earlier artifact is also installed as {artifact.to}", f"已有制品安装到 {artifact.to}")
             yield Problem((*path, "to"), message, Text("give each artifact its own path", "请为每个制品指定各自的路径"))
         elif folder := find_covering_folder(application, artifact.to):
-            message = Text(f"the replicated folder {folder} would hide it", f"共享文件夹 {folder} 会遮盖该制品")
+            message = Text(
+                f"the replicated folder {folder} would hide this artifact", f"共享文件夹 {folder} 会遮盖该制品"
+            )
             yield Problem((*path, "to"), message, move)
         targets.add(artifact.to)
 
@@ -90,7 +96,7 @@ def _find_reserved_users_and_units(cloud: Cloud, application: DeclaredApplicatio
             f"the account {program.user} belongs to the system or to the cloud's operators",
             f"账户 {program.user} 属于系统或云的运维方",
         )
-        fix = Text("name a user of the program's own, or remove `user`", "请使用程序专用的用户，或删除 `user`")
+        fix = Text("name a user that only this program uses, or remove `user`", "请使用程序专用的用户，或删除 `user`")
         yield Problem(("program", "user"), message, fix)
     for index, unit in enumerate(program.units):
         path = ("program", "units", index)
@@ -111,7 +117,7 @@ def _find_zero_timeouts(_cloud: Cloud, application: DeclaredApplication) -> Iter
         timeouts["program", "start_timeout"] = program.start_timeout
         timeouts |= {("program", "hooks", name, "timeout"): hook.timeout for name, hook in program.hooks if hook}
         timeouts |= {("program", "jobs", name, "timeout"): job.timeout for name, job in program.jobs.items()}
-    message = Text("nothing can finish within a timeout of zero", "超时时间为零时任何操作都无法完成")
+    message = Text("this timeout is zero, so the operation would always fail", "该超时时间为零，操作必然失败")
     fix = Text("write at least 1s; a timeout cannot be turned off", "请至少填写 1s；超时不能关闭")
     yield from (Problem(path, message, fix) for path, seconds in timeouts.items() if not seconds)
 
@@ -128,7 +134,7 @@ PROGRAM_CHECKS = (
     build_application_check(
         "T390",
         Text(
-            "An artifact has exactly one source, and a target that nothing else uses.",
+            "An artifact has exactly one source, and an installation path that nothing else uses.",
             "制品有且只有一个来源，且目标路径未被其他内容使用。",
         ),
         _find_invalid_artifacts,

@@ -1,4 +1,4 @@
-"""Builds the checks of the departments' applications."""
+"""Helpers that build validation checks which run once for each department's application."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from topology.model import Cloud
 
 
 def list_described_applications(cloud: Cloud) -> Iterator[DeclaredApplication]:
-    """Yield the applications that declare more than their servers. The others cannot violate these rules."""
+    """Yield the applications that declare more than servers, such as a program, port, probe or `needs`.
+
+    No other application can violate the application rules.
+    """
     for department, owner in cloud.departments.items():
         for key, spec in owner.applications.items():
             has_parts = spec.needs or spec.program or spec.probe or spec.port
@@ -26,7 +29,10 @@ def build_application_check(
     *,
     needs_all: bool = False,
 ) -> TopologyCheck:
-    """Return a check that calls `find` for each application. Its problems' paths are relative to the application."""
+    """Return a validation check that calls `find` for each application.
+
+    The problems that `find` yields have topology paths relative to the application.
+    """
 
     def run(cloud: Cloud) -> Iterator[Problem]:
         for application in list_described_applications(cloud):

@@ -1,4 +1,4 @@
-"""Checks of applications as a whole: their names, their DNS service and the applications that they need."""
+"""Checks of applications as a whole: their names, their DNS service and their dependencies on each other."""
 
 from __future__ import annotations
 
@@ -9,15 +9,17 @@ from topology.checks.application_rules import build_application_check, list_desc
 from topology.derived.applications import DeclaredApplication, list_applications
 from topology.derived.hostnames import service_domain
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
-from topology.language.model_applications import order_by_needs
+from topology.language.model_applications import sort_by_dependencies
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud
 
-_ADD_PORT = Text("add port: PORT, on which it serves HTTP", "请添加 port: 端口，即应用提供 HTTP 服务的端口")
+_ADD_PORT = Text(
+    "add port: PORT, the port on which the application serves HTTP", "请添加 port: 端口，即应用提供 HTTP 服务的端口"
+)
 
 
 def _list_needed_applications(cloud: Cloud) -> Iterator[tuple[DeclaredApplication, Path, str]]:
-    """Yield each application that needs another, with the path of that need and the other's name."""
+    """Yield (application, topology path, dependency name) for each dependency of one application on another."""
     for application in list_described_applications(cloud):
         for key, need in application.spec.needs.items():
             if need.application:
@@ -44,8 +46,11 @@ def _find_unrouted_dependencies(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_dependency_cycles(cloud: Cloud) -> Iterator[Problem]:
-    """Yield the needs that close a cycle: in start order, only those refer to an application that is not earlier."""
-    order = order_by_needs({one.name: one.spec for one in list_described_applications(cloud)})
+    """Yield a problem for each dependency between applications that closes a cycle.
+
+    In start order, only such a dependency refers to an application that does not start earlier.
+    """
+    order = sort_by_dependencies({one.name: one.spec for one in list_described_applications(cloud)})
     position = {name: index for index, name in enumerate(order)}
     for application, path, name in _list_needed_applications(cloud):
         own = application.name
@@ -55,7 +60,7 @@ def _find_dependency_cycles(cloud: Cloud) -> Iterator[Problem]:
                 f"{own} needs {name}, which in turn depends on {own}, so neither can start first",
                 f"{own} 依赖 {name}，而后者又依赖 {own}，两者都无法先启动",
             )
-            yield Problem(path, itself if name == own else mutual, Text("remove this need", "请删除该需求"))
+            yield Problem(path, itself if name == own else mutual, Text("remove this `needs` entry", "请删除该需求"))
 
 
 def _find_missing_dns_services(cloud: Cloud) -> Iterator[Problem]:
@@ -69,7 +74,8 @@ def _find_missing_dns_services(cloud: Cloud) -> Iterator[Problem]:
         if candidates:
             names = ", ".join(candidates[:12])
             message = Text(
-                f"it needs one dns service, but there are several: {names}", f"须使用一个 dns 服务，但有多个：{names}"
+                f"the application needs exactly one dns service, but there are several: {names}",
+                f"须使用一个 dns 服务，但有多个：{names}",
             )
             fix = Text(f"name one, for example dns: {candidates[0]}", f"请指定其中一个，如 dns: {candidates[0]}")
         else:
@@ -89,7 +95,7 @@ def _find_service_name_conflicts(cloud: Cloud) -> Iterator[Problem]:
                 f"the application's name in the cloud, {name}, is also the name of a service",
                 f"该应用的全名 {name} 与一个服务同名",
             )
-            yield Problem(application.path, message, Text("rename one of the two", "请将其中之一改名"))
+            yield Problem(application.path, message, Text("rename the application or the service", "请将其中之一改名"))
 
 
 def _find_domain_conflicts(cloud: Cloud) -> Iterator[Problem]:
@@ -100,11 +106,14 @@ def _find_domain_conflicts(cloud: Cloud) -> Iterator[Problem]:
             continue
         if f".{domain}".endswith(f".{service_domain(cloud)}"):
             message = Text(
-                f"govcloud assigns the names in {service_domain(cloud)}",
+                f"DNS names under {service_domain(cloud)} are reserved for govcloud to assign",
                 f"{service_domain(cloud)} 下的域名由 govcloud 分配",
             )
             own = application.build_dns_name(cloud)
-            fix = Text(f"remove `domain`; the application is already {own}", f"请删除 `domain`；该应用已有域名 {own}")
+            fix = Text(
+                f"remove `domain`; the application already has the DNS name {own}",
+                f"请删除 `domain`；该应用已有域名 {own}",
+            )
             yield Problem(path, message, fix)
         elif (owner := owners.setdefault(domain, application.name)) != application.name:
             message = Text(f"{domain} is already the domain of {owner}", f"{domain} 已是 {owner} 的域名")
@@ -133,7 +142,8 @@ def _find_unmet_prerequisites(cloud: Cloud, application: DeclaredApplication) ->
             ("program", "hooks", "migrate"): spec.program.hooks.migrate,
         }
         message = Text(
-            "this must run on only one host, which is chosen in the application's database, but it has no database",
+            "this must run on a single host, elected through the application's database, "
+            "but the application has no database",
             "此项只能在一台主机上运行，该主机通过应用的数据库选出，但应用没有数据库",
         )
         fix = Text("add needs: {db: {database: SERVICE}}", "请添加 needs: {db: {database: 服务名}}")
@@ -164,7 +174,7 @@ APPLICATION_CHECKS = (
         ValidationRule(
             "T223",
             Text(
-                "An `application` need names an existing application, as DEPARTMENT-APPLICATION.",
+                "An `application` entry under `needs` names an existing application, as DEPARTMENT-APPLICATION.",
                 "`application` 需求引用已有的应用，写作 部门-应用。",
             ),
         ),
@@ -172,14 +182,17 @@ APPLICATION_CHECKS = (
         needs_all=True,
     ),
     TopologyCheck(
-        ValidationRule("T225", Text("An application that another needs has a `port`.", "被依赖的应用须有 `port`。")),
+        ValidationRule(
+            "T225",
+            Text("An application that another application depends on has a `port`.", "被依赖的应用须有 `port`。"),
+        ),
         _find_unrouted_dependencies,
     ),
     TopologyCheck(
         ValidationRule(
             "T226",
             Text(
-                "Applications do not need each other in a cycle, because needs determine the start order.",
+                "Applications have no dependency cycle, because their dependencies determine the start order.",
                 "应用之间不得循环依赖，因为启动顺序由依赖决定。",
             ),
         ),
@@ -198,7 +211,11 @@ APPLICATION_CHECKS = (
     ),
     TopologyCheck(
         ValidationRule(
-            "T228", Text("DEPARTMENT-APPLICATION is not the name of a service.", "部门-应用 不得与服务同名。")
+            "T228",
+            Text(
+                "An application's full name (DEPARTMENT-APPLICATION) differs from every service name.",
+                "部门-应用 不得与服务同名。",
+            ),
         ),
         _find_service_name_conflicts,
     ),

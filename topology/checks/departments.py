@@ -36,7 +36,7 @@ def _list_server_prefixes(cloud: Cloud) -> Iterator[tuple[str, Path]]:
 
 
 def _keep_first_per_application(problems: Iterator[Problem]) -> Iterator[Problem]:
-    """Drop the repetitions of a problem for the further sites of a managed application."""
+    """Yield only the first problem per application, which a managed application would repeat for every site."""
     seen: set[Path] = set()
     for problem in problems:
         if problem.path[0] == "services" or problem.path not in seen:

@@ -1,4 +1,4 @@
-"""Checks of managed applications that need more than the topology's text: their files and their job schedules."""
+"""Checks of managed applications that read files or run systemd-analyze: program files and job schedules."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ MISPLACED_FILE = ValidationRule(
 JOB_SCHEDULE = ValidationRule(
     "T396",
     Text(
-        "A job's schedule is a systemd calendar expression with a time in the future.",
+        "A job's schedule is a systemd calendar expression that fires at least once in the future.",
         "定时任务的时间须为 systemd 日历表达式，且将来还会触发。",
     ),
 )
@@ -91,7 +91,7 @@ def _check_folders(applications: Sequence[DeclaredApplication], folder: Path, pl
 def check_program_files(
     application: DeclaredApplication, files: Sequence[ProgramFile], root: Path
 ) -> Iterator[Finding]:
-    """Yield the findings about an application's files, which were read from the folder `root`."""
+    """Yield the errors in a managed application's program files and templates, which were read from `root`."""
     from topology.checks.program_templates import find_template_problems  # noqa: PLC0415 - most commands need no Jinja
 
     path, values = (*application.path, "program", "files"), list_template_values(application)
@@ -127,7 +127,7 @@ def check_job_schedules(applications: Sequence[DeclaredApplication], places: Pla
     fix = Text('write, for example, "03:00", "Mon 07:30" or "*:0/15"', '例如 "03:00"、"Mon 07:30" 或 "*:0/15"')
     for path, expression in jobs.items():
         if (schedule := evaluated.get(expression)) and not schedule.times:
-            never = Text(f"{expression} has no time in the future", f"{expression} 将来不会触发")
+            never = Text(f"the schedule {expression} will never fire again", f"{expression} 将来不会触发")
             invalid = Text(
                 f"{expression} is not a systemd calendar expression", f"{expression} 不是 systemd 日历表达式"
             )
@@ -135,7 +135,7 @@ def check_job_schedules(applications: Sequence[DeclaredApplication], places: Pla
 
 
 def find_misplaced_files(cloud: Cloud, folder: Path, sources: Sequence[Path], places: Places) -> Iterator[Finding]:
-    """Yield program files that a topology folder reads as topology, and topology files that it skips in `apps/`."""
+    """Yield an error for each program folder that is loaded as topology, and each topology file ignored in `apps/`."""
     roots = {
         folder / one.spec.program.files: (*one.path, "program", "files")
         for one in list_described_applications(cloud)
@@ -155,5 +155,5 @@ def find_misplaced_files(cloud: Cloud, folder: Path, sources: Sequence[Path], pl
                 f"this looks like a topology file, but files below {PROGRAMS_FOLDER}/ are not read as topology",
                 f"该文件像是拓扑文件，但 {PROGRAMS_FOLDER}/ 之下的文件不会作为拓扑读取",
             )
-            fix = Text("move it to another folder", "请将其移到其他文件夹")
+            fix = Text("move the file to another folder", "请将其移到其他文件夹")
             yield MISPLACED_FILE.make_finding(Place(printable_path(file), 1, 1), (), message, fix)

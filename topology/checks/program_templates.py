@@ -46,7 +46,9 @@ def find_template_problems(content: bytes, values: Mapping[str, tuple[str, ...]]
         message = Text(f"the template has a syntax error: {error.message}", f"模板有语法错误：{error.message}")
         return [TemplateProblem(error.lineno, message, _ESCAPE_BRACES)]
     except (RecursionError, ValueError):
-        message = Text("the template is nested too deeply, or has too long a number", "模板嵌套过深，或数字过长")
+        message = Text(
+            "the template is nested too deeply, or contains a number with too many digits", "模板嵌套过深，或数字过长"
+        )
         return [TemplateProblem(1, message, Text("simplify the template", "请简化模板"))]
     return sorted(set(found))
 
@@ -78,7 +80,7 @@ def _find_unknown_values(tree: nodes.Template, values: Mapping[str, tuple[str, .
     for name in names:
         if name.name not in allowed:
             message = Text(
-                f"the application has no value {name.name}; a template sees only `app` and the application's own needs",
+                f"the variable {name.name} is undefined; a template can use only `app` and the entries under `needs`",
                 f"该应用没有名为 {name.name} 的值；模板只能使用 `app` 及本应用的需求",
             )
             yield TemplateProblem(name.lineno, message, suggest_value(name.name, values))
@@ -94,7 +96,7 @@ def _find_unknown_values(tree: nodes.Template, values: Mapping[str, tuple[str, .
 
 
 def _list_optional_names(tree: nodes.Template) -> Iterator[str]:
-    """Yield the names that a template tests with `is defined` or gives a `default`, and so can do without."""
+    """Yield the variables that a template guards with `is defined` or `default`, and that may thus be undefined."""
     for guard in (*tree.find_all(nodes.Test), *tree.find_all(nodes.Filter)):
         if guard.name in {"defined", "undefined", "default", "d"} and isinstance(guard.node, nodes.Name):
             yield guard.node.name

@@ -30,7 +30,7 @@ def _find_non_edge_externals(cloud: Cloud) -> Iterator[Problem]:
 
 
 def list_floating_pools(cloud: Cloud) -> Iterator[tuple[str, str, AddressRange]]:
-    """Yield (zone, site, address range) for each floating IP pool that follows from a site's `external` settings."""
+    """Yield (zone, site, address range) for each floating IP pool that a site's `external` settings define."""
     for path, zone, external in list_external_networks(cloud):
         if len(external.pool) == 2:
             yield zone, str(path[1]), AddressRange(*external.pool)

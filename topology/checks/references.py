@@ -18,9 +18,10 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class ReferenceRule:
-    """A rule that the names used at topology path `at` must be defined in section `to`, or be listed in `also`.
+    """A validation rule that the names at one topology path refer to entries defined in another section.
 
-    With `keys`, the names are the mapping keys at that path instead of the values.
+    The names used at path `at` must be defined in section `to`, or be listed in `also`. With `keys`, the names are the
+    mapping keys at that path instead of the values.
     """
 
     rule: ValidationRule

@@ -1,4 +1,4 @@
-"""Tells from the topology alone why a declared drill would be refused on production."""
+"""Predicts from the topology alone whether, and why, a declared drill would be refused on production."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _list_sites(cloud: Cloud, role: SiteRole) -> list[str]:
 
 
 def _list_faults(cloud: Cloud, drill: Drill) -> Iterator[tuple[str, str, str]]:
-    """Yield (fault, target kind, name) for every target that the drill may hit, wherever the primary is by then."""
+    """Yield (fault, target kind, target name) for every possible target of a drill, for any primary location."""
     active, links, hosts = _list_sites(cloud, SiteRole.ACTIVE), link_names(cloud), map_host_services(cloud)
     direct = [name for name, link in links.items() if {*link.between} <= {*active}]
     database = drill.service or next(iter(cloud.of_kind("postgresql")), "")
@@ -64,7 +64,7 @@ def list_tested_applications(cloud: Cloud, drill: Drill) -> tuple[str, ...]:
 
 
 def compute_declared_impact(cloud: Cloud, drill: Drill) -> DrillImpact:
-    """Return the services and applications that a declared drill affects, directly or through their needs."""
+    """Return the services and applications that a declared drill affects, directly or through dependencies."""
     if drill.scenario == TEST_FAILOVER:
         return {"test-failover": list_test_failover_subjects(cloud, list_tested_applications(cloud, drill))}
     direct = dict[DrillKind, set[str]]()
@@ -74,7 +74,7 @@ def compute_declared_impact(cloud: Cloud, drill: Drill) -> DrillImpact:
 
 
 def explain_data_loss(drill: Drill) -> Text | None:
-    """Return why a drill is too dangerous for any production cloud, or None."""
+    """Return why a drill that can lose acknowledged writes is refused on production; None for other drills."""
     if not (injects_faults(drill) and drill.scenario in TAKEOVER_SCENARIOS):
         return None
     return Text(
@@ -84,7 +84,7 @@ def explain_data_loss(drill: Drill) -> Text | None:
 
 
 def explain_too_few_sites(cloud: Cloud, drill: Drill) -> Text | None:
-    """Return how a drill breaks `rules.min_active_sites`, or None."""
+    """Return an error message if a drill would leave fewer active sites than `rules.min_active_sites`, else None."""
     if not injects_faults(drill):
         return None
     active, targets = _list_sites(cloud, SiteRole.ACTIVE), {target for _, target in SCENARIO_FAULTS[drill.scenario]}
@@ -99,12 +99,17 @@ def explain_too_few_sites(cloud: Cloud, drill: Drill) -> Text | None:
 
 
 def list_production_refusals(cloud: Cloud, drill: Drill) -> list[Text]:
-    """Return why production would refuse a declared drill at any time. Windows and blackouts are not considered."""
+    """Return the reasons why a declared drill would be refused on production, ignoring time windows and blackouts."""
     obstacle = find_drill_obstacle(cloud, drill.scenario, drill.link or "") if injects_faults(drill) else None
     never = explain_data_loss(drill) or (obstacle and obstacle.reason) or explain_too_few_sites(cloud, drill)
     if never:
         return [never]
     reasons = [_NOT_ENABLED] if injects_faults(drill) and cloud.rehearsals is None else []
     if names := [one.name for one in list_missing_consents(cloud, compute_declared_impact(cloud, drill))]:
-        reasons.append(Text(f"these have not opted in: {', '.join(names)}", f"尚未许可：{'、'.join(names)}"))
+        reasons.append(
+            Text(
+                f"these services and applications have not opted in to the drill: {', '.join(names)}",
+                f"以下服务和应用尚未许可该演练：{'、'.join(names)}",
+            )
+        )
     return reasons

@@ -18,7 +18,7 @@ def _find_shared_permanent_names(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_unresolved_renames(entries: Mapping[str, Department | Application], section: Path) -> Iterator[Problem]:
-    """Yield the entries that the model could not list under their `renamed_from`, because another one has that name."""
+    """Yield a problem for each department or application whose `renamed_from` name is taken by another entry."""
     for name, entry in entries.items():
         old = entry.renamed_from
         if old is None or old == name:

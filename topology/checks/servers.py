@@ -71,14 +71,20 @@ SERVER_CHECKS = (
     TopologyCheck(
         ValidationRule(
             "T321",
-            Text("Nova refuses a flavor with less disk than the image needs.", "Nova 拒绝磁盘小于镜像要求的规格。"),
+            Text(
+                "A flavor has at least the disk size that its image needs; Nova refuses it otherwise.",
+                "Nova 拒绝磁盘小于镜像要求的规格。",
+            ),
         ),
         _find_small_disks,
     ),
     TopologyCheck(
         ValidationRule(
             "T322",
-            Text("Nova refuses a flavor with less memory than the image needs.", "Nova 拒绝内存小于镜像要求的规格。"),
+            Text(
+                "A flavor has at least the memory that its image needs; Nova refuses it otherwise.",
+                "Nova 拒绝内存小于镜像要求的规格。",
+            ),
         ),
         _find_low_memory,
     ),

@@ -12,7 +12,7 @@ from topology.model import Cloud
 
 
 def _list_dependencies(cloud: Cloud) -> Iterator[tuple[str, ServiceDependency, tuple[str, ...]]]:
-    """Yield each dependency with the services that could provide it. Services with undefined `uses` are skipped."""
+    """Yield (service, dependency, candidate providers), skipping services whose `uses` names an undefined service."""
     for name, need, found in list_dependencies(cloud):
         if all(other in cloud.services for other in cloud.services[name].uses):
             yield name, need, found

@@ -69,7 +69,7 @@ def _find_invalid_power_commands(cloud: Cloud) -> Iterator[Problem]:
                 yield Problem((*path, key, 0), message, Text("use an absolute path: /...", "请写绝对路径：/..."))
         if power_off.command == power_off.query:
             message = Text(
-                "query is the same as command, so checking a server would power it off",
+                "power_off.query is the same as power_off.command, so checking a server would power it off",
                 "query 与 command 相同：查询是否断电会直接断电",
             )
             fix = Text("use a command that only reports the power state", "请填写只查询电源状态的命令")

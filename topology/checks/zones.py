@@ -16,7 +16,7 @@ LINK_NETWORK = IPv4Network("198.18.0.0/15")
 
 
 def _build_addressing_check(kind: str) -> Callable[[Cloud], Iterator[Problem]]:
-    """Return a check that reports the address planning errors of one kind."""
+    """Return a validation check that reports the IP address allocation errors with the ID `kind`."""
 
     def run(cloud: Cloud) -> Iterator[Problem]:
         for fault in find_allocation_errors(cloud, AddressLedger()):
@@ -154,7 +154,7 @@ ZONE_CHECKS = (
         ValidationRule(
             "T316",
             Text(
-                "The management network overlaps no other, because operators are recognised by source address.",
+                "The management network overlaps no other network, because operators are recognised by source address.",
                 "按来源地址区分运维人员与服务器。",
             ),
         ),

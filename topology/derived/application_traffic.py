@@ -1,4 +1,4 @@
-"""The connections that the departments' applications cause, and the ingress rules that admit them.
+"""Derives the network connections of the departments' applications, and the ingress rules that allow them.
 
 Rules name whole zones instead of the applications' subnets. Their number then does not grow with the number of
 applications, and adding an application rarely changes the stack of the platform's department.
@@ -15,7 +15,7 @@ from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule
 from topology.model import Cloud
 
 NAMED_ZONE = "zone:"
-"""The prefix of an ingress rule's source that names a zone, which may have the same name as another kind of source."""
+"""The prefix that marks an ingress rule's source as a zone name, since a zone could be named `any` or `zone`."""
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,7 @@ class _CloudIdentity:
 
 @lru_cache(maxsize=2)
 def _index_needs(key: _CloudIdentity) -> Mapping[tuple[str, str], Mapping[str, DeclaredApplication]]:
-    """Return the applications, by name, that need each ("service", NAME) and ("application", NAME).
+    """Return an index from each ("service", NAME) and ("application", NAME) to the applications that depend on it.
 
     Every managed application is a service, so a search for each service would take quadratic time.
     """
@@ -50,35 +50,40 @@ def get_service_zone(cloud: Cloud, service: str) -> str:
     return cloud.services[service].zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
 
 
-def list_users(cloud: Cloud, service: str) -> tuple[DeclaredApplication, ...]:
+def list_client_applications(cloud: Cloud, service: str) -> tuple[DeclaredApplication, ...]:
     """Return the applications that keep data in a database or object store service."""
     return _list_needing(cloud, "service", service)
 
 
 def list_needed_services(cloud: Cloud, dns_service: str, kind: str) -> tuple[str, ...]:
-    """Return the services of a kind that hold data of a `dns` service's applications, in file order."""
+    """Return, in file order, the services of `kind` that hold data for the applications using a `dns` service."""
     return tuple(
         name
         for name in cloud.of_kind(kind)
-        if any(find_dns_service(cloud, application) == dns_service for application in list_users(cloud, name))
+        if any(
+            find_dns_service(cloud, application) == dns_service for application in list_client_applications(cloud, name)
+        )
     )
 
 
 def list_naming_services(cloud: Cloud, service: str) -> tuple[str, ...]:
     """Return the `dns` services that publish `SERVICE.CLOUD.internal` for a database or object store service."""
-    found = (find_dns_service(cloud, application) for application in list_users(cloud, service))
+    found = (find_dns_service(cloud, application) for application in list_client_applications(cloud, service))
     return tuple(name for name in dict.fromkeys(found) if name and name in cloud.services)
 
 
 def list_store_databases(cloud: Cloud, store: str) -> set[str]:
     """Return the database services of the applications that keep buckets or folders in an object store."""
-    return {need.service or "" for one in list_users(cloud, store) for need in one.list_needs("database")}
+    return {need.service or "" for one in list_client_applications(cloud, store) for need in one.list_needs("database")}
 
 
 def admit_applications(
     cloud: Cloud, applications: Iterable[DeclaredApplication], port: int, open_zone: str = ""
 ) -> Iterator[KindIngressRule]:
-    """Yield the rules that open a port to the zones of these applications, except a zone that it is open to anyway."""
+    """Yield the ingress rules that open `port` to the zones of the given applications.
+
+    `open_zone` is skipped, because the port is already open to that zone.
+    """
     zones = dict.fromkeys(cloud.templates[application.spec.template].zone for application in applications)
     yield from (
         KindIngressRule("tcp", port, NAMED_ZONE + zone, "applications that need it")
@@ -90,18 +95,18 @@ def admit_applications(
 def admit_other_zones(
     cloud: Cloud, service: str, clients: Iterable[str], ports: Iterable[int], reason: str
 ) -> Iterator[KindIngressRule]:
-    """Yield the rules that open ports of a service to those of the client services that are in another zone."""
+    """Yield the ingress rules that open a service's `ports` to its client services in other network zones."""
     distant = [client for client in clients if get_service_zone(cloud, client) != get_service_zone(cloud, service)]
     yield from (KindIngressRule("tcp", port, SERVICE + client, reason) for port in ports for client in distant)
 
 
 def list_dependent_applications(cloud: Cloud, name: str) -> tuple[DeclaredApplication, ...]:
-    """Return the applications that need the application with this cloud-wide name."""
+    """Return the applications that depend on the application `name` (DEPARTMENT-APPLICATION)."""
     return _list_needing(cloud, "application", name)
 
 
 def list_self_managed_ingress(cloud: Cloud, application: DeclaredApplication) -> Iterator[KindIngressRule]:
-    """Yield the rules that a routed self-managed application needs in addition to its template's `openings`."""
+    """Yield the ingress rules for a self-managed application's port, in addition to its template's `openings`."""
     port = application.spec.port
     if port is None:
         return

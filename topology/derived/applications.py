@@ -1,4 +1,4 @@
-"""The departments' applications, with the names under which they and their data are known throughout the cloud."""
+"""The departments' applications and their dependencies, with the cloud-wide names derived for them."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ PROBE_DATABASE = "govcloud_probe"
 
 @dataclass(frozen=True)
 class ResolvedNeed:
-    """One need of an application. `key` is its name in the topology, in templates and in probes."""
+    """One entry under an application's `needs`: a database, bucket, folder, secret or other application.
+
+    `key` is the entry's name in the topology, in templates and in probes.
+    """
 
     application: str
     key: str
@@ -39,12 +42,12 @@ class ResolvedNeed:
 
     @property
     def kind(self) -> NeedKind | None:
-        """The kind of the need, or None if the topology gives none (a validation error)."""
+        """The kind of resource, such as `database` or `bucket`; None if the entry has none (a validation error)."""
         return next((kind for kind in NEED_KINDS if getattr(self.spec, kind)), None)
 
     @property
     def service(self) -> str | None:
-        """The database or object store service that holds the need's data."""
+        """The name of the database or object store service that provides this resource."""
         return self.spec.service
 
     @property
@@ -57,13 +60,13 @@ class ResolvedNeed:
 
     @property
     def secret_name(self) -> str:
-        """The name of the need's password, S3 secret key or secret value among the cloud's passwords."""
+        """The key under which the cloud's password store holds this resource's password, S3 secret key or secret."""
         return f"application/{self.storage_name}"
 
 
 @dataclass(frozen=True)
 class DeclaredApplication:
-    """An application of a department. `key` is its name within the department.
+    """A department's application as declared in the topology. `key` is its name within the department.
 
     A rename changes only `current_name`, `current_path` and the default of `title`.
     """
@@ -75,7 +78,10 @@ class DeclaredApplication:
 
     @property
     def name(self) -> str:
-        """The name that is unique in the cloud. A managed application is also a service of this name."""
+        """The application's permanent cloud-wide name, DEPARTMENT-APPLICATION.
+
+        A managed application is also a service of this name.
+        """
         return f"{self.department}-{self.key}"
 
     @property
@@ -84,7 +90,7 @@ class DeclaredApplication:
 
     @property
     def current_name(self) -> str:
-        """DEPARTMENT-NAME as the topology writes them today."""
+        """The application's current full name, DEPARTMENT-APPLICATION, after any renames in the topology."""
         return self.current_names.translate_application(self.name)
 
     @property
@@ -97,7 +103,7 @@ class DeclaredApplication:
 
     @property
     def deployed_title(self) -> Text:
-        """The title in hosts' variables. A rename does not change it, so that no host is configured again."""
+        """The application's title for Ansible variables, which ignores renames so that no host is reconfigured."""
         return Text(self.spec.title.say("en", self.name), self.spec.title.say("zh", self.name))
 
     @property
@@ -106,16 +112,16 @@ class DeclaredApplication:
 
     @property
     def is_routed(self) -> bool:
-        """Whether the application has a DNS name. Its servers then have fixed IP addresses."""
+        """Whether the application declares a `port`, and so gets a DNS name and fixed IP addresses."""
         return self.spec.port is not None
 
     @property
     def certificate_secret_name(self) -> str:
-        """The name, among the cloud's passwords, of the PEM certificate chain and key for `spec.domain`."""
+        """The key under which the password store holds the PEM certificate chain and key for the custom domain."""
         return f"application-certificate/{self.spec.domain}"
 
     def list_needs(self, *kinds: NeedKind) -> tuple[ResolvedNeed, ...]:
-        """Return the needs of the given kinds, or all needs, in file order."""
+        """Return the application's `needs` entries of the given kinds (default: all), in file order."""
         needs = (ResolvedNeed(self.name, key, need) for key, need in self.spec.needs.items())
         return tuple(need for need in needs if not kinds or need.kind in kinds)
 
@@ -132,7 +138,7 @@ def list_applications(cloud: Cloud) -> Iterator[DeclaredApplication]:
 
 
 def find_application(cloud: Cloud, name: str) -> DeclaredApplication | None:
-    """Return the application with this cloud-wide name, such as `petitions-hotline`, permanent or current."""
+    """Return the application with a given full name, such as `petitions-hotline`, from before or after a rename."""
     name = cloud.current_names.reverse.translate_application(name)
     # Either part may contain hyphens. Trying each split is faster than searching thousands of departments.
     for index in (index for index, character in enumerate(name) if character == "-"):
@@ -160,5 +166,8 @@ def count_reserved_connections(cloud: Cloud) -> Counter[str]:
 
 
 def find_dns_service(cloud: Cloud, application: DeclaredApplication) -> str | None:
-    """Return the `dns` service that names an application and proxies its databases: its `dns` key, or the first."""
+    """Return the `dns` service that provides an application's DNS name and database proxy.
+
+    This is the service in the application's `dns` key, or else the cloud's first `dns` service.
+    """
     return application.spec.dns or next((name for name, one in cloud.services.items() if one.kind == "dns"), None)

@@ -42,8 +42,8 @@ def explain_no_backup_site(cloud: Cloud, database: str, site: str, store: str) -
     away = {name: cloud.sites[name].location for name in placed if cloud.sites[name].city != here.city}
     if not away:
         return Text(
-            f"there is no place for the database's backups: {store} has no server outside {here.city}",
-            f"备份无处存放：{store} 在 {here.city} 以外没有服务器",
+            f"the database has no off-site backup repository: {store} has no server outside {here.city}",
+            f"数据库没有异地备份库：{store} 在 {here.city} 以外没有服务器",
         ), Text(f"place {store} in another city as well", f"请把 {store} 也部署到另一座城市")
     if here.location is None or None in away.values():
         names = ", ".join(name for name in (site, *away) if cloud.sites[name].location is None)

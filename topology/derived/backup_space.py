@@ -10,7 +10,7 @@ from topology.model import Tier
 BUDGET_PERCENT = 75
 """The share of the object store's volume that backups may use."""
 USABLE_PERCENT = 94
-"""The share that backups and a temporary restore instance may use together."""
+"""The share of the object store's volume that backups and a temporary restore instance may use together."""
 DATA_SHARE = 0.6
 """The share of a database's volume that holds data; the rest is for WAL, the archive queue and growth."""
 COMPRESSION = 3
@@ -32,7 +32,7 @@ class BackupSpace:
 
 
 def estimate_backup_space(volume_gb: int, tier: Tier | None) -> BackupSpace:
-    """Estimate the peak space that a database's backups need: just before the oldest full backup expires."""
+    """Estimate the peak space of a database's backups, which is reached just before the oldest full backup expires."""
     data = volume_gb * DATA_SHARE
     daily = tier is not None and tier.full_backup == "daily"
     days = (tier.backup_days if tier else None) or DEFAULT_DAYS

@@ -1,4 +1,4 @@
-"""The names of the values that an application receives, in its templates and from `govcloud app credentials`."""
+"""The names of the variables that an application receives in its templates and from `govcloud app credentials`."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ NEED_FIELDS: dict[NeedKind, tuple[str, ...]] = {
     "secret": (),
     "application": ("url",),
 }
-"""The fields of each kind of need. A secret is a plain string, so it has none."""
+"""The template fields of each kind of `needs` entry. A secret is a plain string, so it has none."""
 
 
 def list_template_values(application: DeclaredApplication) -> dict[str, tuple[str, ...]]:
-    """Return the fields of each value that the application's templates can use, by the value's name."""
+    """Return the variables available to an application's templates, each with the names of its fields."""
     needs = {need.key: NEED_FIELDS[need.kind] for need in application.list_needs() if need.kind}
     return {**needs, APPLICATION_VALUE: APPLICATION_FIELDS}

@@ -1,4 +1,4 @@
-"""Which drill faults can be injected outside a lab, through SSH and Nova alone, and what to rehearse instead."""
+"""Lists the drill faults that can be injected into production through SSH and Nova, and alternatives to the others."""
 
 from __future__ import annotations
 
@@ -14,10 +14,11 @@ from topology.model import Cloud, SiteRole
 
 @dataclass(frozen=True)
 class FaultSupport:
-    """Whether a fault can be injected into production.
+    """Whether a drill fault can be injected into production.
 
-    If it can, `note` says what the injection does not test, and `expires` whether it ends without the controller.
-    If it cannot, `note` says why, and `alternative` names the nearest scenario that can.
+    For a supported fault, `note` says what the injection does not test, and `expires` whether the fault ends without
+    the controller. For an unsupported fault, `note` gives the reason, and `alternative` names the most similar
+    supported scenario.
     """
 
     is_possible: bool
@@ -28,7 +29,7 @@ class FaultSupport:
 
 @dataclass(frozen=True)
 class ProductionObstacle:
-    """Why a drill can run only in a lab, and the nearest scenario that can run on production."""
+    """The reason why a drill can run only in a lab, and the most similar scenario that can run on production."""
 
     reason: Text
     alternative: str
@@ -109,8 +110,8 @@ _UNKNOWN = _refuse("this fault cannot be injected into production", "该故障�
 _TAKEOVER_PLANS = frozenset({"city-failover", "takeover"})
 _TAKEOVER = ProductionObstacle(
     Text(
-        "a takeover needs proof that the lost sites stay off, and a fault that expires is no such proof",
-        "接管需要证明失效中心保持关闭，而会自行失效的故障不能作为证明",
+        "a takeover requires the lost sites to stay off, but faults injected into production expire by themselves",
+        "接管要求失效中心保持关闭，而注入生产环境的故障会自行失效",
     ),
     "test-failover",
 )
@@ -139,9 +140,9 @@ SCENARIO_FAULTS: dict[str, tuple[tuple[str, str], ...]] = {
     "survivor-alone": (("power", "site"), ("power", "dr-site")),
     "sync-lost-then-site-lost": (("cut", "other-site"), ("cut", "site")),
 }
-"""The (fault, symbolic target) pairs of each built-in scenario that has faults. A test compares it with their files."""
+"""The (fault, target) pairs of each built-in drill scenario. A test keeps them in line with the scenario files."""
 TAKEOVER_SCENARIOS = {"both-active-lost": "city-failover", "survivor-alone": "takeover"}
-"""The built-in scenarios that take over while their faults are active, with the plan that does so."""
+"""The built-in drill scenarios that run a takeover or DR failover while faults are active, with that plan's name."""
 
 
 def find_fault_support(fault: str, kind: str) -> FaultSupport:
@@ -185,7 +186,10 @@ def find_drill_obstacle(cloud: Cloud, scenario: str, link: str = "") -> Producti
 
 
 def _find_link_obstacle(cloud: Cloud, cut: Collection[str]) -> ProductionObstacle | None:
-    """Refuse a link whose sites stay connected, because hosts can drop only all traffic between two sites."""
+    """Return why a link cannot be cut on production if its two sites would stay connected; otherwise None.
+
+    Host firewalls can drop all traffic between two sites, but not the traffic of a single link.
+    """
     if not cut:
         return None
     links = link_names(cloud)
@@ -204,7 +208,7 @@ def _find_link_obstacle(cloud: Cloud, cut: Collection[str]) -> ProductionObstacl
 
 
 def list_uncut_applications(cloud: Cloud, site: str) -> tuple[str, ...]:
-    """Return the self-managed applications with servers at a site. govcloud cannot log in to those to cut them off."""
+    """Return the self-managed applications at a site, which a drill cannot isolate because it cannot log in to them."""
     return tuple(
         one.name
         for one in list_applications(cloud)

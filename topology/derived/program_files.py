@@ -60,7 +60,7 @@ def is_reserved_path(path: str) -> bool:
 
 
 def is_system_directory(path: str) -> bool:
-    """Return whether a path is a directory that an application may add files to, but must not replace or cover."""
+    """Return whether a path is a system directory, which an application may add files to but not replace or hide."""
     return path in SYSTEM_DIRECTORIES or PurePosixPath(path).parent == PurePosixPath("/home")
 
 
@@ -96,7 +96,7 @@ def read_files_folder(root: Path) -> tuple[ProgramFile, ...]:
                     f"a file and a template are both installed as {file.path}",
                     f"普通文件和模板都将安装为 {file.path}",
                 )
-                fix = Text("remove one of the two", "请删除其中一个")
+                fix = Text("remove the file or the template", "请删除其中一个")
                 raise InputInvalid(what, code="program-file-duplicate", where=printable_path(source), fix=fix)
             files[file.path] = file
     except OSError as error:
@@ -136,7 +136,7 @@ def _read_file(root: Path, source: Path, limit: int) -> ProgramFile:
     path = path.removesuffix(TEMPLATE_SUFFIX) if is_template else path
     if is_reserved_path(path) or path.endswith(("/.", "/..")):
         what = Text(f"{path} is maintained by govcloud or the operating system", f"{path} 由 govcloud 或操作系统维护")
-        fix = Text("move the file to a path of the application's own", "请将该文件移到应用自己的路径下")
+        fix = Text("move the file to a path that only this application uses", "请将该文件移到应用自己的路径下")
         raise InputInvalid(what, code="program-file-path-reserved", where=printable_path(source), fix=fix)
     with source.open("rb") as stream:
         content = stream.read(limit + 1)
@@ -149,7 +149,7 @@ def _build_link_error(path: Path) -> InputInvalid:
         "a program's files cannot include symbolic links or special files", "程序文件中不能有符号链接或特殊文件"
     )
     fix = Text(
-        "replace it with a regular file or folder, or create the link in the `install` hook",
+        "replace the entry with a regular file or folder, or create the link in the `install` hook",
         "请改为普通文件或文件夹，或在 `install` 钩子中创建该链接",
     )
     return InputInvalid(what, code="program-file-not-regular", where=printable_path(path), fix=fix)

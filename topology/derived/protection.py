@@ -1,4 +1,4 @@
-"""Whether the data of each department's application is replicated, and whether a probe can verify that."""
+"""Derives each application's disaster recovery (DR) protection: whether its data is replicated and probe-verified."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from topology.model import Cloud
 
 
 class ProtectionState(StrEnum):
-    """How well an application is protected, best first."""
+    """An application's level of disaster recovery protection, best first."""
 
     PROTECTED = "protected"
     UNVERIFIED = "unverified"
@@ -28,12 +28,12 @@ class ProtectionState(StrEnum):
 
     @property
     def rank(self) -> int:
-        """The position in the order from best (0) to worst."""
+        """The rank of this protection state, from 0 (protected) to 3 (unprotected)."""
         return _RANKS[self]
 
 
 class ProtectionCause(StrEnum):
-    """Why an application has its protection state."""
+    """The reason for an application's disaster recovery protection state, such as a missing probe."""
 
     REPLICATED = "replicated"
     STATELESS = "stateless"
@@ -53,7 +53,8 @@ _LABELS = {
     ProtectionState.UNPROTECTED: Text("unprotected", "未保护"),
 }
 _DECLARE_DATA = Text(
-    "keep its data in a replicated service (needs: {db: {database: SERVICE}}, with data: needs); or write data: none "
+    "keep the application's data in a replicated service (needs: {db: {database: SERVICE}}, with data: needs); "
+    "or write data: none "
     "if it keeps no data, or data: own-replication if the department replicates the data itself",
     "请将数据存入有副本的服务（needs: {db: {database: 服务名}}，并写 data: needs）；不保存数据则写 data: none，"
     "由部门自行复制则写 data: own-replication",
@@ -70,7 +71,7 @@ _ADD_READINESS = Text(
 
 @dataclass(frozen=True)
 class Protection:
-    """The protection state of an application. `reason` explains it, and `fix` says how to improve it."""
+    """An application's disaster recovery protection state, with the reason and a suggestion to improve it."""
 
     application: DeclaredApplication
     state: ProtectionState
@@ -99,12 +100,12 @@ class Protection:
 
 
 def assess_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
-    """Return the protection of an application. It is no better than that of any application that it needs."""
+    """Return an application's disaster recovery protection: the worst of its own and that of its dependencies."""
     return _ProtectionResolver(cloud).resolve(application)
 
 
 def list_protection(cloud: Cloud) -> tuple[Protection, ...]:
-    """Return the protection of every application, in file order."""
+    """Return the disaster recovery protection state of every application, in file order."""
     resolver = _ProtectionResolver(cloud)
     return tuple(resolver.resolve(application) for application in list_applications(cloud))
 
@@ -126,12 +127,12 @@ def label_applications(applications: Collection[DeclaredApplication]) -> dict[st
 
 
 def list_data_needs(application: DeclaredApplication) -> tuple[ResolvedNeed, ...]:
-    """Return the needs in which an application keeps data: its databases, buckets and folders."""
+    """Return the `needs` entries that hold an application's data: its databases, buckets and replicated folders."""
     return application.list_needs("database", "bucket", "folder")
 
 
 def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
-    """Return the protection of an application without regard to the applications that it needs."""
+    """Return an application's disaster recovery protection, ignoring the applications that it depends on."""
     spec, data_needs = application.spec, list_data_needs(application)
     template = cloud.templates.get(spec.template)
     if spec.data is None and template and template.volume_gb:
@@ -142,7 +143,7 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Pro
         return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.VOLUME, reason, _DECLARE_DATA)
     if spec.data in {None, "needs"} and not data_needs:
         reason = Text(
-            "it does not declare where it keeps its data, so nothing replicates it",
+            "the application does not declare where it keeps its data, so the data is not replicated",
             "未声明数据保存在何处，因此没有副本",
         )
         return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.UNDECLARED, reason, _DECLARE_DATA)
@@ -164,14 +165,18 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Pro
 
 
 def _assess_probe(application: DeclaredApplication) -> Protection:
-    """Return the protection of an application that has no data outside replicated services."""
+    """Return `protected` or `unverified`, depending on its probe, for an application without unreplicated data."""
     probe = application.spec.probe
     has_transaction = bool(probe and probe.write and probe.read)
     if application.spec.data == "none":
         if has_transaction or (probe and probe.ready):
-            reason = Text("it keeps no data, and a probe checks that it works", "不保存数据，且有探测检查其是否正常")
+            reason = Text(
+                "the application keeps no data, and a probe checks that it works", "不保存数据，且有探测检查其是否正常"
+            )
             return Protection(application, ProtectionState.PROTECTED, ProtectionCause.STATELESS, reason)
-        reason = Text("it keeps no data, but no probe checks that it works", "不保存数据，但没有探测检查其是否正常")
+        reason = Text(
+            "the application keeps no data, but no probe checks that it works", "不保存数据，但没有探测检查其是否正常"
+        )
         return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.NO_PROBE, reason, _ADD_READINESS)
     if has_transaction:
         reason = Text(
@@ -186,7 +191,7 @@ def _assess_probe(application: DeclaredApplication) -> Protection:
 
 
 class _ProtectionResolver:
-    """Combines the protection of applications with that of the applications that they need, directly or not."""
+    """Computes each application's disaster recovery protection, including its direct and indirect dependencies."""
 
     def __init__(self, cloud: Cloud) -> None:
         self._cloud = cloud
@@ -198,7 +203,7 @@ class _ProtectionResolver:
         if worst is own:
             return own
         title = worst.application.title
-        reason = Text(f"it needs {title.en}: {worst.reason.en}", f"依赖{title.zh}：{worst.reason.zh}")
+        reason = Text(f"it depends on {title.en}: {worst.reason.en}", f"依赖{title.zh}：{worst.reason.zh}")
         fix = Text(f"protect {worst.application.name} first", f"请先保护 {worst.application.name}")
         return Protection(application, worst.state, ProtectionCause.DEPENDENCY, reason, fix)
 
@@ -208,7 +213,7 @@ class _ProtectionResolver:
         return self._own[application.name]
 
     def _list_needed(self, application: DeclaredApplication) -> Iterator[DeclaredApplication]:
-        """Yield each needed application once, so that a cycle (a validation error) does not loop."""
+        """Yield each direct or indirect dependency of an application once, even if the dependencies form a cycle."""
         seen, pending = {application.name}, [application]
         while pending:
             for need in pending.pop().list_needs("application"):

@@ -1,4 +1,4 @@
-"""Derives how often the failures of a tier must be rehearsed."""
+"""Derives how often each tier must have its failure drills repeated."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ DEFAULT_INTERVAL_DAYS = {1: 365, 2: 365, 3: 180, 4: 180, 5: 90, 6: 90}
 
 
 def get_rehearsal_interval_s(tier: Tier | None) -> int:
-    """Return how many seconds a passed rehearsal counts for a tier. No tier counts as level 1."""
+    """Return how long a passed drill stays valid for a tier, in seconds; without a tier, as for GB/T 20988 level 1."""
     if tier and tier.rehearse_every is not None:
         return tier.rehearse_every
     return DEFAULT_INTERVAL_DAYS[tier.gbt20988 if tier else 1] * 86400

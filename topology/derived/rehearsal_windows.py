@@ -1,4 +1,4 @@
-"""Finds out whether times fall into the windows in which a topology allows faults on production."""
+"""Evaluates the time windows in which a topology allows drills to inject faults into production."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.model import Cloud
 from topology.review.calendars import ITERATIONS, evaluate_schedules
 
 NEVER = datetime.max.replace(tzinfo=UTC)
-"""The end of the window of a cloud that declares no windows."""
+"""The end time of the drill window in a cloud that declares no windows, where drills may run at any time."""
 _LOOK_AHEAD = timedelta(days=1)
 
 Period = tuple[datetime, datetime]
@@ -37,13 +37,19 @@ def find_period_end(merged: Sequence[Period], time: datetime) -> datetime | None
 
 
 def list_open_periods(cloud: Cloud, times: Sequence[datetime]) -> list[Period]:
-    """Return the periods in which a window is open, around the given times and after them. Raises OutsideFailed."""
+    """Return the (start, end) periods of the drill windows around and after the given times.
+
+    Raises OutsideFailed if systemd-analyze is unavailable.
+    """
     windows = cloud.rehearsals.windows if cloud.rehearsals else ()
     return merge_periods(period for window in windows for period in _list_periods(cloud, window, sorted(times)))
 
 
 def find_window_ends(cloud: Cloud, times: Sequence[datetime]) -> list[datetime | None]:
-    """Return for each time when its window ends, or None if no window is open then. Raises OutsideFailed."""
+    """Return, for each time, the end of the drill window that contains it, or None if no window is open.
+
+    Raises OutsideFailed if systemd-analyze is unavailable.
+    """
     if not (cloud.rehearsals and cloud.rehearsals.windows):
         return [NEVER] * len(times)
     periods = list_open_periods(cloud, times)
@@ -67,7 +73,7 @@ def _list_periods(cloud: Cloud, window: RehearsalWindow, times: Sequence[datetim
 
 
 def _list_openings(cloud: Cloud, window: RehearsalWindow, after: datetime) -> tuple[datetime, ...]:
-    """Return the next times at which a window opens. One with an invalid expression never opens."""
+    """Return the next start times of a drill window; none if its calendar expression is invalid."""
     evaluated = evaluate_schedules([window.schedule], max(after, datetime.fromtimestamp(0, UTC)), cloud.time_zone)
     if evaluated is None:
         raise OutsideFailed(

@@ -1,4 +1,4 @@
-"""Whom a drill on production affects, who has not opted in to it, and on which days no drill may run."""
+"""Derives the workloads that a drill on production affects, their missing opt-ins, and the blackout periods."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from topology.language.time_zones import to_local_time
 from topology.model import Cloud
 
 PLATFORM_KINDS = frozenset({"etcd", "dns", "repository", "monitoring"})
-"""These services hold no department's data, so the operator's `rehearsals` section is their opt-in."""
+"""The service kinds that hold no department's data, and so need no drill opt-in beyond the `rehearsals` section."""
 UNTIERED_STOP_LIMIT_S = 300.0
 _SERVER_FAULTS = frozenset({"cut", "power", "freeze", "stop-server", "disk-full"})
 
@@ -27,7 +27,10 @@ DrillImpact = Mapping[DrillKind, Collection[str]]
 
 @dataclass(frozen=True)
 class MissingConsent:
-    """A service or application that has not opted in to `kinds`. `line` is what to write under `path`."""
+    """A service or application that has not opted in to some kinds of drill on production (`kinds`).
+
+    `line` is the YAML to add under the topology path `path` in order to opt in.
+    """
 
     name: str
     path: tuple[str, ...]
@@ -72,7 +75,7 @@ def list_target_services(cloud: Cloud, target_kind: str, name: str) -> set[str]:
 
 
 def add_dependents(cloud: Cloud, impact: DrillImpact) -> DrillImpact:
-    """Return the impact with every service and application that needs an affected one, directly or through others."""
+    """Extend the services and applications affected by a drill with their direct and indirect dependents."""
     dependents: dict[str, set[str]] = {}
     for user, provider in _list_needs(cloud):
         dependents.setdefault(provider, set()).add(user)
@@ -88,7 +91,7 @@ def add_dependents(cloud: Cloud, impact: DrillImpact) -> DrillImpact:
 
 
 def _list_needs(cloud: Cloud) -> Iterator[tuple[str, str]]:
-    """Yield each service or application with each one that it needs."""
+    """Yield (dependent, dependency) for each dependency of a service or application."""
     for name, _, candidates in list_dependencies(cloud):
         yield from ((name, candidate) for candidate in candidates)
     for one in list_applications(cloud):
@@ -100,7 +103,7 @@ def _list_needs(cloud: Cloud) -> Iterator[tuple[str, str]]:
 
 
 def list_test_failover_subjects(cloud: Cloud, applications: Iterable[str]) -> set[str]:
-    """Return the applications of a test failover, those that they need, and the services whose data is copied."""
+    """Return the applications in a test failover, the applications they depend on, and their data services."""
     found: set[str] = set()
     pending = list(applications)
     while pending:
@@ -113,7 +116,7 @@ def list_test_failover_subjects(cloud: Cloud, applications: Iterable[str]) -> se
 
 
 def list_missing_consents(cloud: Cloud, impact: DrillImpact) -> list[MissingConsent]:
-    """Return those in `impact` who have not opted in to the kinds of drill that affect them, in file order."""
+    """Return, in file order, the services and applications that a drill affects but that have not opted in."""
     missing = []
     for name, shown, path, consent in _list_consents(cloud):
         allowed = consent.allow if consent else ()
@@ -128,7 +131,7 @@ def list_missing_consents(cloud: Cloud, impact: DrillImpact) -> list[MissingCons
 
 
 def _list_consents(cloud: Cloud) -> Iterator[tuple[str, str, tuple[str, ...], DrillConsent | None]]:
-    """Yield the permanent name, current name, path and opt-in of everything that must opt in."""
+    """Yield (permanent name, current name, path, opt-in) for each workload that must opt in to drills."""
     for name, service in cloud.declared_services.items():
         if service.drills or service.kind not in PLATFORM_KINDS:
             yield name, name, ("services", name), service.drills
@@ -146,7 +149,7 @@ def find_stop_limit_s(cloud: Cloud, name: str) -> float:
 
 
 def find_blackout(cloud: Cloud, start: datetime, end: datetime | None = None) -> Blackout | None:
-    """Return the earliest blackout that includes any moment from `start` to `end`, or None."""
+    """Return the earliest blackout (a period without drills) that overlaps `start` to `end`, or None."""
     first, last = to_local_time(cloud, start).date(), to_local_time(cloud, end or start).date()
     blackouts = cloud.rehearsals.blackouts if cloud.rehearsals else ()
     # Dates in the wrong order still count, because `validate` may not have been run.

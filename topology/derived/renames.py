@@ -26,7 +26,7 @@ class DeclaredRename:
 
 
 def list_renames(before: Cloud, after: Cloud) -> list[DeclaredRename]:
-    """Return the departments and applications that are in both clouds, but under different current names."""
+    """Return the departments and applications that were renamed between two revisions of a cloud."""
     renames = []
     for name, department in after.departments.items():
         if name not in before.departments:
@@ -43,7 +43,10 @@ def list_renames(before: Cloud, after: Cloud) -> list[DeclaredRename]:
 
 
 def advise_renamed_from(permanent_name: str) -> Text:
-    """Return the advice for a department or application that has disappeared. An application is given by its key."""
+    """Return the advice to declare `renamed_from` for a department or application that has left the topology.
+
+    For an application, `permanent_name` is its name without the department.
+    """
     return Text(
         f"if {permanent_name} was renamed, write `renamed_from: {permanent_name}` under its new name and keep it there",
         f"如果 {permanent_name} 已改名，请在新名称下写入 `renamed_from: {permanent_name}` 并一直保留",

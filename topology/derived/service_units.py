@@ -4,7 +4,7 @@ from __future__ import annotations
 
 DATABASE_UNIT = "patroni.service"
 PROGRAM_SLICE = "govcloud-program.slice"
-"""Holds the program of a managed application. Only the application's agent may start that program."""
+"""The systemd slice of a managed application's program, which only the application's agent may start."""
 SERVICE_UNITS = (
     "etcd.service",
     DATABASE_UNIT,
@@ -24,4 +24,4 @@ SERVICE_UNITS = (
     "prometheus-blackbox-exporter.service",
     "prometheus-postgres-exporter.service",
 )
-"""The units of every kind of service. A fault affects those that are running on its host."""
+"""The systemd units of all service kinds. A drill fault affects those that are running on the target host."""

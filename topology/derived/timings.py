@@ -44,7 +44,7 @@ def has_fast_failover(cloud: Cloud, database: str) -> bool:
 
 
 def compute_agent_timings(round_trip_ms: float) -> tuple[int, float]:
-    """Return after how many missed pings a host counts as lost, and the agent's etcd timeout in seconds.
+    """Return the failover agent's missed-ping threshold for a lost host, and its etcd timeout in seconds.
 
     A host is lost after etcd's election timeout: no failover could be committed sooner if etcd's leader is lost too.
     """

@@ -20,7 +20,7 @@ _YAML_LITERALS = {"None": "null", "True": "true", "False": "false"}
 
 @dataclass(frozen=True)
 class ValidationRule:
-    """A validation rule. `reason` is its entry in the language reference; `severity` applies to all its findings."""
+    """A topology validation rule: its ID, its description in the reference (`reason`) and its findings' severity."""
 
     id: str
     reason: Text

@@ -1,4 +1,4 @@
-"""Finds passwords, tokens and private keys in text, so that they can be reported without being repeated."""
+"""Finds passwords, tokens and private keys in text, so that messages can report them without revealing them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 HIDDEN = "***"
 _NOT_NGINX = r"(?<!proxy_)(?<!cgi_)(?<!wsgi_)(?<!grpc_)"
-"""nginx's proxy_pass and its relatives name a server."""
+"""A lookbehind that excludes nginx directives such as proxy_pass, whose value is a server and not a password."""
 _PASSWORD = rf"(?:(?<!no)pass(?:word|wd|phrase)|(?<![a-z]){_NOT_NGINX}(?:pass|pw)|pwd|requirepass|masterauth|密码|口令)"
 _TOKEN = (
     r"(?:secret|token|credentials?|authorization|cookie|(?<![a-z])(?:auth|sk)|密钥|秘钥|令牌"  # noqa: S105 - a regex
@@ -28,7 +28,7 @@ _KEYWORD = re.compile(
     re.IGNORECASE,
 )
 _CITATION = re.compile(r"(?:GB|GM|JR|ISO|RFC|CVE|SM\d|OAuth|SHA|AES|RSA|TLS|[A-Z]{2,8}-\d)|20\d\d[-./]?\d\d|v\d+\.\d")
-"""Standards, algorithms, tickets, dates and versions, which titles and comments mention next to words like 密码."""
+"""Matches standards, algorithms, tickets, dates and versions, which are not secrets even next to a word like 密码."""
 _CHARACTER_CLASSES = tuple(map(re.compile, ("[a-z]", "[A-Z]", r"\d", r"[!@#$%^&*+?]")))
 _MIN_LENGTH, _MIN_RANDOM_LENGTH = 6, 16
 
@@ -41,7 +41,7 @@ class SecretSpan(NamedTuple):
 
 
 def _is_literal(value: str) -> bool:
-    """Return whether a value is written out, and is not a placeholder, a path, a variable or a setting."""
+    """Return whether a possible secret is a literal value rather than a placeholder, path, variable or keyword."""
     return not (_REFERENCE.search(value) or _KEYWORD.match(value))
 
 
@@ -54,7 +54,7 @@ def _count_character_classes(value: str) -> int:
 
 
 def _resembles_secret(value: str) -> bool:
-    """Return whether a value cannot be an ordinary word: it is long enough, and has digits or symbols."""
+    """Return whether a value looks like a password: long enough, and containing digits or symbols."""
     is_unusual = re.search(r"[\d!@#$%^&*+]", value.rstrip(".!)"))
     return len(value) >= _MIN_LENGTH and bool(is_unusual) and _is_constant(value) and not _CITATION.match(value)
 
@@ -64,13 +64,16 @@ def _is_complex(value: str) -> bool:
 
 
 def _is_random(value: str) -> bool:
-    """Return whether a value has a long run in which letters and digits alternate, as in generated keys."""
+    """Return whether a value looks like a generated key: long, with alternating letters and digits."""
     compact = value.replace("-", "")
     return len(compact) >= _MIN_RANDOM_LENGTH and _is_literal(value) and len(re.findall(r"\d[A-Za-z]", compact)) > 2
 
 
 class _SecretPattern(NamedTuple):
-    """A pattern whose group `value` is a secret if `confirms` accepts it. Some patterns would misread prose."""
+    """A regular expression that finds a secret in its group `value`, with a function that confirms each match.
+
+    `applies_to_prose` is false for a pattern that would give false positives in titles and comments.
+    """
 
     pattern: re.Pattern[str]
     confirms: Callable[[str], bool]
@@ -129,7 +132,7 @@ _MAY_HOLD_SECRET = re.compile(
     r"pass|pw|secret|token|credential|auth|cookie|key|sk|密|秘|令|://|[?&]|hook|bearer|basic|identified| -|/|:"
     r"|akia|ltai|akid|gh[pos]_|glpat|xox|eyj"
 )
-"""Every pattern needs one of these, and most texts have none."""
+"""A fast pre-filter: every secret pattern requires one of these substrings, and most texts have none."""
 
 
 def find_secrets(text: str, *, is_prose: bool = False) -> Iterator[SecretSpan]:

@@ -1,4 +1,4 @@
-"""`govcloud app add`: writes a new application into a topology, if the result is valid and the application fits."""
+"""`govcloud app add`: adds an application to a topology, if the result is valid and within quota and capacity."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ from topology.review.acceptance import apply_acceptances
 from topology.review.run import review_topology
 
 CAPACITY_RULE_IDS = frozenset({CONNECTIONS_EXCEEDED.id, "T541", "T542", "T546", "T547"})
-"""The findings that say that something does not fit: connections, quota, site capacity, and IP addresses."""
+"""The IDs of the rules that report exceeded limits: database connections, quota, site capacity and IP addresses."""
 
 
 @dataclass(frozen=True)
 class NewApplication:
-    """What the operator asks for. `source` is the folder of a ready-made application."""
+    """The arguments of `govcloud app add`. `source` is the folder of a ready-made application."""
 
     department: str
     name: str
@@ -64,7 +64,10 @@ class NewApplication:
 
 @dataclass(frozen=True)
 class AdditionResult:
-    """The result of adding an application. `written` is empty if it does not fit; `findings` are those it causes."""
+    """The result of `govcloud app add`: the new application, its resource usage and the findings that it causes.
+
+    `written` lists the changed paths; it is empty if the application exceeds a quota or capacity.
+    """
 
     application: DeclaredApplication
     protection: Protection
@@ -78,7 +81,7 @@ class AdditionResult:
 
 
 def add_application(path: Path, request: NewApplication) -> AdditionResult:
-    """Add an application to the topology at `path`. Nothing is written unless the result is valid and fits.
+    """Add an application to the topology at `path`, but only if the result is valid and within quota and capacity.
 
     Raises:
         TopologyInvalid: the topology has errors, or would have with the application.
@@ -105,7 +108,7 @@ def add_application(path: Path, request: NewApplication) -> AdditionResult:
 
 @contextmanager
 def _hold_folder_lock(folder: Path) -> Iterator[None]:
-    """Wait for other additions to this topology, which would otherwise overwrite each other's entries."""
+    """Lock the topology's folder, so that concurrent `govcloud app add` commands do not overwrite each other."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)
@@ -154,7 +157,7 @@ def _choose_files_path(folder: Path, request: NewApplication) -> str:
 def _build_entry(
     cloud: Cloud, request: NewApplication, source: ApplicationFolder | None, files_path: str
 ) -> tuple[dict[str, Any], list[str]]:
-    """Return the application's entry as data, and as the lines of a block mapping unless one line is enough."""
+    """Return a new application's topology entry as data and as YAML lines; no lines if it is written on one line."""
     entry: dict[str, Any] = {"template": request.template, "tier": request.tier}
     chosen = {"postgresql": request.database, "object-store": request.store}
     if request.dns:
@@ -170,7 +173,7 @@ def _build_entry(
     for kind, service in chosen.items():
         if service and kind not in used:
             what = Text(f"the application needs no service of kind {kind}", f"该应用不需要 {kind} 类型的服务")
-            fix = Text("leave out the option", "请去掉该选项")
+            fix = Text("remove this command-line option", "请去掉该选项")
             raise WrongUsage(what, code="application-request-invalid", where=OPTION_BY_KIND[kind], fix=fix)
     described, lines = adapt_description(source, cloud, chosen, files_path)
     head = [f"{key}: {render_flow(value)}" for key, value in entry.items()]
@@ -180,7 +183,7 @@ def _build_entry(
 def _edit_source(
     sources: Sequence[TopologyFile], before: Reading, request: NewApplication, entry: object, lines: Sequence[str]
 ) -> TopologyFile:
-    """Return the file that defines the department, with the entry added and in its own encoding."""
+    """Return the topology file that defines the department, with the application added and the encoding preserved."""
     name = before.places.key(("departments", request.department)).file
     source = next(one for one in sources if one.name == name)
     mark, encoding = detect_encoding(source.content)
@@ -192,7 +195,7 @@ def _edit_source(
 def _require_only_entry_added(
     before: Reading, after: Reading, request: NewApplication, entry: dict[str, Any], edited: TopologyFile
 ) -> None:
-    """Refuse an edit whose text means anything but the old topology plus the entry, as unusual YAML could cause."""
+    """Raise GateRefused unless the edited YAML parses to exactly the old topology plus the new application."""
     old = before.places.data
     owner = old["departments"][request.department]
     owner = {**owner, "applications": {**owner.get("applications", {}), request.name: entry}}
@@ -211,7 +214,7 @@ def _require_only_entry_added(
 
 
 def _drop_empty_values(data: Any) -> Any:
-    """Drop keys with nothing under them, which the parser reads as null or as an empty section, depending on place."""
+    """Return YAML data without its empty keys, which the parser reads as either null or an empty section."""
     if isinstance(data, dict):
         return {key: _drop_empty_values(value) for key, value in data.items() if value not in (None, {}, [])}
     return [_drop_empty_values(item) for item in data] if isinstance(data, list) else data
@@ -220,7 +223,7 @@ def _drop_empty_values(data: Any) -> Any:
 def _assess_addition(
     path: Path, before: Reading, after: Reading, request: NewApplication, source: ApplicationFolder | None
 ) -> AdditionResult:
-    """Return the findings and the resource use that the application adds. Raises TopologyInvalid for its errors."""
+    """Return the findings and resource usage that a new application adds; raise TopologyInvalid if it has errors."""
     own = ("departments", request.department, "applications", request.name)
     findings = list(after.findings)
     if any(one.severity is Severity.ERROR and one.id not in CAPACITY_RULE_IDS for one in findings):
@@ -255,7 +258,7 @@ def _review(cloud: Cloud, reading: Reading, path: Path) -> tuple[Finding, ...]:
 def _locate_in_unchanged_files(
     finding: Finding, own: tuple[str, ...], before: Reading, source: ApplicationFolder | None
 ) -> Finding:
-    """Move a finding from the edited text, which is not written, to the topology or the application's description."""
+    """Return a finding with its position in the files on disk, instead of in the edited text that was not saved."""
     path = tuple(int(part) if part.isdecimal() else part for part in finding.path.split("."))
     if source and f"{finding.path}.".startswith(f"{format_path(own)}."):
         return replace(finding, place=source.places.value(path[len(own) :]))

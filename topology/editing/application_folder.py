@@ -29,7 +29,10 @@ _KIND_BY_NEED_KEY = {"database": "postgresql", "bucket": "object-store", "store"
 
 @dataclass(frozen=True)
 class ApplicationFolder:
-    """A ready-made application. `spec` has placeholders for its template and tier, which the cloud decides."""
+    """A ready-made application read from a folder with `application.yaml` and `files/`.
+
+    `spec` has placeholders for the template and the tier, which depend on the cloud.
+    """
 
     path: Path
     text: str
@@ -39,7 +42,7 @@ class ApplicationFolder:
 
     @property
     def artifact_files(self) -> dict[int, str]:
-        """The path within the folder of each artifact that is not downloaded, by its index."""
+        """The paths of the application's local (not downloaded) artifacts within its folder, by artifact index."""
         artifacts = self.spec.program.artifacts if self.spec.program else ()
         return {index: artifact.file for index, artifact in enumerate(artifacts) if artifact.file}
 
@@ -56,7 +59,8 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
         what = Text(f"there is no {DESCRIPTION_FILE} in this folder", f"该文件夹中没有 {DESCRIPTION_FILE}")
         names = ", ".join(sorted(one.parent.name for one in EXAMPLES_FOLDER.glob(f"*/{DESCRIPTION_FILE}")))
         fix = Text(
-            f"pass such a folder, or the name of an example: {names}", f"请指定此类文件夹，或示例的名称：{names}"
+            f"pass a folder that has this file, or the name of an example: {names}",
+            f"请指定此类文件夹，或示例的名称：{names}",
         )
         raise InputInvalid(what, code="application-folder-invalid", where=printable_path(folder), fix=fix)
     (source,) = read_sources(path)
@@ -87,7 +91,7 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
 
 
 def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | None = None) -> str:
-    """Return the service of a kind to use: the operator's choice, else `named` if it exists, else the only one."""
+    """Return the service of `kind` for a new application: `chosen`, else `named` if it exists, else the only one."""
     candidates, option = list(cloud.of_kind(kind)), OPTION_BY_KIND[kind]
     if chosen and chosen not in candidates:
         what = Text(f"there is no service {chosen} of kind {kind}", f"没有名为 {chosen} 的 {kind} 类型服务")
@@ -110,7 +114,7 @@ def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | Non
 
 
 def list_service_references(spec: Application) -> Iterator[tuple[KeyPath, str, str]]:
-    """Yield the path, the required kind and the name of each service that an application's needs refer to."""
+    """Yield (key path, required kind, service name) for each service named under an application's `needs`."""
     for key, need in spec.needs.items():
         for field, kind in _KIND_BY_NEED_KEY.items():
             if name := getattr(need, field):
@@ -118,7 +122,7 @@ def list_service_references(spec: Application) -> Iterator[tuple[KeyPath, str, s
 
 
 def list_artifact_copies(source: ApplicationFolder, files_path: str) -> dict[str, str]:
-    """Return the path of each artifact's copy, relative to the topology, by its path in the folder.
+    """Map each local artifact's path in the application's folder to its destination, relative to the topology.
 
     The copies are beside the program's files, because those mirror the host's root directory and have a size limit.
     """
@@ -128,7 +132,7 @@ def list_artifact_copies(source: ApplicationFolder, files_path: str) -> dict[str
 def adapt_description(
     source: ApplicationFolder, cloud: Cloud, chosen: Mapping[str, str | None], files_path: str
 ) -> tuple[dict[str, Any], list[str]]:
-    """Return the application with this cloud's services and the paths of its copies, as data and as YAML lines.
+    """Return a ready-made application's entry, as data and YAML lines, with this cloud's services and file paths.
 
     `chosen` has the operator's choice of service by kind.
     """

@@ -1,4 +1,4 @@
-"""Compares what an application adds with the department's quota, the sites' capacity and the databases' connections."""
+"""Compares a new application's resource usage with the department's quota, site capacity and connection limits."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class ResourceUse:
 
 
 def list_resource_use(before: Cloud, after: Cloud, application: DeclaredApplication) -> tuple[ResourceUse, ...]:
-    """Return each limited resource of which the cloud uses more once it has the application."""
+    """Return the usage before and after adding an application, for each limited resource that the application uses."""
     old, new = count_reserved_connections(before), count_reserved_connections(after)
     connections = (
         ResourceUse("connections", name, "connections", old[name], new[name], service.connections)

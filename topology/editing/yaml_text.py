@@ -24,7 +24,7 @@ _PLAIN_TEXT = re.compile(r"[\w/]([\w./ -]*[\w./-])?")
 
 @dataclass
 class _Node:
-    """A YAML value and the offsets of its text. `children` has the keys and values of a mapping in turn.
+    """A YAML value with its start and end offsets in the text. A mapping's `children` alternate keys and values.
 
     A block mapping or list ends with its last value, before any comments that follow it.
     """
@@ -70,7 +70,7 @@ def _looks_like_another_type(text: str) -> bool:
 
 
 def replace_value(text: str, path: Path, value: Any) -> str:
-    """Return the text with another value at an existing path."""
+    """Return the YAML text with the value at an existing key path replaced."""
     text = _unshare_path(text, path)
     node = _follow_path(_compose(text), path)[-1]
     return text[: node.start] + render_flow(value) + text[node.end :]
@@ -85,7 +85,7 @@ def list_block_lines(text: str) -> list[str]:
 
 
 def insert_entry(text: str, path: Sequence[str], value: Any, block_lines: Sequence[str] = ()) -> str:
-    """Return the text with a new last entry at `path`, creating the mappings that lead to it.
+    """Return the YAML text with a new last entry at the key path `path`, creating any missing parent mappings.
 
     Inside a block mapping the value is written as `block_lines`, if there are any; otherwise it is one line.
     """
@@ -129,7 +129,7 @@ def _measure_indent(nodes: Sequence[_Node]) -> int:
 
 
 def _insert_lines(text: str, after: int, column: int, lines: Sequence[str]) -> str:
-    """Insert lines below the line of the offset `after`, and below the deeper comments that belong to that line."""
+    """Insert lines after the line that contains the offset `after`, and after any indented comments that follow it."""
     end = _find_line_end(text, after)
     comments = re.compile(rf"(?:(?:{_LINE_BREAK.pattern}) {{{column + 1},}}#[^\r\n]*)*").match(text, end)
     end = comments.end() if comments else end
@@ -162,7 +162,7 @@ def _unshare_path(text: str, path: Path) -> str:
 
 
 def _find_next_alias(root: _Node, node: _Node) -> _Node | None:
-    """Return the first alias of a node. A later anchor of the same name ends the search."""
+    """Return the first YAML alias that refers to a node's anchor before that anchor is redefined, or None."""
     anchor = node.event.anchor
     later = (other for other in root.walk() if other.event.anchor == anchor and other.start > node.start)
     found = next(later, None) if anchor else None
@@ -181,7 +181,7 @@ def _read_value(root: _Node, node: _Node) -> Any:
 
 
 def _follow_path(root: _Node, path: Path) -> list[_Node]:
-    """Return the root and the values along a path, as far as they exist."""
+    """Return the YAML nodes from the root along a key path, stopping at the first missing key."""
     nodes = [root]
     for part in path:
         child = nodes[-1].find_child(part) if nodes[-1].children else None

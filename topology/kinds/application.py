@@ -29,5 +29,7 @@ KIND = ServiceKindSpec(
     ),
     drilled=True,
     shape=_build_failure_model,
-    down=Text("no server of it is left that can reach all that it needs", "没有剩余的服务器能连到其全部依赖"),
+    down=Text(
+        "none of the application's remaining servers can reach all its dependencies", "没有剩余的服务器能连到其全部依赖"
+    ),
 )

@@ -40,9 +40,9 @@ def _list_declared_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
 
 
 def _get_port_index(cloud: Cloud, entrance: str, database: str) -> int:
-    """Return the position of a database's ports.
+    """Return the index that determines a database's port numbers on a database proxy.
 
-    Every other database has a position after the declared ones, whether or not an application needs it. Adding or
+    Databases outside the proxy's `uses` and apps come last, whether or not an application needs it. Adding or
     removing an application therefore moves no port.
     """
     ordered = dict.fromkeys((*_list_declared_databases(cloud, entrance), *cloud.of_kind("postgresql")))
@@ -73,7 +73,9 @@ def _list_proxy_ingress(cloud: Cloud, entrance: str) -> Iterator[KindIngressRule
             yield KindIngressRule("tcp", pooled, MANAGEMENT, "smoke tests of the connection pooler")
     needed = traffic.list_needed_services(cloud, entrance, "postgresql")
     for database in needed:
-        users = (one for one in traffic.list_users(cloud, database) if find_dns_service(cloud, one) == entrance)
+        users = (
+            one for one in traffic.list_client_applications(cloud, database) if find_dns_service(cloud, one) == entrance
+        )
         port = get_write_port(cloud, entrance, database)
         yield from traffic.admit_applications(cloud, users, port, traffic.get_service_zone(cloud, entrance))
     if needed:
@@ -81,7 +83,7 @@ def _list_proxy_ingress(cloud: Cloud, entrance: str) -> Iterator[KindIngressRule
 
 
 def _list_routed_application_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRule]:
-    """Yield the rules that open a managed application to the applications that need it."""
+    """Yield the ingress rules that open a managed application's HTTPS port to the applications that depend on it."""
     if cloud.services[service].kind == MANAGED_APPLICATION:
         yield from traffic.admit_applications(cloud, traffic.list_dependent_applications(cloud, service), HTTPS_PORT)
 

@@ -28,7 +28,7 @@ def _find_even_clusters(context: ReviewContext) -> Iterator[Problem]:
     for name, _, members in _list_clusters(context):
         if members % 2 == 0:
             message = Text(
-                f"{members} members tolerate {(members - 1) // 2} failure(s), the same as {members - 1} would",
+                f"{members} etcd members tolerate {(members - 1) // 2} failure(s), the same as {members - 1} would",
                 f"{members} 个成员只能失去 {(members - 1) // 2} 个，并不比 {members - 1} 个更多",
             )
             yield Problem(
@@ -45,7 +45,7 @@ def _find_single_site_majorities(context: ReviewContext) -> Iterator[Problem]:
             # Exempt if all its databases are at that site only: they fail with the site anyway.
             if count > members // 2 and len(context.cloud.sites) > 1 and majorities.get(name) != {(site,)}:
                 message = Text(
-                    f"{count} of {members} members are at {site}: losing that site loses the quorum",
+                    f"{count} of {members} etcd members are at {site}: losing that site loses the quorum",
                     f"{members} 个成员中有 {count} 个在 {site}：失去该中心即失去多数",
                 )
                 fix = Text("spread the members over three sites", "请将成员分布到三个中心")

@@ -36,7 +36,7 @@ def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
     for app in list_store_apps(cloud, name):
         yield KindIngressRule("tcp", PORT, cloud.services[app].zone or first, "apps that keep scans here")
     zone = traffic.get_service_zone(cloud, name)
-    yield from traffic.admit_applications(cloud, traffic.list_users(cloud, name), PORT, zone)
+    yield from traffic.admit_applications(cloud, traffic.list_client_applications(cloud, name), PORT, zone)
     dns_services = traffic.list_naming_services(cloud, name)
     yield from traffic.admit_other_zones(cloud, name, dns_services, (PORT,), "health checks for its DNS name")
 

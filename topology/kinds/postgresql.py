@@ -99,7 +99,7 @@ def _find_sync_across_cities(context: ReviewContext) -> Iterator[Problem]:
         cities = context.cities(database_sites)
         if service.sync == "city" and len(cities) > 1:
             message = Text(
-                f"its active sites are in {' and '.join(cities)}, so commits may wait for another city",
+                f"this database's active sites are in {' and '.join(cities)}, so commits may wait for another city",
                 f"其所在的生产中心位于 {'、'.join(cities)}：提交可能须等待另一城市",
             )
             fix = Text(
@@ -121,7 +121,7 @@ def _find_cluster_name_conflicts(context: ReviewContext) -> Iterator[Problem]:
         for other in (f"{name}-{site}" for site in sites):
             if other in named:
                 message = Text(
-                    f"this name is already used by the DR cluster of {name}",
+                    f"this service name is already used by the DR cluster of {name}",
                     f"{name} 在灾备中心的集群已使用该名称",
                 )
                 yield Problem(("services", other), message, Text("rename one of the two services", "请将其中之一改名"))
