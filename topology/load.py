@@ -66,7 +66,7 @@ def read(path: Path, *, with_programs: bool = False) -> Reading:
 
 
 def parse_sources(path: Path, found: Sequence[TopologyFile], *, with_programs: bool = False) -> Reading:
-    """Do what `read` does, with the given content for the files of the topology at `path`."""
+    """Parse and validate already loaded topology files (`found`); return the cloud, if valid, and all findings."""
     documents = [parse_yaml(source) for source in found]
     # In a folder, a file that holds only comments is a placeholder, not an error.
     documents = [document for document in documents if not document.is_blank] or documents[:1]

@@ -17,7 +17,7 @@ from pydantic import (
 )
 
 from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
-from topology.language.model_applications import Application, order_by_needs
+from topology.language.model_applications import Application, sort_by_dependencies
 from topology.language.model_oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.language.model_rehearsals import DrillConsent, Rehearsals
 from topology.language.model_renames import (
@@ -247,7 +247,7 @@ class Cloud(Strict):
 
     @model_validator(mode="after")
     def _use_permanent_names(self) -> Self:
-        """Replace current names with permanent ones, so that no code can derive a resource's name from a new name."""
+        """Key renamed departments and applications by their original names, so that resource names never change."""
         names = collect_current_names(
             {name: one.renamed_from for name, one in self.departments.items()},
             {
@@ -266,7 +266,7 @@ class Cloud(Strict):
 
     @model_validator(mode="after")
     def _add_managed_applications(self) -> Self:
-        """Add a service for each managed application, so that its hosts are built and maintained like all others.
+        """Add a derived service for each managed application, so that its hosts are deployed like any service's.
 
         These services follow the declared ones, each after the applications that it needs.
         """
@@ -277,7 +277,7 @@ class Cloud(Strict):
             if application.program or application.needs
         }
         services = self.declared_services
-        for name in order_by_needs({name: application for name, (_, application) in owned.items()}):
+        for name in sort_by_dependencies({name: application for name, (_, application) in owned.items()}):
             department, application = owned[name]
             # A declared service of the same name wins. Validation reports that, and also an unknown template.
             if application.program and application.template in self.templates and name not in services:
@@ -287,7 +287,7 @@ class Cloud(Strict):
 
     @field_serializer("services", mode="wrap")
     def _serialize_declared_services(self, _services: object, serialize: SerializerFunctionWrapHandler) -> Any:
-        """Leave out the derived services, which a topology cannot declare."""
+        """Serialise only the services that the topology declares, omitting those derived from managed applications."""
         return serialize(translate_services(self.declared_services, self.current_names))
 
     @field_serializer("departments", mode="wrap")
@@ -357,7 +357,10 @@ class Cloud(Strict):
         return tuple(dict.fromkeys(net for net in (own, *given) if net is not None))
 
     def servers_of(self, application: Application, site: str) -> int:
-        """Return how many servers an application has at a site, or 0 if its service in `services` counts them."""
+        """Return a self-managed application's number of servers at a site; 0 for a managed application.
+
+        The servers of a managed application are counted in its derived service.
+        """
         return 0 if application.program else self.count_instances(application, site)
 
     def count_instances(self, application: Application, site: str) -> int:

@@ -83,7 +83,7 @@ def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None 
 
 
 def _describe_protection(path: Path, protection: tuple[Protection, ...]) -> Iterator[Text]:
-    """Yield a remark for each state that is not a pass. Remarks never fail validation."""
+    """Yield summary lines for the applications without verified DR protection. They never fail validation."""
     name = printable_path(path)
     for line in summarize_protection(protection, label_applications([one.application for one in protection])):
         en, zh = (hide_secrets(part, is_prose=True) for part in line)

@@ -1,4 +1,4 @@
-"""What to write instead of a product or term that people know from elsewhere, but that the language does not have."""
+"""Suggests the topology's equivalent for products and terms that it does not support, such as `mysql` or `nfs`."""
 
 from __future__ import annotations
 
@@ -80,7 +80,10 @@ def _matches(pattern: str, value: object) -> bool:
 
 
 def suggest_alternative(section: str, key: str, value: object) -> Text | None:
-    """Return what to write instead of a known product or term. `section` is the key's section, such as `services`."""
+    """Return advice on what to write instead of an unsupported product or term, such as `kind: mysql`, or None.
+
+    `section` is the topology section of `key`, such as `services`.
+    """
     place = f"{section}.{key}"
     for valid, pattern in _VALUE_BY_KEY.get(place, {}).items():
         if _matches(pattern, value):

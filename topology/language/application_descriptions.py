@@ -7,11 +7,11 @@ from topology.language.rehearsal_descriptions import CONSENT_KEY_DESCRIPTION
 
 APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Application": Text(
-        "An application of a department. With `program` govcloud runs it; without, the department does.",
+        "A department's application: run by govcloud if it has a `program`, and otherwise by the department.",
         "部门的一个应用。有 `program` 时由 govcloud 托管运行，否则由部门自行管理。",
     ),
     "Need": Text(
-        "Something that the cloud supplies to an application. "
+        "A resource that the cloud provides to an application. "
         "Set exactly one of `database`, `bucket`, `folder`, `secret` and `application`.",
         "云平台提供给应用的一项资源；`database`、`bucket`、`folder`、`secret`、`application` 须且只能填写一个。",
     ),
@@ -29,7 +29,7 @@ APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
         "A scheduled command that runs on one host in the whole cloud.", "定时任务；每次只在全云的一台主机上执行。"
     ),
     "Probe": Text(
-        "How to tell that an application works: a readiness path, and steps that write a record and read it back.",
+        "An application's end-to-end test: a readiness path, and steps that write a record and read it back.",
         "判断应用是否正常的方法：就绪检查路径，以及写入记录并读回的步骤。",
     ),
     "ProbeStep": Text(
@@ -60,13 +60,14 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "count": Text("Servers at each active site; overrides the template.", "每个生产中心的台数，替代模板的值。"),
         "dr_count": Text("Servers at each DR site; overrides the template.", "每个灾备中心的台数，替代模板的值。"),
         "data": Text(
-            "Where its durable data is: in its `needs` (the default with a data need and no volume), `none`, "
+            "Where the application keeps data: `needs` (default with a database, bucket or folder and no volume), "
+            "`none`, "
             "or replicated by the department (`own-replication`).",
             "持久数据的位置：全部在 `needs` 中（有数据类需求且无数据卷时的默认值）、没有数据（`none`），"
             "或由部门自行复制（`own-replication`）。",
         ),
         "needs": Text(
-            "What the cloud supplies, by the name that templates and probes use.",
+            "The resources that the application depends on, keyed by the names that templates and probes use.",
             "云平台提供的资源；模板与探针按名称引用。",
         ),
         "run": Text(
@@ -74,31 +75,35 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "`everywhere` 在所有主机上运行；`one` 只运行一个实例，且需要数据库。",
         ),
         "port": Text(
-            "The port on which it serves HTTP. With a port it gets the DNS name APPLICATION.DEPARTMENT.CLOUD.internal.",
+            "The application's HTTP port. With a port it gets the DNS name APPLICATION.DEPARTMENT.CLOUD.internal.",
             "提供 HTTP 服务的端口；填写后即获得域名 应用.部门.云.internal。",
         ),
         "tls": Text("Whether the application itself serves HTTPS on `port`.", "应用自身是否在 `port` 上提供 HTTPS。"),
         "domain": Text(
-            "The department's own domain name, which it points at the DNS name with a CNAME record.",
+            "A custom domain name, which the department points at the application's DNS name with a CNAME record.",
             "部门自有的域名，由部门用 CNAME 记录指向应用的域名。",
         ),
         "dns": Text(
-            "The `dns` service that names it and proxies its databases; required only if there are several.",
+            "The `dns` service for the application's DNS name and database proxy; required only if there are several.",
             "为其解析域名并代理数据库的 `dns` 服务；有多个时才须填写。",
         ),
         "program": Text("What govcloud installs and runs on its hosts.", "govcloud 在其主机上安装并运行的内容。"),
-        "probe": Text("How `status` and drills test it.", "`status` 与演练检测该应用的方法。"),
+        "probe": Text(
+            "The end-to-end test that `status` and drills run against the application.",
+            "`status` 与演练检测该应用的方法。",
+        ),
     },
     "Need": {
         "database": Text(
-            "Its own database and role in this `postgresql` service.", "在该 `postgresql` 服务中独享的数据库与账户。"
+            "The `postgresql` service in which the application gets its own database and role.",
+            "在该 `postgresql` 服务中独享的数据库与账户。",
         ),
         "bucket": Text(
-            "Its own S3 account and bucket in this `object-store` service.",
+            "The `object-store` service in which the application gets its own S3 account and bucket.",
             "在该 `object-store` 服务中独享的 S3 账户与存储桶。",
         ),
         "folder": Text(
-            "A folder that all its hosts share, kept in `store`. For managed applications only.",
+            "A folder shared by all of the application's hosts, kept in `store`. For managed applications only.",
             "其所有主机共享的文件夹，保存在 `store` 中；仅限托管应用。",
         ),
         "secret": Text(
@@ -144,11 +149,15 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "jobs": Text("Scheduled commands. They need a database.", "定时任务；需要数据库。"),
     },
     "Artifact": {
-        "url": Text("The URL from which `govcloud bundle` downloads it.", "`govcloud bundle` 下载该制品的 URL。"),
-        "file": Text("Its path, relative to the topology.", "相对于拓扑文件的路径。"),
-        "sha256": Text("The SHA-256 checksum of its content.", "内容的 SHA-256 校验和。"),
-        "to": Text("Its path on the host; with `unpack`, a folder.", "在主机上的路径；有 `unpack` 时为文件夹。"),
-        "unpack": Text("Whether it is an archive to unpack into `to`.", "是否为须解压到 `to` 的归档文件。"),
+        "url": Text(
+            "The URL from which `govcloud bundle` downloads the artifact.", "`govcloud bundle` 下载该制品的 URL。"
+        ),
+        "file": Text("The artifact's path, relative to the topology.", "相对于拓扑文件的路径。"),
+        "sha256": Text("The SHA-256 checksum of the artifact.", "内容的 SHA-256 校验和。"),
+        "to": Text(
+            "The installation path on the host; with `unpack`, a folder.", "在主机上的路径；有 `unpack` 时为文件夹。"
+        ),
+        "unpack": Text("Whether the artifact is an archive to unpack into `to`.", "是否为须解压到 `to` 的归档文件。"),
     },
     "Hooks": {
         "install": Text(
@@ -163,7 +172,7 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     "Job": {
         "command": _COMMAND,
         "timeout": _TIMEOUT,
-        "schedule": Text("When it runs, as a systemd calendar expression.", "执行时间，systemd 日历表达式。"),
+        "schedule": Text("When the job runs, as a systemd calendar expression.", "执行时间，systemd 日历表达式。"),
     },
     "Probe": {
         "ready": Text(
@@ -200,10 +209,13 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "json_body": Text("The request body, sent as JSON.", "以 JSON 发送的请求体。"),
         "form": Text("The request body, sent as URL-encoded form fields.", "以 URL 编码表单发送的请求体。"),
         "keep": Text(
-            "Values for later steps, each from a dotted JSON path, `header:NAME`, `header:NAME:last` or `body`.",
+            "Response values to save for later steps, each from a dotted JSON path, `header:NAME`, "
+            "`header:NAME:last` or `body`.",
             "供后续步骤使用的值，取自以点分隔的 JSON 路径、`header:名称`、`header:名称:last` 或 `body`。",
         ),
         "contains": Text("Text that the response must contain.", "响应须包含的文本。"),
-        "counts": Text("Whether a read step checks the record or its file.", "读取步骤检查的是记录还是其文件。"),
+        "counts": Text(
+            "Whether a read step checks the test record or the file attached to it.", "读取步骤检查的是记录还是其文件。"
+        ),
     },
 }

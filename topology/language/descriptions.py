@@ -92,7 +92,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "images": Text("The boot images.", "启动镜像。"),
         "templates": Text("The server templates for applications.", "应用模板。"),
         "services": Text("The replicated services.", "有副本的公共服务。"),
-        "departments": Text("The tenants.", "各部门（租户）。"),
+        "departments": Text("The departments (tenants).", "各部门（租户）。"),
         "rules": Text("The safety rules.", "安全规则。"),
         "duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用职责。"),
         "drills": Text("The failure drills.", "演练。"),
@@ -187,7 +187,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "同步复制：`city` 表示写入到达同城的每个生产中心后才确认。",
         ),
         "uses": Text(
-            "The services it depends on; default: the only service of each kind it needs.",
+            "The services that this service depends on; default: the only service of each required kind.",
             "所依赖的服务；省略时取所需类型中唯一的服务。",
         ),
         "webhook": Text(
@@ -257,11 +257,12 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     "Supervisor": {
         "title": _TITLE,
         "keys": Text(
-            "Its OpenSSH public keys. The list of people who may approve data loss must be signed with one of them.",
+            "The supervisor's OpenSSH public keys. The list of people who may approve data loss must be signed with "
+            "one of them.",
             "其 OpenSSH 公钥：可批准数据丢失的人员名单须由其中之一签署。",
         ),
         "evidence": Text(
-            "The URL where it stores the hash-chain heads that prove drill reports are unmodified.",
+            "The URL where the supervisor stores journal hashes, which prove that drill reports are unmodified.",
             "其留存哈希链链头的地址，用于证明演练报告未被改动。",
         ),
     },

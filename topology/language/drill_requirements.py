@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 TEST_FAILOVER = "test-failover"
-"""The scenario name that schedules `govcloud drill test-failover`. It has no scenario file."""
+"""The scenario name under which a topology schedules `govcloud drill test-failover`; it has no scenario file."""
 _ALL_LEVELS = ("tabletop", "functional", "full")
 _WHOLE_CLOUD_LEVELS = ("tabletop", "full")
 

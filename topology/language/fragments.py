@@ -21,7 +21,7 @@ _CLOUD_KEY = re.compile(rb"^cloud\s*:", re.MULTILINE)
 
 
 def find_extra_clouds(documents: Sequence[YamlDocument]) -> Iterator[Finding]:
-    """Yield a finding for each file after the first that describes a cloud of its own."""
+    """Yield an error for each additional file in a topology folder that defines a separate cloud."""
     clouds = [document for document in documents if {"cloud", "sites"} <= document.data.keys()]
     for other in clouds[1:]:
         message = Text(

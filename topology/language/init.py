@@ -39,7 +39,7 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
         fix = Text("choose another folder, or move the file away", "请另选文件夹，或先将其移走")
         raise InputInvalid(what, code="topology-already-exists", where=str(error.filename), fix=fix) from error
     except OSError as error:
-        what = Text(f"cannot be written: {error.strerror}", f"无法写入：{error.strerror}")
+        what = Text(f"the starter topology cannot be written: {error.strerror}", f"无法写入初始拓扑：{error.strerror}")
         fix = Text("choose a writable folder", "请选择可写的文件夹")
         raise OutsideFailed(
             what, code="topology-write-failed", where=str(error.filename or directory), fix=fix
@@ -51,7 +51,7 @@ def _choose_name(directory: Path, name: str | None) -> str:
         folder = directory.resolve().name.lower()
         return folder if re.fullmatch(NAME_PATTERN, folder) else DEFAULT_NAME
     if not re.fullmatch(NAME_PATTERN, name):
-        what = Text(f"{name!r} is not a valid name", f"{name!r} 不是合法的名称")
+        what = Text(f"{name!r} is not a valid cloud name", f"{name!r} 不是合法的云名称")
         fix = Text("use a-z, 0-9 and -, at most 31 characters", "名称只含 a-z、0-9 和 -，最长 31 个字符")
         raise InputInvalid(what, code="cloud-name-invalid", fix=fix)
     return name

@@ -23,7 +23,7 @@ def object_at(path: Path) -> type[Strict] | None:
 
 
 def empty_value_at(path: Path) -> dict[str, Any] | list[Any] | None:
-    """Return the value to use for a YAML key with nothing under it: `{}` or `[]` if it is an optional section.
+    """Return the value of a YAML key that has no content: `{}` or `[]` for an optional topology section.
 
     For any other key the result is None.
     """

@@ -1,4 +1,4 @@
-"""The part of the topology model that describes a department's application: its needs, program and probe."""
+"""The topology model of a department's application: its dependencies (`needs`), program and probe."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MAX_NEEDS = 32
 _PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"
 
 ValueName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,30}$")]
-"""The name under which templates and probes refer to a value. It has no hyphens, so that Jinja accepts it."""
+"""The name of a variable in an application's templates and probes. It has no hyphens, so that Jinja accepts it."""
 ApplicationName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{2,62}$")]
 StorageName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{2,62}$")]
 AbsolutePath = Annotated[str, StringConstraints(pattern=rf"^(/{_PATH_PART}){{2,12}}$")]
@@ -32,11 +32,11 @@ ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
 
 
 class Need(Strict):
-    """Something that the cloud supplies to an application.
+    """A resource that the cloud provides to an application: one entry under the application's `needs`.
 
     Exactly one of `database`, `bucket`, `folder`, `secret` and `application` is set. `database`, `bucket` and `store`
-    name the service that holds the data. `name` replaces the derived name of the database or S3 account, which lets a
-    renamed need keep its data.
+    name the service that holds the data. `name` replaces the derived name of the database or S3 account, so that a
+    renamed entry keeps its data.
     """
 
     database: Name | None = None
@@ -51,14 +51,15 @@ class Need(Strict):
 
     @property
     def service(self) -> str | None:
-        """The database or object store service that holds the need's data."""
+        """The name of the database or object store service that provides this resource."""
         return self.database or self.bucket or self.store
 
 
 class Artifact(Strict):
-    """A file that is not a Debian package. An archive is unpacked into the folder `to`; any other file becomes `to`.
+    """A file that a managed application installs outside Debian packages, such as a Java archive.
 
-    The offline bundle takes it from `url`, or from `file` (relative to the topology).
+    The offline bundle takes the file from `url`, or from `file` (relative to the topology). An archive is unpacked into
+    the folder `to`; any other file is installed as `to`.
     """
 
     url: DownloadUrl | None = None
@@ -76,20 +77,20 @@ class Hook(Strict):
 
 
 class Hooks(Strict):
-    """The hooks of a program. `install` runs as root on every host; `migrate` runs once in the whole cloud."""
+    """A program's deployment hooks: `install` runs as root on every host; `migrate` runs once in the whole cloud."""
 
     install: Hook | None = None
     migrate: Hook | None = None
 
 
 class Job(Hook):
-    """A command that runs on one of an application's hosts at each time of `schedule`."""
+    """A scheduled command of an application, like a cron job, that runs on only one of its hosts."""
 
     schedule: Schedule
 
 
 class Program(Strict):
-    """What govcloud installs and runs on the hosts of a managed application.
+    """The software of a managed application: the packages, files and systemd units that govcloud installs and runs.
 
     `files` is a folder (relative to the topology) that mirrors the host's root directory.
     """
@@ -106,10 +107,10 @@ class Program(Strict):
 
 
 class ProbeStep(Strict):
-    """One HTTP request, SQL statement or command of a probe. `{name}` in its texts stands for a value.
+    """One HTTP request, SQL statement or command of an application's probe. `{name}` is replaced by a variable.
 
-    Exactly one of `get`, `post`, `put`, `patch`, `delete`, `sql` and `command` is set. `keep` maps a new value's name
-    to its place in the response.
+    Exactly one of `get`, `post`, `put`, `patch`, `delete`, `sql` and `command` is set. `keep` saves values for later
+    steps: it maps a variable name to a location in the response.
     """
 
     get: UrlPath | None = None
@@ -132,7 +133,7 @@ ProbeSteps = Annotated[tuple[ProbeStep, ...], Field(max_length=16)]
 
 
 class Probe(Strict):
-    """How to tell that an application works: a readiness path, and steps that write a record and read it back."""
+    """An application's end-to-end test: a readiness URL path, and steps that write a record and read it back."""
 
     ready: ReadinessPath | None = None
     headers: Mapping[HeaderName, SingleLine] = {}
@@ -169,12 +170,12 @@ class Application(Strict):
 
     @property
     def needed_applications(self) -> tuple[str, ...]:
-        """The cloud-wide names of the applications that this one needs."""
+        """The full names (DEPARTMENT-APPLICATION) of the applications that this application depends on."""
         return tuple(need.application for need in self.needs.values() if need.application)
 
 
-def order_by_needs(applications: Mapping[str, Application]) -> list[str]:
-    """Return the names of the applications in the given order, but each after those that it needs.
+def sort_by_dependencies(applications: Mapping[str, Application]) -> list[str]:
+    """Return application names in start order: dependencies first, and otherwise in the given order.
 
     Unknown names are ignored. In a cycle, one application necessarily comes before an application that it needs.
     """

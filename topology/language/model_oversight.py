@@ -1,4 +1,4 @@
-"""The part of the topology model that describes how a cloud is overseen: duties, rules, drills and acceptances."""
+"""The topology model of a cloud's governance: separation of duties, safety rules, drills and accepted warnings."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ TargetName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{0,139}$"
 
 
 class Party(Strict):
-    """An organisation that has one of the three duties: supervise, operate or use."""
+    """An organisation that supervises, operates or uses the cloud."""
 
     title: Titles = Titles()
 
@@ -40,7 +40,7 @@ class Duties(Strict):
 
 
 class Rules(Strict):
-    """The safety limits that every plan is checked against: minimum active sites and maximum primaries."""
+    """The cloud's safety limits for every plan: the minimum number of active sites and the maximum of primaries."""
 
     min_active_sites: Annotated[int, Field(ge=1, le=10, strict=True)] = 1
     max_primaries: Annotated[int, Field(ge=1, le=1, strict=True)] = 1

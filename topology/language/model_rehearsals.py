@@ -13,14 +13,14 @@ DRILL_KINDS: tuple[DrillKind, ...] = get_args(DrillKind)
 
 
 class RehearsalWindow(Strict):
-    """A recurring period in which drills may run. It opens at each time of `schedule` and stays open for `window`."""
+    """A recurring time window in which drills may run on production: `schedule` is its start, `window` its length."""
 
     schedule: Schedule
     window: Duration
 
 
 class Blackout(Strict):
-    """Days on which no drill runs, from `start` to `until` inclusive, in the cloud's time zone."""
+    """A period in which no drill may run, from the day `start` to `until` inclusive, in the cloud's time zone."""
 
     start: Day
     until: Day
@@ -28,14 +28,17 @@ class Blackout(Strict):
 
 
 class Rehearsals(Strict):
-    """Permission to inject faults outside a lab. Without `windows`, drills may run at any time."""
+    """The topology section that permits drills on production, with their time windows and blackout periods.
+
+    Without `windows`, drills may run at any time.
+    """
 
     windows: Annotated[tuple[RehearsalWindow, ...], Field(max_length=16)] = ()
     blackouts: Annotated[tuple[Blackout, ...], Field(max_length=200)] = ()
 
 
 class DrillConsent(Strict):
-    """The kinds of drill that may affect a service or application on production, and its longest outage in one."""
+    """A service's or application's opt-in to drills on production: the allowed kinds and the longest outage."""
 
     allow: tuple[DrillKind, ...] = ()
     stop_if_down: Duration | None = None

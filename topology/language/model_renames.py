@@ -1,6 +1,6 @@
-"""Resolves `renamed_from`: the name that a department or application was first deployed with stays its identity.
+"""Resolves `renamed_from`, so that a renamed department or application keeps its resources.
 
-That name is its *permanent name*. The key that the topology gives it today is its *current name*.
+The name that it was first deployed with is its *permanent name*. Its key in the topology today is its *current name*.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ _Path = tuple[str | int, ...]
 
 @dataclass(frozen=True)
 class CurrentNames:
-    """The current names of the renamed departments and applications, by their permanent names.
+    """A table from the permanent (first deployed) names of renamed departments and applications to their new names.
 
     `applications` is keyed by (department, application). It also holds all applications of a renamed department.
+    The `translate_*` methods return a name unchanged if it was not renamed.
     """
 
     departments: Mapping[str, str] = field(default_factory=dict)
@@ -31,19 +32,19 @@ class CurrentNames:
         return bool(self.departments or self.applications)
 
     def translate_department(self, name: str) -> str:
-        """Return the other name of a department, or `name` if it was not renamed."""
+        """Return a department's current name for its original name (the opposite on `reverse`)."""
         return self.departments.get(name, name)
 
     def translate_key(self, department: str, key: str) -> str:
-        """Return the other name of an application within its department, or `key` if it was not renamed."""
+        """Return an application's current key in its department for its original key (the opposite on `reverse`)."""
         return self.applications.get((department, key), (department, key))[1]
 
     def translate_application(self, name: str) -> str:
-        """Return the other cloud-wide name (DEPARTMENT-NAME) of an application, or `name` if it was not renamed."""
+        """Return an application's current full name for its original full name (the opposite on `reverse`)."""
         return self._cloud_wide_names.get(name, name)
 
     def translate_path(self, path: _Path) -> _Path:
-        """Return a topology path with the other names. The path may already have some of them."""
+        """Apply department and application renames to a topology path, which may already use some new names."""
         if len(path) < 2 or path[0] != "departments":
             return path
         department = self.reverse.translate_department(str(path[1]))
@@ -54,7 +55,7 @@ class CurrentNames:
 
     @cached_property
     def reverse(self) -> CurrentNames:
-        """The same table in the other direction, which translates current names into permanent ones."""
+        """The inverse rename table, which maps current names to the permanent (first deployed) names."""
         return CurrentNames(
             {new: old for old, new in self.departments.items()}, {new: old for old, new in self.applications.items()}
         )
@@ -67,7 +68,7 @@ class CurrentNames:
 def collect_current_names(
     departments: Mapping[str, str | None], applications: Mapping[str, Mapping[str, str | None]]
 ) -> CurrentNames:
-    """Build the table from the `renamed_from` of each department, and of each department's applications."""
+    """Build the rename table from the `renamed_from` values of all departments and their applications."""
     renamed = _select_renames(departments)
     pairs = {}
     for department, declared in applications.items():
@@ -80,16 +81,16 @@ def collect_current_names(
 
 
 def _select_renames(declared: Mapping[str, str | None]) -> dict[str, str]:
-    """Return the permanent names by current name.
+    """Return the `renamed_from` name of each renamed department or application, keyed by its current name.
 
-    A name that another entry also uses is left out, so that no entry replaces another. Validation reports it.
+    A name that another entry also uses is omitted, so that no entry replaces another. Validation reports it.
     """
     claims = Counter(filter(None, declared.values()))
     return {new: old for new, old in declared.items() if old and old not in declared and claims[old] == 1}
 
 
 def translate_departments(departments: Mapping[str, Department], names: CurrentNames) -> dict[str, Department]:
-    """Return the departments under their other names, with their applications and those that these need."""
+    """Return the departments with the rename table applied to them, their applications and their dependencies."""
     translated = {}
     for name, department in departments.items():
         applications = {
@@ -113,7 +114,7 @@ def _translate_needs(application: Application, names: CurrentNames) -> Applicati
 
 
 def translate_services(services: Mapping[str, Service], names: CurrentNames) -> dict[str, Service]:
-    """Return the services with the other names of their departments."""
+    """Return the services with the rename table applied to each service's `department`."""
     return {
         name: service.model_copy(update={"department": names.translate_department(service.department)})
         for name, service in services.items()
@@ -121,7 +122,7 @@ def translate_services(services: Mapping[str, Service], names: CurrentNames) -> 
 
 
 def translate_acceptances(accepted: tuple[Accepted, ...], names: CurrentNames) -> tuple[Accepted, ...]:
-    """Return the acceptances with the paths that findings have, so that those from before a rename still match."""
+    """Return the `accepted` entries with renames applied to their paths, so that they still match their findings."""
     return tuple(
         one.model_copy(update={"at": ".".join(map(str, names.translate_path(tuple(one.at.split(".")))))})
         for one in accepted

@@ -18,7 +18,7 @@ _APPLICATION_KEYS = frozenset({"tier", "title"})
 
 
 class Mark(NamedTuple):
-    """The 1-based start positions of a key and its value. For a list item, both are the item's position."""
+    """The line and column (from 1) of a YAML key and of its value. For a list item, both are the item's position."""
 
     file: str
     key_line: int
@@ -40,7 +40,7 @@ Marks = dict[int, dict[str | int, Mark]]
 
 @dataclass(frozen=True)
 class Places:
-    """Looks up source positions by topology path. `marks` is keyed by the id() of each mapping and list in `data`."""
+    """Maps topology paths to their file, line and column. `marks` is keyed by the id() of each container in `data`."""
 
     file: str
     data: Any = None
@@ -75,19 +75,19 @@ class Places:
         return (*application, "needs") if key == "uses" else application
 
     def use_current_names(self, finding: Finding) -> Finding:
-        """Return a finding whose path has the names that the topology writes for a renamed entry."""
+        """Return a finding whose path uses the current names of renamed departments and applications."""
         path = self._current_names.translate_path(tuple(finding.path.split(".")))
         return replace(finding, path=".".join(map(str, path)))
 
     def make_key_finding(self, rule: ValidationRule, path: Path, message: Text, fix: Text = NOTHING) -> Finding:
-        """Return a finding that points at the key of `path`."""
+        """Return a finding of `rule`, located at the file position of the YAML key at `path`."""
         return rule.make_finding(self.key(path), self.resolve_path(path), message, fix)
 
     def make_findings(self, problems: Iterable[tuple[ValidationRule, Problem]]) -> list[Finding]:
-        """Return a finding for each problem, which points at its value.
+        """Convert rule violations to findings, each located at the file position of the offending value.
 
-        A problem of a managed application's service is dropped if the same rule also reports the place that it leads
-        to, such as the application's template.
+        A problem in the service derived from a managed application is dropped if the same rule also reports the value's
+        source, such as the application's template.
         """
         listed = list(problems)
         reported = {(rule.id, self._current_names.translate_path(problem.path)) for rule, problem in listed}

@@ -37,7 +37,7 @@ _REMOVE = Text(
     "remove the parameter; docs/replication.md lists what can be set", "请删除；可设置的参数见 docs/replication.md"
 )
 _REASONS = (
-    ("max_connections", Text("it follows from `connections`", "它由 `connections` 决定")),
+    ("max_connections", Text("it is derived from the service's `connections` key", "它由 `connections` 决定")),
     (
         r"fsync|full_page_writes|synchronous_\w+|wal_sync_method|data_sync_retry|zero_damaged_pages|ignore_\w+",
         Text("it can lose acknowledged writes", "它可能导致已确认的写入丢失"),
@@ -121,14 +121,21 @@ PARAMETER_CHECKS = (
         ValidationRule(
             "T372",
             Text(
-                "Parameters tune a database; they cannot change durability, replication, archiving or TLS.",
+                "PostgreSQL `parameters` are for tuning only; they cannot change durability, replication, "
+                "archiving or TLS.",
                 "参数仅用于调优，不能改变持久性、复制、归档或 TLS。",
             ),
         ),
         _find_unsafe_parameters,
     ),
     TopologyCheck(
-        ValidationRule("T373", Text("Some parameters take only certain values.", "部分参数只接受特定的值。")),
+        ValidationRule(
+            "T373",
+            Text(
+                "Some PostgreSQL parameters, such as huge_pages, accept only certain values.",
+                "部分 PostgreSQL 参数（如 huge_pages）只接受特定的值。",
+            ),
+        ),
         _find_unsafe_values,
     ),
 )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from govcloud.text import Text
 
 CONSENT_KEY_DESCRIPTION = Text(
-    "Its opt-in to drills on production. Without it, no drill that would affect it runs outside a lab.",
+    "The opt-in to drills on production. Without it, drills that affect this workload run only in a lab.",
     "对生产环境演练的许可。未填写时，会影响它的演练只能在实验环境中执行。",
 )
 
@@ -39,22 +39,23 @@ REHEARSAL_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "When the window opens: a systemd calendar expression, in `time_zone` unless it ends with its own.",
             "窗口开启的时间，systemd 日历表达式；末尾未写时区时按 `time_zone` 计。",
         ),
-        "window": Text("How long it stays open.", "窗口持续的时长。"),
+        "window": Text("How long the window stays open.", "窗口持续的时长。"),
     },
     "Blackout": {
         "start": Text("The first day, in `time_zone`.", "第一天，按 `time_zone` 计。"),
         "until": Text("The last day, inclusive.", "最后一天（含当天）。"),
-        "reason": Text("Why no drill may run; shown when one is refused.", "禁演的原因；演练被拒绝时显示。"),
+        "reason": Text("Why no drill may run; shown when a drill is refused.", "禁演的原因；演练被拒绝时显示。"),
     },
     "DrillConsent": {
         "allow": Text(
-            "The kinds of drill that may affect it: an isolated copy (`test-failover`), a failed process (`service`), "
+            "The kinds of drill that may affect the workload: an isolated copy (`test-failover`), "
+            "a failed process (`service`), "
             "server (`host`), connection between sites (`partition`) or whole site (`site`). None implies another.",
             "允许影响它的演练类别：隔离切换测试（`test-failover`）、进程故障（`service`）、服务器故障（`host`）、"
             "中心间网络分区（`partition`）或整个中心故障（`site`）。各类别互不包含。",
         ),
         "stop_if_down": Text(
-            "A drill is stopped when clients could not use it for this long; default: the RTO of its tier.",
+            "A drill is stopped when the workload has been unavailable for this long; default: the RTO of its tier.",
             "客户端无法使用它达到该时长即中止演练；默认为其等级的 RTO。",
         ),
     },

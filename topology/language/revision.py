@@ -16,7 +16,7 @@ from govcloud.text import Text
 GIT_HOOK_VARIABLES = frozenset({"GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR"})
 """Variables that git sets for hooks. If inherited, git would treat its working directory as the repository root."""
 GIT_TIMEOUT_S = 60.0
-"""Git only reads local files here, so a longer run means that it is blocked on something else."""
+"""The timeout for one git command. Git only reads local files here, so a longer run means that it hangs."""
 MAX_LINKS = 40
 """How many symbolic links one path may pass through, as on Linux."""
 LINK_MODE, SUBMODULE_MODE = "120000", "160000"
@@ -30,7 +30,7 @@ _FETCH_HISTORY = Text(
 
 
 class BaseUnavailable(OutcomeUnknown):
-    """The repository cannot tell what the topology was at the base revision."""
+    """Raised when the topology at the base revision cannot be determined from the git repository."""
 
     code = "base-unavailable"
 
@@ -71,7 +71,7 @@ class BaseRevision:
         return [path for path in self.entries if path.parts[:depth] == folder.parts and path != folder]
 
     def resolve_links(self, path: PurePosixPath) -> PurePosixPath | None:
-        """Follow the symbolic links of the commit. Return None if they lead out of the repository or in a circle."""
+        """Resolve a path's symbolic links at this commit; return None if they leave the repository or form a loop."""
         resolved, pending, followed = PurePosixPath(), list(path.parts), 0
         while pending:
             part = pending.pop(0)
@@ -93,7 +93,7 @@ class BaseRevision:
         return resolved
 
     def read_contents(self, entries: Sequence[TreeEntry]) -> Iterator[bytes]:
-        """Yield the content of each file."""
+        """Yield the content of each given file from the git object database."""
         raw = run_git(self.root, "cat-file", "--batch", stdin="".join(f"{one.digest}\n" for one in entries).encode())
         end = 0
         for entry in entries:
@@ -113,7 +113,7 @@ class BaseRevision:
 
 
 def locate_in_repository(path: Path) -> tuple[Path, PurePosixPath]:
-    """Return the top of the working tree that holds `path`, which need not exist, and the path relative to it.
+    """Return the root of the git working tree that contains `path`, and `path` relative to it; it need not exist.
 
     Symbolic links inside the repository are not resolved, because they may have pointed elsewhere at the base revision.
     """
@@ -146,7 +146,7 @@ def open_base_revision(root: Path, revision: str) -> BaseRevision:
         return BaseRevision(root, commit, revision)
     if revision and run_git(root, "rev-parse", "--is-shallow-repository").strip() == b"true":
         what = Text(
-            f"the clone is too shallow: it lacks the commit at which this branch left {revision}",
+            f"the clone is too shallow: it lacks the merge base of this branch and {revision}",
             f"克隆过浅：缺少本分支与 {revision} 的分叉点提交",
         )
         raise BaseUnavailable(what, code="clone-too-shallow", fix=_FETCH_HISTORY)

@@ -15,7 +15,7 @@ MAX_ROUNDS = 4
 
 
 def salvage_cloud(data: dict[str, Any], invalid: Iterable[Path]) -> Cloud | None:
-    """Return the cloud without its invalid entries, so that the rest can be checked; None if that is invalid too."""
+    """Return the cloud without its invalid entries, so that later checks can still run; None if that fails too."""
     rest = copy.deepcopy(data)
     for _ in range(MAX_ROUNDS):
         _drop_entries(rest, invalid)

@@ -32,7 +32,7 @@ _KEY_SYNONYMS = {
     "ports": "openings", "ingress": "openings", "ntp": "time_servers", "bastion": "jump", "lat": "latitude",
     "lon": "longitude", "lng": "longitude", "depends_on": "uses", "subnet": "cidr", "from": "source",
 }  # fmt: skip
-"""Keys that other tools use, with the key of the same meaning here. Their spelling is too different to be a typo."""
+"""Key names from other tools, mapped to the equivalent topology key, for "did you mean" hints."""
 _SECRET_PLACES = frozenset({"command", "query", "headers", "form", "debconf", "webhook", "url", "evidence", "keys"})
 
 
@@ -61,7 +61,7 @@ class FieldError:
 
     @property
     def shown(self) -> str:
-        """The invalid value for a message, unless it is in a place where people write secrets."""
+        """The invalid value formatted for a message, or `***` if its key may hold a secret."""
         is_hidden = is_secret_name(self.name) or not _SECRET_PLACES.isdisjoint(self.path[-2:])
         return HIDDEN if is_hidden else format_value(self.value)
 
@@ -102,12 +102,12 @@ def parse_application(data: dict[str, Any], places: Places) -> Application:
 
 
 def _is_follow_up_error(error: ErrorDetails) -> bool:
-    """Return whether a list is too short only because pydantic does not count its invalid items."""
+    """Return whether a "list too short" error occurred only because pydantic does not count invalid items."""
     return error["type"] == "too_short" and len(error["input"]) >= error["ctx"]["min_length"]
 
 
 def _to_finding(error: ErrorDetails, places: Places, parent: Path = ()) -> Finding:
-    """Convert an error into a finding. `parent` is the place in a whole topology of the data that was validated."""
+    """Convert a pydantic error to a finding. `parent` is the topology path of the data that was validated."""
     spec = SPEC_BY_ERROR_TYPE.get(error["type"], SPEC_BY_ERROR_TYPE["value_error"])
     path, at = error["loc"], spec.at
     if path and path[-1] == "[key]":
@@ -283,14 +283,18 @@ SCHEMA_ERROR_SPECS = (
         "T110",
         _LIMITS,
         _limit_message("less than", "小于", "ge"),
-        lambda error: Text(f"at least {error.context['ge']}", f"至少 {error.context['ge']}"),
+        lambda error: Text(
+            f"write a number of at least {error.context['ge']}", f"请填写不小于 {error.context['ge']} 的数"
+        ),
     ),
     _error_spec(
         "less_than_equal",
         "T111",
         _LIMITS,
         _limit_message("more than", "大于", "le"),
-        lambda error: Text(f"at most {error.context['le']}", f"至多 {error.context['le']}"),
+        lambda error: Text(
+            f"write a number of at most {error.context['le']}", f"请填写不大于 {error.context['le']} 的数"
+        ),
     ),
     _error_spec(
         "literal_error",
@@ -317,14 +321,14 @@ SCHEMA_ERROR_SPECS = (
         "T113",
         _LENGTHS,
         lambda error: Text(f"{error.name} has too few entries", f"{error.name} 的条目太少"),
-        lambda error: Text(f"at least {error.context['min_length']}", f"至少 {error.context['min_length']} 个"),
+        lambda error: Text(f"the minimum is {error.context['min_length']}", f"至少 {error.context['min_length']} 个"),
     ),
     _error_spec(
         "too_long",
         "T114",
         _LENGTHS,
         lambda error: Text(f"{error.name} has too many entries", f"{error.name} 的条目太多"),
-        lambda error: Text(f"at most {error.context['max_length']}", f"至多 {error.context['max_length']} 个"),
+        lambda error: Text(f"the maximum is {error.context['max_length']}", f"至多 {error.context['max_length']} 个"),
     ),
     _error_spec(
         "string_too_short",
@@ -337,8 +341,10 @@ SCHEMA_ERROR_SPECS = (
         "string_too_long",
         "T116",
         _TITLES,
-        lambda error: Text(f"the text has {len(error.value)} characters", f"文本有 {len(error.value)} 个字符"),
-        lambda error: Text(f"at most {error.context['max_length']}", f"至多 {error.context['max_length']} 个"),
+        lambda error: Text(
+            f"the text is too long: {len(error.value)} characters", f"文本过长：{len(error.value)} 个字符"
+        ),
+        lambda error: Text(f"the maximum is {error.context['max_length']}", f"至多 {error.context['max_length']} 个"),
     ),
     _error_spec(
         "duration",
@@ -373,7 +379,7 @@ SCHEMA_ERROR_SPECS = (
     _error_spec(
         "value_error",
         "T119",
-        Text("Any other value that the model rejects.", "模型不接受的其他值。"),
+        Text("A value must satisfy all other constraints of the topology model.", "值须满足拓扑模型的其他约束。"),
         lambda error: Text(
             f"{error.shown} is invalid: {error.message}",
             f"{error.shown} 不被接受：{error.message}",

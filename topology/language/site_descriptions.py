@@ -128,6 +128,8 @@ SITE_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "duct": Text(
             "The cable duct; links in the same duct are cut together.", "所在管道；同管道的线路会同时被挖断。"
         ),
-        "transit": Text("Whether it may carry traffic between two other sites.", "是否可为另外两个中心转发流量。"),
+        "transit": Text(
+            "Whether the link may carry traffic between two other sites.", "是否可为另外两个中心转发流量。"
+        ),
     },
 }

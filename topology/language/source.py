@@ -22,7 +22,7 @@ EXCLUDED_FILES = frozenset({"clouds.yaml", "clouds-public.yaml", "secure.yaml", 
 # Holds the image recipes and files that `images.*.file` refers to.
 EXCLUDED_FOLDERS = frozenset({"images"})
 PROGRAMS_FOLDER = "apps"
-"""The folder at the top of a topology that holds the files of applications, whose YAML files are their own."""
+"""The subfolder of a topology for applications' files. Its YAML files are not loaded as part of the topology."""
 LEDGER_SUFFIX = ".addresses.yaml"
 _FIX = Text(
     "pass a topology file (*.yaml) or a folder of such files; `govcloud init` creates one",
@@ -104,7 +104,7 @@ def _list_files(path: Path) -> list[Path]:
     if stat.S_ISREG(mode):
         return [path]
     if not stat.S_ISDIR(mode):
-        what = Text("this is neither a file nor a folder", "这既不是文件也不是文件夹")
+        what = Text("the topology path is neither a file nor a folder", "拓扑路径既不是文件也不是文件夹")
         raise InputInvalid(what, code="topology-not-regular-file", where=printable_path(path), fix=_FIX)
     files = sorted(_walk(path))
     if not files:
@@ -145,7 +145,7 @@ def _read_file(file: Path) -> bytes:
         # Check the file type first: reading a named pipe or a device could block forever.
         if not file.is_file():
             file.stat()
-            what = Text("this is not a regular file", "这不是普通文件")
+            what = Text("the topology file is not a regular file", "拓扑文件不是普通文件")
             raise InputInvalid(what, code="topology-not-regular-file", where=printable_path(file), fix=_FIX)
         with file.open("rb") as stream:
             content = stream.read(MAX_FILE_BYTES + 1)
@@ -158,11 +158,11 @@ def _read_file(file: Path) -> bytes:
 
 def _too_large_error(path: Path, limit: int) -> InputInvalid:
     size = limit // (1024 * 1024)
-    what = Text(f"larger than {size} MiB, the limit for a topology", f"超过 {size} MiB，即拓扑文件的上限")
+    what = Text(f"the topology is larger than {size} MiB, the size limit", f"超过 {size} MiB，即拓扑文件的上限")
     return InputInvalid(what, code="topology-too-large", where=printable_path(path), fix=_FIX)
 
 
 def _unreadable_error(path: Path, error: OSError | ValueError) -> InputInvalid:
     why = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
-    what = Text(f"cannot be read: {why}", f"无法读取：{why}")
+    what = Text(f"the topology cannot be read: {why}", f"无法读取拓扑：{why}")
     return InputInvalid(what, code="topology-unreadable", where=printable_path(path), fix=_FIX)

@@ -11,7 +11,7 @@ from functools import lru_cache
 from govcloud.text import Text
 
 NEIGHBOURS = 10
-"""In a long list, compare only this many words on each side of the misspelt one, in prefix and suffix order."""
+"""How many sorted neighbours on each side of a misspelt word are compared with it when the word list is long."""
 _CANDIDATES, _SHORT_WORD, _LETTERS_PER_SLIP = 3, 3, 6
 _SEPARATOR = re.compile(r"[-_/. ]")
 
@@ -30,7 +30,10 @@ def find_closest(word: object, known: Iterable[str]) -> str | None:
 
 
 def _is_typo(wrong: str, right: str) -> bool:
-    """Return whether a few slips turn one word into the other. Short words with another letter are other words."""
+    """Return whether two words differ by only a few typing errors.
+
+    Words of up to three letters and equal length count only if they have the same letters.
+    """
     shorter = min(len(wrong), len(right))
     if shorter <= _SHORT_WORD and len(wrong) == len(right):
         return sorted(wrong) == sorted(right)
@@ -38,7 +41,7 @@ def _is_typo(wrong: str, right: str) -> bool:
 
 
 def _is_part(wrong: str, right: str) -> bool:
-    """Return whether one word abbreviates the other or holds all its parts, as `postgres` or `ram` for `ram_gb`."""
+    """Return whether one word is an abbreviation or a part of the other, such as `ram` for `ram_gb`."""
     short, long = sorted((wrong, right), key=len)
     has_parts = set(_SEPARATOR.split(short)) <= set(_SEPARATOR.split(long))
     return has_parts or (len(short) >= _SHORT_WORD and (long.startswith(short) or long[1:].startswith(short)))

@@ -1,4 +1,4 @@
-"""Source positions together with the text of the files, which still has the comments that parsing drops."""
+"""Source positions in a topology together with the raw text of its files, including comments."""
 
 from __future__ import annotations
 

@@ -10,8 +10,8 @@ NOT_UTF8 = ValidationRule("T001", Text("A topology is UTF-8 text.", "拓扑文�
 INVISIBLE_CHARACTER = ValidationRule(
     "T002",
     Text(
-        "Invisible characters could hide what a file really contains.",
-        "不可见字符会掩盖文件的真实内容。",
+        "A topology has no invisible characters, which could hide its real content.",
+        "拓扑文件不得含有不可见字符，以免掩盖其真实内容。",
     ),
 )
 SYNTAX = ValidationRule("T003", Text("The file must be YAML.", "文件必须是 YAML。"))

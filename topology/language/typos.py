@@ -8,7 +8,7 @@ from typing import NamedTuple
 from govcloud.text import Text
 
 LINES_BEFORE = 3
-"""How far back to search. After a bad colon the parser fails at the next key, and comments may lie in between."""
+"""How many lines before a YAML syntax error to search for its cause, since the parser fails only at the next key."""
 _KEY = r"(?:^\s*(?:- +)?|[{\[,]\s*)[A-Za-z][\w-]*"
 _QUOTED = re.compile(r"""\"[^\"]*\"|'[^']*'""")
 _MERGED = re.compile(r"([A-Za-z][\w-]*)\s*([:：])\s*(\S.*)")
