@@ -203,7 +203,7 @@ START = StepRule(
 
 
 def expect_etcd_reconnected(state: ClusterState, context: PlanContext, target: str) -> ClusterState:
-    """Return the state in which the etcd members have reconnected and the lease determines the primary again."""
+    """Return the cluster state expected after unfencing a site: the etcd members and the leader lease work again."""
     met = expect_unfenced(state, context, target).with_follows(ClusterSide.CITY, Tristate.NO)
     return replace(met, one_store=Tristate.YES)
 

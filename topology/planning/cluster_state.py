@@ -16,7 +16,7 @@ class Tristate(StrEnum):
 
 
 class NodeRole(StrEnum):
-    """The Patroni role of a database node. A `standby-leader` leads a standby cluster and replicates from a primary."""
+    """The Patroni role of a database node, such as primary, standby or standby leader."""
 
     PRIMARY = "primary"
     STANDBY = "standby"

@@ -26,19 +26,25 @@ CONDITION_TEXTS: dict[Condition, Text] = {
     predicates.new_primary_is_promoted: Text("the primary is at {to}", "主库位于 {to}"),
     predicates.no_site_took_over: Text("no site has taken over", "没有中心已接管"),
     predicates.city_lease_is_authoritative: Text(
-        "the city cluster's lease determines the primary", "由同城集群的租约决定主库"
+        "the active sites' leader lease determines the primary", "由同城集群的租约决定主库"
     ),
-    predicates.city_has_primary: Text("the city cluster has a primary", "同城集群有主库"),
-    predicates.city_is_stopped: Text("the city's databases are stopped", "同城数据库均已停止"),
-    predicates.city_follows: Text("the city cluster is a standby of the DR site", "同城集群是灾备中心的备用集群"),
-    predicates.city_streams: Text("the city streams from the DR site", "同城正从灾备中心复制"),
-    predicates.city_has_all_writes: Text("the city has every write", "同城已有全部写入"),
+    predicates.city_has_primary: Text("the active sites have a primary", "同城集群有主库"),
+    predicates.city_is_stopped: Text("the databases at the active sites are stopped", "同城数据库均已停止"),
+    predicates.city_follows: Text(
+        "the active sites' cluster is a standby of the DR site", "同城集群是灾备中心的备用集群"
+    ),
+    predicates.city_streams: Text("the active sites are streaming from the DR site", "同城正从灾备中心复制"),
+    predicates.city_has_all_writes: Text("the active sites have every write", "同城已有全部写入"),
     predicates.dr_has_primary: Text("the DR site has the primary", "主库位于灾备中心"),
-    predicates.dr_follows: Text("the DR site is a standby of the city cluster", "灾备中心是同城集群的备用集群"),
-    predicates.dr_streams: Text("the DR site streams from the city", "灾备中心正从同城复制"),
+    predicates.dr_follows: Text(
+        "the DR site is a standby of the active sites' cluster", "灾备中心是同城集群的备用集群"
+    ),
+    predicates.dr_streams: Text("the DR site is streaming from the active sites", "灾备中心正从同城复制"),
     predicates.dr_has_all_writes: Text("the DR site has every write", "灾备中心已有全部写入"),
     predicates.divergence_is_known: Text("the timelines of all replicas were read", "各副本的时间线均已读取"),
-    predicates.diverged_writes_are_saved: Text("the city's diverged writes are saved", "同城分叉点之后的写入已保存"),
+    predicates.diverged_writes_are_saved: Text(
+        "the active sites' diverged writes are saved", "同城分叉点之后的写入已保存"
+    ),
     predicates.histories_agree: Text("no replica has diverged", "没有副本发生分叉"),
 }
 _ANSWERS = {Tristate.NO: Text("not true", "不成立"), Tristate.UNKNOWN: Text("not known", "未知")}

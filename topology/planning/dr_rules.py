@@ -22,7 +22,7 @@ from topology.planning.shared_rules import (
 from topology.planning.steps import PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
 FAILBACK_UNDER_WAY = predicates.any_of(predicates.city_follows, predicates.dr_follows)
-"""True once a failback has restarted the active sites as standbys; its earlier steps must then not be repeated."""
+"""The condition that a failback has restarted the active sites as standbys, so that its earlier steps are skipped."""
 
 
 def expect_dr_promoted(state: ClusterState, _context: PlanContext, _target: str) -> ClusterState:

@@ -99,9 +99,9 @@ def lease_is_known(state: ClusterState, _context: PlanContext, _target: str) -> 
 
 
 def lease_is_held_by_lost(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
-    """Return whether the leader lease is held by a failed site or by nobody.
+    """Return whether the Patroni leader lease is held by a failed site or is vacant.
 
-    If nobody holds the lease, a surviving site is already acquiring it.
+    A vacant lease means that a surviving site is already acquiring it.
     """
     if state.holder == UNKNOWN_SITE:
         return Tristate.UNKNOWN
@@ -213,7 +213,7 @@ def no_site_took_over(state: ClusterState, _context: PlanContext, _target: str) 
 
 
 def city_lease_is_authoritative(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
-    """Return whether the active sites' leader lease decides the primary: etcd has a quorum and they are no standby."""
+    """Return whether the active sites can elect a primary: etcd has a quorum, and they are not a standby cluster."""
     return tristate_all((state.quorum, tristate_not(state.following(ClusterSide.CITY))))
 
 

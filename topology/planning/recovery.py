@@ -17,7 +17,7 @@ _EMPTY_CONTEXT = PlanContext((), "")
 
 @dataclass(frozen=True)
 class ServiceImpact:
-    """The impact on clients: whether they are served, and a description."""
+    """The impact of a database's current state on its clients: whether they are served, and a description."""
 
     served: Tristate
     text: Text
@@ -25,10 +25,10 @@ class ServiceImpact:
 
 @dataclass(frozen=True)
 class DiagnosisRule:
-    """A diagnosis rule: when it applies (`holds`), the problem, the impact on clients and the candidate plans.
+    """A rule that recognises one state of a database cluster, with its impact and its candidate recovery plans.
 
-    The first candidate whose preconditions hold is chosen. Without one, the operator must wait, repair the failed
-    component, or follow `fix`.
+    `holds` tests whether the rule applies. The first candidate plan whose preconditions are met is chosen. Without one,
+    the operator must wait, repair the failed component, or follow `fix`.
     """
 
     id: str
@@ -41,7 +41,7 @@ class DiagnosisRule:
 
 @dataclass(frozen=True)
 class ServiceDiagnosis:
-    """The diagnosis of one database service, with its recovery `plan` or else the steps that are blocked (`refused`).
+    """The diagnosis of one database service, with its recovery `plan` or else the blocked steps (`refused`).
 
     `leader` is the site of the primary, or NO_SITE if no primary is known.
     """
@@ -198,7 +198,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "dr-leads",
         lambda state: _dr_has_primary(state) and _are_reachable(state, *state.city),
-        Text("the primary is at {dr}, and the city sites are reachable again", "主库位于 {dr}，同城中心已恢复"),
+        Text("the primary is at {dr}, and the active sites are reachable again", "主库位于 {dr}，同城中心已恢复"),
         _BY_DR,
         ((PlanKind.FAILBACK, _failback_contexts),),
     ),
@@ -258,7 +258,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         "without-copy",
         lambda state: _city_has_primary(state) and _are_reachable(state, *state.city) and _lacks_sync_standby(state),
         Text(
-            "the primary is at {leader}; the other city site is fenced or is not yet a synchronous standby",
+            "the primary is at {leader}; the other active site is fenced or is not yet a synchronous standby",
             "主库位于 {leader}；同城另一中心已隔离或尚未成为同步备库",
         ),
         _NO_REDUNDANCY,
@@ -274,7 +274,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         "dr-lost",
         lambda state: _city_has_primary(state) and not _dr_follows(state),
         Text(
-            "the city cluster is healthy; replication to {dr} cannot be confirmed",
+            "the cluster at the active sites is healthy; replication to {dr} cannot be confirmed",
             "同城集群健康；无法确认 {dr} 正在复制",
         ),
         _SERVED,
@@ -300,7 +300,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "city-lost",
         lambda state: not any(_are_reachable(state, site) for site in state.city),
-        Text("all city sites are unreachable: {sites}", "无法连接同城所有中心：{sites}"),
+        Text("all active sites are unreachable: {sites}", "无法连接同城所有中心：{sites}"),
         _INTERRUPTED,
         ((PlanKind.CITY_FAILOVER, _dr_failover_contexts),),
     ),
@@ -308,7 +308,8 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         "city-waits",
         lambda state: state.quorum is Tristate.YES and _waits_for_dr(state),
         Text(
-            "the city's databases restarted and are waiting, because {dr} is unreachable and may have taken over",
+            "the active sites' databases restarted and are waiting, "
+            "because {dr} is unreachable and may have taken over",
             "同城数据库曾停止运行，正等待 {dr} 答复其是否已接管；目前无法连接该中心",
         ),
         _INTERRUPTED,

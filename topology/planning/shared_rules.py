@@ -65,7 +65,7 @@ def build_route_rule(side: ClusterSide) -> StepRule:
 
 
 def expect_prepared(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
-    """Return the state in which the running standbys of the target cluster have caught up."""
+    """Return the cluster state expected after preparing a switchover: the target cluster's standbys have caught up."""
     successors = state.city if context.to in state.city else (context.to,)
     roles = {site: state.nodes[site].role for site in successors}
     standbys = {site: role for site, role in roles.items() if role in {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}}

@@ -71,7 +71,7 @@ class RequiredApproval(StrEnum):
 
 @dataclass(frozen=True)
 class PlanContext:
-    """The parameters of a plan: `lost` are the sites treated as failed, `to` is the site of the new primary."""
+    """The parameters of a recovery plan: the sites treated as failed (`lost`) and the new primary's site (`to`)."""
 
     lost: tuple[str, ...]
     to: str
