@@ -17,7 +17,7 @@ MAX_ACCEPTANCE_YEARS = 5
 ACCEPTANCE_EXPIRY = ValidationRule(
     "T621",
     Text(
-        f"An acceptance expires on its `until` date, which is at most {MAX_ACCEPTANCE_YEARS} years away.",
+        f"An entry under `accepted` expires on its `until` date, which is at most {MAX_ACCEPTANCE_YEARS} years away.",
         f"接受的期限截止到所写日期，且至多 {MAX_ACCEPTANCE_YEARS} 年须重新评估一次。",
     ),
     Severity.WARNING,
@@ -25,7 +25,7 @@ ACCEPTANCE_EXPIRY = ValidationRule(
 ACCEPTANCE_UNUSED = ValidationRule(
     "T622",
     Text(
-        "An acceptance needs a reason and a matching warning; an unused one would hide a future finding.",
+        "An entry under `accepted` needs a reason and a matching warning; an unused entry would hide a future finding.",
         "接受项须有理由和对应的检查结果，否则会掩盖今后的问题。",
     ),
     Severity.WARNING,
@@ -104,7 +104,8 @@ def _find_invalid_acceptances(
             yield ACCEPTANCE_UNUSED.make_finding(places.value((*path, "reason")), (*path, "reason"), message, fix)
         elif finding and one.until.year > today.year + MAX_ACCEPTANCE_YEARS:
             message = Text(
-                f"accepted until {one.until}, which is too far in the future", f"接受期限 {one.until} 过于遥远"
+                f"this warning is accepted until {one.until}, which is too far in the future",
+                f"接受期限 {one.until} 过于遥远",
             )
             fix = Text(f"set a date within {MAX_ACCEPTANCE_YEARS} years", f"请填写 {MAX_ACCEPTANCE_YEARS} 年之内的日期")
             yield ACCEPTANCE_EXPIRY.make_finding(places.value((*path, "until")), (*path, "until"), message, fix)

@@ -1,4 +1,4 @@
-"""Review rules for operators' access and for oversight: narrow source networks, personal logins and real evidence."""
+"""Review rules for operator access and oversight: management networks, logins, roles, keys and drill evidence."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def _find_escalated_roles(context: ReviewContext) -> Iterator[Problem]:
             is_own_manager = role == "manager" and given.lower() not in _ROLE_RANKS
             if (rank > _ROLE_RANKS[role] and not is_own_manager) or is_shared:
                 message = Text(
-                    f"everyone who should be a {role} gets the more powerful role {given}",
+                    f"users who should have the Keystone role {role} get the more powerful role {given}",
                     f"本应只有 {role} 角色的人员将获得权限更大的角色 {given}",
                 )
                 fix = Text(
@@ -86,7 +86,7 @@ def _find_volatile_evidence(context: ReviewContext) -> Iterator[Problem]:
     for name, supervisor in context.cloud.duties.supervise.items():
         if _VOLATILE_EVIDENCE.match(supervisor.evidence or ""):
             message = Text(
-                "the evidence is in a temporary or personal folder, which operators can change or lose",
+                "the drill evidence is stored in a temporary or personal folder, which operators can change or lose",
                 "证据存放在临时目录或个人目录，运维人员可以改动或丢失",
             )
             fix = Text(
@@ -99,7 +99,10 @@ def _find_volatile_evidence(context: ReviewContext) -> Iterator[Problem]:
 def _find_unlimited_drift(context: ReviewContext) -> Iterator[Problem]:
     for index, one in enumerate(context.cloud.accepted_drift):
         if one.until.year > context.now.year + MAX_ACCEPTANCE_YEARS:
-            message = Text(f"this resource is tolerated until {one.until}", f"该资源被允许保留至 {one.until}")
+            message = Text(
+                f"this drift is tolerated until {one.until}, which is too far in the future",
+                f"该资源被允许保留至 {one.until}，期限过于遥远",
+            )
             fix = Text(f"set a date within {MAX_ACCEPTANCE_YEARS} years", f"请填写 {MAX_ACCEPTANCE_YEARS} 年之内的日期")
             yield Problem(("accepted_drift", index, "until"), message, fix)
         elif not one.reason.say("en").strip():
@@ -131,7 +134,7 @@ def _find_public_tenant_ranges(context: ReviewContext) -> Iterator[Problem]:
         # Rule T549 reports the ranges that were probably mistaken for private ones.
         if zone.kind == "tenant" and zone.cidr and is_internet_range(zone.cidr) and not is_nearly_private(zone.cidr):
             message = Text(
-                f"{zone.cidr} is an internet range, so rules for this zone would also admit its real owners",
+                f"{zone.cidr} is an internet range, so ingress rules for this zone would also admit internet hosts",
                 f"{zone.cidr} 是互联网地址，针对该网络区的规则也会放行其真正的持有者",
             )
             fix = Text(
@@ -150,7 +153,7 @@ ACCESS_REVIEWS = (
     ),
     warning_rule(
         "T812",
-        "Nobody logs in as root, because a shared account with all rights cannot be audited.",
+        "Operators do not log in as root, because a shared account with all rights cannot be audited.",
         "不得以 root 登录：拥有全部权限的共用账户无法审计。",
         _find_root_logins,
     ),

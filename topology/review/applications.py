@@ -31,7 +31,8 @@ def _suggest_data_keys(cloud: Cloud) -> Text:
     database = next(iter(cloud.of_kind("postgresql")), "SERVICE")
     keys = f"`data: needs, needs: {{db: {{database: {database}}}}}`"
     return Text(
-        f"keep its data in a replicated service and write {keys}; or write `data: none` if the volume holds nothing "
+        f"keep the application's data in a replicated service and write {keys}; or write `data: "
+        "none` if the volume holds nothing "
         "that must be kept, or `data: own-replication` if the department replicates it",
         f"请将数据存入有副本的服务并写 {keys}；若卷上没有须保留的数据，请写 `data: none`；"
         "若由部门自行复制，请写 `data: own-replication`",
@@ -71,14 +72,17 @@ def _find_overcommitted_storage(context: ReviewContext) -> Iterator[Problem]:
                 f"the applications' size_gb add up to {limits[name]:,} GiB, but {name} has {capacity:,} GiB",
                 f"各应用的 size_gb 合计 {limits[name]:,} GiB，而 {name} 只有 {capacity:,} GiB",
             )
-            fix = Text("raise volume_gb, or lower size_gb in the needs", "请增大 volume_gb，或调低 needs 中的 size_gb")
+            fix = Text(
+                "raise volume_gb, or lower size_gb in the applications' `needs`",
+                "请增大 volume_gb，或调低 needs 中的 size_gb",
+            )
             yield Problem(("services", name, "volume_gb"), message, fix)
 
 
 APPLICATION_REVIEWS = (
     warning_rule(
         "T575",
-        "An application with a volume says how its data reaches another site; govcloud does not replicate volumes.",
+        "An application with a volume declares how its data reaches another site; govcloud does not replicate volumes.",
         "带数据卷的应用须说明其数据如何到达其他中心；govcloud 不复制数据卷。",
         _find_unprotected_volumes,
     ),
@@ -90,7 +94,7 @@ APPLICATION_REVIEWS = (
     ),
     warning_rule(
         "T577",
-        "A service has space for the `size_gb` of all its applications, or one of them could fill it for the others.",
+        "A service has space for the `size_gb` of all its applications, so that one application cannot fill its disk.",
         "服务的空间须能容纳各应用 `size_gb` 之和，否则一个应用即可占满其他应用的空间。",
         _find_overcommitted_storage,
     ),

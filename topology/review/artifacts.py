@@ -1,4 +1,4 @@
-"""The review rule for the artifacts of managed applications: `govcloud bundle` can fetch them, also next year."""
+"""The review rule that `govcloud bundle` can fetch the artifacts of managed applications, now and in the future."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from topology.review.context import ReviewContext, warning_rule
 from topology.review.hosts import is_loopback_host
 
 NOT_A_FILE = ""
-"""The checksum of a path that `bundle` refuses to read, such as a folder or a symbolic link."""
+"""The placeholder checksum for an artifact path that `bundle` refuses to read, such as a folder or symbolic link."""
 _PLACEHOLDER_CHECKSUMS = frozenset({"0" * 64, hashlib.sha256().hexdigest()})
 _LFS_POINTER = re.compile(rb"version https://git-lfs\S+\noid sha256:([0-9a-f]{64})\n")
 _UNUSABLE_URLS = (
     (
         r"[{}<>]|\$[A-Za-z(]",
-        Text("this URL has a placeholder, which nothing fills in", "该 URL 含有占位符，而它不会被替换"),
+        Text("this URL has a placeholder, which govcloud does not replace", "该 URL 含有占位符，而它不会被替换"),
     ),
     (
         r"[?&](?:x-\w+-)?expires=",
@@ -46,7 +46,10 @@ _TAR_ARCHIVE = re.compile(r"\.(?:tar(?:\.\w+)?|tgz)$")
 
 
 def read_artifact_checksums(cloud: Cloud, folder: Path) -> dict[str, str]:
-    """Return the SHA-256 of each `file` artifact that exists. Only the machine that builds the bundle needs all."""
+    """Return the SHA-256 of each local artifact file that exists on this machine, by its path.
+
+    Missing files are omitted, because only the machine that builds the offline bundle needs all of them.
+    """
     programs = (one.spec.program for one in list_applications(cloud))
     names = {one.file for program in programs if program for one in program.artifacts if one.file}
     return {name: checksum for name in names if (checksum := _read_checksum(folder, name)) is not None}
@@ -70,7 +73,7 @@ def _read_checksum(folder: Path, name: str) -> str | None:
 
 
 def get_source_path(artifact: Artifact) -> str:
-    """Return an artifact's file, or the path of its URL."""
+    """Return the path part of an artifact's source: its local file name, or the path in its URL."""
     return artifact.file or re.sub(r"^https?://[^/]*|[?#].*", "", artifact.url or "")
 
 
@@ -85,7 +88,9 @@ def _explain_unusable_url(url: str) -> Text | None:
     if not host or ".." in host or host.endswith(".invalid"):
         return Text("this URL has no valid host and port", "该 URL 的主机或端口无效")
     if is_loopback_host(host) or host == "::1":
-        return Text("this URL works only on the machine of its author", "该 URL 只在编写者自己的机器上有效")
+        return Text(
+            "this URL points to localhost, so it works on only one machine", "该 URL 指向本机，只在一台机器上有效"
+        )
     return None
 
 
@@ -102,7 +107,7 @@ def _review_artifact(artifact: Artifact, actual: str | None) -> Iterator[Problem
         message = Text(f"the SHA-256 of {artifact.file} is {actual}", f"{artifact.file} 的 SHA-256 为 {actual}")
         yield Problem(("sha256",), message, checksum_fix)
     elif not actual and artifact.sha256 in _PLACEHOLDER_CHECKSUMS:
-        message = Text("this is a placeholder, or the checksum of an empty file", "这是占位值，或空文件的校验和")
+        message = Text("this sha256 is a placeholder, or the checksum of an empty file", "这是占位值，或空文件的校验和")
         yield Problem(("sha256",), message, checksum_fix)
     source = get_source_path(artifact)
     if artifact.unpack and _NOT_AN_ARCHIVE.search(source):

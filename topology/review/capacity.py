@@ -128,7 +128,7 @@ def _find_overcommitted_sites(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _list_overcommitted(context: ReviewContext) -> set[tuple[str, str]]:
-    """Return (site, resource) wherever a site has too few vCPUs, or too little memory or disk, with nothing failed."""
+    """Return (site, resource) for each vCPU, memory or disk capacity that is exceeded in normal operation."""
     return {
         (site, key)
         for site, usage in context.demand.items()
@@ -200,7 +200,10 @@ def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_oversold_sites(context: ReviewContext) -> Iterator[Problem]:
-    """Yield the active sites whose departments are promised far more than exists. DR sites are smaller by design."""
+    """Yield a problem for each active site whose departments' quotas add up to more than twice its capacity.
+
+    DR sites are not checked, because they are smaller by design.
+    """
     cloud = context.cloud
     for site in context.active_sites:
         quotas = [one.quota for one in cloud.departments.values() if not one.sites or site in one.sites]
@@ -250,7 +253,7 @@ _SPREAD = Text(
 
 
 def _find_undersized_edge_pools(context: ReviewContext) -> Iterator[Problem]:
-    """Yield sites whose first edge zone has too few addresses for the routers and floating IPs."""
+    """Yield a problem for each site whose external network has too few addresses for its routers and floating IPs."""
     zone = next((name for name, one in context.cloud.zones.items() if one.kind == "edge"), None)
     for site in context.cloud.sites if zone else ():
         available = _count_edge_addresses(context.cloud, str(zone), site)
@@ -336,8 +339,8 @@ CAPACITY_REVIEWS = (
     ),
     warning_rule(
         "T549",
-        "Only a part of 172.*, 192.* and 100.* is private.",
-        "172.*、192.* 和 100.* 中只有一部分是私有地址。",
+        "A tenant zone in 172.*, 192.* or 100.* stays within the private part of that range.",
+        "位于 172.*、192.* 或 100.* 的 tenant 网络区须在其私有地址范围之内。",
         _find_nearly_private_ranges,
     ),
     warning_rule(

@@ -1,4 +1,4 @@
-"""Lists the commands of a topology, and finds the programs that a command line really runs."""
+"""Lists the command lines in a topology, and finds the programs that they run behind wrappers such as sudo."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _OPTIONS_WITH_VALUE = {
     "env": ("-C", "-u"), "sudo": ("-u", "-g"), "runuser": ("-u", "-g"), "timeout": ("-k", "-s"), "nice": ("-n",),
     "nohup": (), "busybox": (), "exec": (),
 }  # fmt: skip
-"""The programs that only start another program, with their options that take a value."""
+"""Wrapper programs that only start another program, each with those of its options that take a value."""
 _WRAPPER_ARGUMENT = re.compile(r"-.*|\w+=.*|[\d.]+[smh]?")
 _NO_EFFECT = frozenset({"true", "false", ":", "exit", "echo", "printf", "sleep", "yes", "date", "id", "pwd", "whoami"})
 _TRIAL_OPTIONS = frozenset({"--help", "--version", "--dry-run", "--dryrun", "--noop"})
@@ -29,7 +29,7 @@ _IGNORED_FAILURE = re.compile(r"(?:\|\||;)\s*(?:(?:/usr)?(?:/bin/)?true|:|exit 0
 
 @dataclass(frozen=True)
 class Command:
-    """A command line at a path of the topology."""
+    """A command line from the topology, such as a hook or a power-off command, with its topology path."""
 
     path: Path
     argv: tuple[str, ...]
@@ -40,7 +40,7 @@ class Command:
 
     @cached_property
     def script(self) -> str | None:
-        """The script if the command is like `sh -c SCRIPT`."""
+        """The shell script if the command has the form `sh -c SCRIPT`; otherwise None."""
         program, *arguments = _unwrap(self.argv)
         options = (index for index, one in enumerate(arguments[:-1], 1) if re.fullmatch(r"-[a-z]*c", one))
         index = next(options, None) if program in _SHELLS else None
@@ -48,7 +48,7 @@ class Command:
 
     @cached_property
     def calls(self) -> tuple[tuple[str, ...], ...]:
-        """The name and the arguments of each program that it runs, without wrappers such as `sudo` and `sh -c`."""
+        """The name and arguments of each program that the command runs, without wrappers such as `sudo` and `sh -c`."""
         if self.script is None:
             return (_unwrap(self.argv),)
         parts = (_split_words(part) for part in re.split(r"[;|&]+", self.script))
@@ -66,7 +66,7 @@ class Command:
 
     @property
     def needs_shell(self) -> bool:
-        """Whether it is written for a shell: with operators, or with the program and its arguments as one item."""
+        """Whether the command would work only in a shell: it has operators such as `|`, or unsplit arguments."""
         return self.script is None and (" " in self.argv[0] or any(map(_SHELL_OPERATOR.fullmatch, self.argv)))
 
 
@@ -97,7 +97,7 @@ def list_power_commands(cloud: Cloud) -> Iterator[Command]:
 
 
 def list_probe_steps(cloud: Cloud) -> Iterator[tuple[Path, ProbeStep]]:
-    """Yield each step of each probe. Its path ends with its phase and its index."""
+    """Yield each step of every application's probe with its topology path, which ends in the phase and the index."""
     for application in list_applications(cloud):
         for phase in ("login", "write", "read", "cleanup") if application.spec.probe else ():
             for index, step in enumerate(getattr(application.spec.probe, phase)):

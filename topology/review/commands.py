@@ -1,4 +1,4 @@
-"""Review rules for hooks, jobs and probes: each does its job, a probe can fail, and none damages data or hosts."""
+"""Review rules for hooks, jobs and probes: they have an effect, report failures, and damage no data or host."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ _DANGERS = (
             r"\biptables (?:-F|--flush)|\bnft flush\b|\bsetenforce 0|\bufw disable"
             r"|\bsystemctl (?:stop|disable|mask) .*\b(?:nftables|firewalld|auditd|apparmor|rsyslog|chrony|govcloud)"
         ),
-        Text("this command turns off a protection of the host", "该命令会关闭主机的一项防护"),
+        Text(
+            "this command turns off the host's firewall or another protective service",
+            "该命令会关闭主机的防火墙或其他防护服务",
+        ),
     ),
     (
         r"\b(?:curl|wget)\b[^|]*\| ?(?:sudo )?(?:/\S*/)?(?:ba|da)?sh\b",
@@ -52,7 +55,7 @@ _DANGERS = (
 
 def _find_idle_commands(context: ReviewContext) -> Iterator[Problem]:
     fix = Text(
-        "name the program that does the work and let its failure show, or remove this entry",
+        "run a program that does the work and do not suppress its exit code, or remove this entry",
         "请填写实际完成工作的程序并保留其退出码，或删除此项",
     )
     for command in list_host_commands(context.cloud):
@@ -100,10 +103,12 @@ def _find_probes_that_cannot_fail(context: ReviewContext) -> Iterator[Problem]:
         writes = [_describe_request(step) for step in probe.write if not step.get]
         checks = [step for step in probe.read if "{mark}" in (step.contains or "")]
         if all(map(_touches_no_record, probe.write)):
-            yield Problem((*path, "write"), Text("these steps store no record", "这些步骤没有保存任何记录"), fix)
+            yield Problem(
+                (*path, "write"), Text("the probe's write steps store no record", "这些步骤没有保存任何记录"), fix
+            )
         elif all(_touches_no_record(step) or _describe_request(step) in writes for step in checks):
             message = Text(
-                "these steps produce the mark themselves, so they succeed even if the record is lost",
+                "the probe's read steps produce the test marker themselves, so they succeed even if the record is lost",
                 "这些步骤自行产生标记，记录丢失时也会成功",
             )
             yield Problem((*path, "read"), message, fix)
@@ -113,7 +118,10 @@ def _find_destructive_probes(context: ReviewContext) -> Iterator[Problem]:
     message = Text(
         "this step changes or deletes more than the probe's own record", "该步骤修改或删除的不只是探针自己的记录"
     )
-    fix = Text("restrict it to the record with {mark} or a kept ID", "请用 {mark} 或保留的 ID 将其限定于该条记录")
+    fix = Text(
+        "restrict the step to the test record with {mark} or an ID saved by `keep`",
+        "请用 {mark} 或保留的 ID 将其限定于该条记录",
+    )
     for path, step in list_probe_steps(context.cloud):
         deletes_all = step.delete and "{" not in f"{step.delete}{step.body}{step.json_body}{list(step.form.values())}"
         if deletes_all and not re.search(r"probe|session|logout|token", step.delete or ""):
@@ -123,13 +131,14 @@ def _find_destructive_probes(context: ReviewContext) -> Iterator[Problem]:
 
 
 def find_danger(command: str) -> Text | None:
-    """Return why a command line must not run unattended, or None if nothing is known against it."""
+    """Return why a command line is dangerous to run unattended, or None if it matches no known dangerous pattern."""
     return next((text for pattern, text in _DANGERS if re.search(pattern, command)), None)
 
 
 def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem | FileProblem]:
     fix = Text(
-        "remove that part; if it is really needed, list this warning under `accepted` with the reason",
+        "remove the dangerous part of the command; if it is really needed, "
+        "list this warning under `accepted` with the reason",
         "请删除该部分；确有必要时，请在 `accepted` 中注明理由",
     )
     for command in (*list_power_commands(context.cloud), *list_host_commands(context.cloud)):
@@ -140,7 +149,7 @@ def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem | FileP
                 "this program is in a temporary folder, where any user can replace it and a reboot removes it",
                 "该程序位于临时目录：任何用户都可替换，重启后还会消失",
             )
-            yield Problem(command.path, message, Text("install it below /opt", "请将其安装到 /opt 之下"))
+            yield Problem(command.path, message, Text("install the program below /opt", "请将其安装到 /opt 之下"))
     for application, _, line in list_unattended_lines(context):
         if danger := find_danger(line.text):
             yield FileProblem((*application.path, "program", "files"), danger, fix, line.place)
@@ -149,7 +158,7 @@ def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem | FileP
 COMMAND_REVIEWS = (
     warning_rule(
         "T834",
-        "A hook or job does something, and fails if its work fails.",
+        "A hook or job has an effect, and exits with an error if its work fails.",
         "钩子与定时任务须有实际作用，且工作失败时须报告失败。",
         _find_idle_commands,
     ),

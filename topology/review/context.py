@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class FileProblem(NamedTuple):
-    """A violation at a `place` that no topology path leads to: a comment, or a line of a program's file."""
+    """A rule violation at a file position without its own topology path: a comment, or a line in a program's file."""
 
     path: Path
     message: Text
@@ -93,7 +93,7 @@ class ReviewContext:
 
     @cached_property
     def demand(self) -> dict[str, Counter[str]]:
-        """The resources that the servers at each site need."""
+        """The vCPUs, memory, disk and other resources that the declared servers need, by site."""
         by_site: dict[str, list[ServerSet]] = {site: [] for site in self.cloud.sites}
         for one in self.server_sets:
             by_site[one.site].append(one)

@@ -56,25 +56,25 @@ _FOLDER_VALUE = re.compile(r"\{\{ ?(\w+)\.path ?\}\}")
 
 @dataclass
 class _DeletionSearch:
-    """Reads the commands of one script in order, and keeps track of its variables and working directory."""
+    """Scans a script's commands in order for data deletions, tracking its variables and working directory."""
 
     folders: Mapping[str, str]
     variables: dict[str, str]
     directory: str = ""
 
     def describe_deletion(self, text: str) -> Text | None:
-        """Return what a line deletes, or None if it deletes nothing that must be kept."""
+        """Return a warning if a script line deletes persistent records, objects or files; otherwise None."""
         for found in (found for pattern in _RECORD_DELETIONS for found in pattern.finditer(text)):
             if not is_transient_name(found["table"]):
-                return Text("this deletes records from the database", "此处会删除数据库中的记录")
+                return Text("this command deletes records from the database", "此处会删除数据库中的记录")
         if _DATABASE_RESET.search(text):
-            return Text("this empties or replaces the database", "此处会清空或替换数据库")
+            return Text("this command empties or replaces the database", "此处会清空或替换数据库")
         if (bucket := _BUCKET_DELETION.search(text)) and not is_transient_name(bucket["target"]):
-            return Text("this deletes objects from a bucket", "此处会删除存储桶中的对象")
+            return Text("this command deletes objects from a bucket", "此处会删除存储桶中的对象")
         for command in re.split(r"&&|\|\||;", text):
             if folder := self._find_emptied_folder(command):
                 return Text(
-                    f"this deletes files in the replicated folder {folder}, at every site",
+                    f"this command deletes files in the replicated folder {folder}, at every site",
                     f"此处会删除共享文件夹 {folder} 中的文件，且所有中心同时生效",
                 )
         return None
@@ -115,7 +115,7 @@ def _is_affected(folder: str, target: str) -> bool:
 
 
 def _start_search(application: DeclaredApplication, text: ProgramText | None) -> _DeletionSearch:
-    """Return a search that knows the variables of the program's environment files."""
+    """Return a data deletion scanner, initialised with the variables from the program's environment files."""
     search = _DeletionSearch(list_folders(application), {})
     for path, lines in text.files.items() if text else ():
         for line in lines if re.search(r"env(?:ironment)?$|/etc/default/|\.service", path) else ():
@@ -125,7 +125,8 @@ def _start_search(application: DeclaredApplication, text: ProgramText | None) ->
 
 def _find_data_deletions(context: ReviewContext) -> Iterator[Problem | FileProblem]:
     fix = Text(
-        "remove it; if the data must be deleted, list this warning under `accepted` with the reason",
+        "remove the command or setting; if the data must be deleted, "
+        "list this warning under `accepted` with the reason",
         "请删除此处；确需删除这些数据时，请在 `accepted` 中注明理由",
     )
     applications = {one.path: one for one in list_applications(context.cloud)}
@@ -142,7 +143,10 @@ def _find_data_deletions(context: ReviewContext) -> Iterator[Problem | FileProbl
             searches[key] = _start_search(application, text)
         if (message := searches[key].describe_deletion(line.text)) and not find_danger(line.text):
             yield FileProblem((*application.path, "program", "files"), message, fix, line.place)
-    message = Text("with this setting, each start deletes all tables", "使用该设置时，每次启动都会删除所有表")
+    message = Text(
+        "with this setting, each start of the program deletes all database tables",
+        "使用该设置时，每次启动都会删除所有表",
+    )
     for setting in (setting for text in context.program_texts.values() for setting in text.settings):
         if _RESET_SETTING.search(f"{setting.name}={setting.value.lower()}"):
             yield FileProblem(setting.line.path, message, fix, setting.line.place)

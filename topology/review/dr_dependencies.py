@@ -1,4 +1,4 @@
-"""Review rules for what a DR site needs from the active sites, which are gone when it has to take over."""
+"""Review rules that find a DR site's dependencies on the active sites, which are down when it takes over."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def _is_own_host(context: ReviewContext, host: str, dr_site: str) -> bool:
 
 
 def _is_in_city(context: ReviewContext, host: str, dr_site: str, used_in_city: Collection[str]) -> bool:
-    """Return whether a host's address or name places it at an active site or in their city."""
+    """Return whether a host's IP address or name suggests that it is at an active site or in the same city."""
     if _is_own_host(context, host, dr_site) or is_internet_host(context.cloud, host):
         return False
     label, _, domain = host.partition(".")
@@ -65,7 +65,10 @@ def _is_in_city(context: ReviewContext, host: str, dr_site: str, used_in_city: C
 
 
 def _list_city_hosts(context: ReviewContext, name: str) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield the key and the host for each of a DR site's hosts that is in the city and has no alternative."""
+    """Yield (topology key, host) for each host in the active sites' city on which a DR site depends.
+
+    These hosts are time servers, jump hosts and power controllers.
+    """
     sites = context.cloud.sites
     site, active = sites[name], [sites[one] for one in context.active_sites]
     clocks, city_clocks = (
@@ -111,7 +114,7 @@ def _find_services_in_city(context: ReviewContext) -> Iterator[Problem]:
         sites = {site for service in services.values() for site in context.sites_of(service)}
         if len(sites) > 1 and remote.isdisjoint(sites):  # rule T865 reports a single site
             message = Text(
-                f"all {kind} servers are in the city, so the DR site has none when it takes over",
+                f"all {kind} servers are in the active sites' city, so the DR site has none when it takes over",
                 f"所有 {kind} 服务器都在同城，灾备中心接管时将无法使用",
             )
             yield Problem(("services", next(iter(services)), "placement"), message, _PLACE_AT_DR_FIX)
@@ -124,13 +127,16 @@ def _find_services_in_city(context: ReviewContext) -> Iterator[Problem]:
             other = need.service or need.application
             if other and (("services", other) if need.service else paths.get(other)) not in standing_by:
                 message = Text(
-                    f"the application has a standby at the DR site, but needs {other}, which runs only in the city",
+                    f"the application has a standby at the DR site, but needs {other}, "
+                    "which runs only in the active sites' city",
                     f"该应用在灾备中心有备用实例，但其依赖的 {other} 只在同城运行",
                 )
                 yield Problem((*application.path, "needs", key), message, _PLACE_AT_DR_FIX)
 
 
-_PLACE_AT_DR_FIX = Text("place a server of it at the DR site", "请在灾备中心为其部署一台服务器")
+_PLACE_AT_DR_FIX = Text(
+    "place a server of the required service or application at the DR site", "请在灾备中心为其部署一台服务器"
+)
 DR_DEPENDENCY_REVIEWS = (
     warning_rule(
         "T882",
@@ -140,7 +146,8 @@ DR_DEPENDENCY_REVIEWS = (
     ),
     warning_rule(
         "T883",
-        "A DR site has its own DNS and package repository, and from GB/T 20988 level 4 all that its standbys need.",
+        "A DR site has its own DNS and package repository, "
+        "and from GB/T 20988 level 4 also the dependencies of its standbys.",
         "灾备中心须有自己的 DNS 与软件源；GB/T 20988 4 级及以上的备用实例，其依赖也须在灾备中心运行。",
         _find_services_in_city,
     ),

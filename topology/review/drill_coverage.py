@@ -1,4 +1,4 @@
-"""Review rules for the drills as a programme: they verify the objectives, can be run, and spare the users."""
+"""Review rules for the drill programme: it measures RTO and RPO, is feasible, and limits the impact on users."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ from topology.review.drills import (
 )
 
 MAX_INTERVAL = timedelta(days=372)
-"""A year, plus the week by which a date such as "the first Saturday of May" can move."""
+"""The longest interval between runs of a yearly drill: a year plus a week, for dates like "first Saturday of May"."""
 MIN_RECOVERY_WINDOW_S = 600
 MAX_WEEKLY_OUTAGES = 3
 _PRIMARY_SCENARIOS = frozenset({"primary-crash", "frozen-primary", "disk-full", "switchover-and-back", "full-failback"})
-"""The scenarios that interrupt writes although they disconnect nothing."""
+"""The drill scenarios that interrupt database writes without cutting off any host, link or site."""
 
 
 def _list_targets(drill: Drill) -> set[str]:
-    """Return what a drill really disconnects or powers off."""
+    """Return the components that a drill disconnects or powers off; none for a tabletop drill."""
     return set() if drill.level == "tabletop" else set(SCENARIO_REQUIREMENTS[drill.scenario].gone)
 
 
@@ -55,7 +55,7 @@ def _find_unverified_objectives(context: ReviewContext) -> Iterator[Problem]:
     is_needed = drills and any(one.tier.gbt20988 >= DRILLED_LEVEL for one in context.tiered_workloads)
     if is_needed and not any(_interrupts_clients(drill) and _runs_every_year(context, drill) for drill in drills):
         message = Text(
-            "no drill really fails over at least once a year, so the RTO and RPO are never measured",
+            "no drill performs a real failover at least once a year, so the RTO and RPO are never measured",
             "没有每年至少执行一次的实际切换演练，RTO 与 RPO 从未得到实测",
         )
         fix = Text(
@@ -69,14 +69,14 @@ def _find_windows_without_recovery(context: ReviewContext) -> Iterator[Problem]:
     for name, drill in context.cloud.drills.items():
         if _interrupts_clients(drill) and MIN_WINDOW_S <= drill.window < MIN_RECOVERY_WINDOW_S:
             message = Text(
-                f"{duration(drill.window)} leaves no time to fail over, fail back and verify the data",
+                f"a window of {duration(drill.window)} leaves no time to fail over, fail back and verify the data",
                 f"{duration(drill.window)} 不足以完成切换、回切与数据核对",
             )
             yield Problem(("drills", name, "window"), message, Text("write window: 1h", "请写 window: 1h"))
 
 
 def _reaches_office_hours(cloud: Cloud, start: datetime, window_s: int) -> bool:
-    """Return whether a window covers any office hours. Every window of four days does, so the search ends there."""
+    """Return whether a drill's time window overlaps office hours. Only its first four days need checking."""
     offsets = (*range(0, min(window_s, 4 * 86400), 3600), max(window_s - 1, 0))
     times = (to_local_time(cloud, start + timedelta(seconds=offset)) for offset in offsets)
     return any(time.weekday() < SATURDAY and time.hour in OFFICE_HOURS for time in times)
@@ -98,7 +98,8 @@ def _find_disruptive_schedules(context: ReviewContext) -> Iterator[Problem]:
                 "该演练会中断业务，而其时间窗口包含工作时间",
             )
             fix = Text(
-                "start it at night or on a weekend, or shorten its window", "请改到夜间或周末开始，或缩短时间窗口"
+                "start the drill at night or on a weekend, or shorten its window",
+                "请改到夜间或周末开始，或缩短时间窗口",
             )
             yield Problem(path, message, fix)
         elif disconnects and any(span < timedelta(days=6, hours=12) for span in spans):
@@ -106,7 +107,7 @@ def _find_disruptive_schedules(context: ReviewContext) -> Iterator[Problem]:
                 f"this drill causes an outage more than {MAX_WEEKLY_OUTAGES} times a week",
                 f"该演练每周造成 {MAX_WEEKLY_OUTAGES} 次以上的中断",
             )
-            yield Problem(path, message, Text("run it weekly or monthly", "请改为每周或每月一次"))
+            yield Problem(path, message, Text("run the drill weekly or monthly", "请改为每周或每月一次"))
 
 
 def _explain_impossible_drill(context: ReviewContext, drill: Drill) -> Text | None:

@@ -166,30 +166,34 @@ def _find_missing_drills(context: ReviewContext) -> Iterator[Problem]:
 DRILL_REVIEWS = (
     warning_rule(
         "T601",
-        "A schedule is a systemd calendar expression (see `systemd-analyze calendar`).",
+        "A drill's schedule is a systemd calendar expression (see `systemd-analyze calendar`).",
         "schedule 是 systemd 日历表达式（见 `systemd-analyze calendar`）。",
         _find_invalid_schedules,
     ),
     warning_rule(
         "T602",
-        "A schedule fires at least once in the future.",
+        "A drill's schedule fires at least once in the future.",
         "演练计划须在未来至少触发一次。",
         _find_expired_schedules,
     ),
     warning_rule(
-        "T603", "A drill ends before it starts again.", "一次演练须在下一次开始之前结束。", _find_self_overlaps
+        "T603",
+        "A drill's window ends before its next scheduled run.",
+        "一次演练须在下一次开始之前结束。",
+        _find_self_overlaps,
     ),
     warning_rule(
         "T604",
-        "Drills do not overlap: together they would cause more failures than intended, and the second finds the "
-        "lock held.",
+        "Drills do not overlap: together they would cause more failures than intended, "
+        "and the second would fail to get the "
+        "lock.",
         "一次只进行一个演练：两个同时进行会超出各自的影响范围，且后者会因锁被占用而失败。",
         _find_overlapping_drills,
     ),
     warning_rule(
         "T605",
-        "A timer fires up to a minute late, and a run outside its window is refused.",
-        "定时器最多迟一分钟触发，窗口之外的执行会被拒绝。",
+        "A drill's window is at least 2 minutes: its timer can fire a minute late, and a late run is refused.",
+        "演练的时间窗口至少 2 分钟：定时器最多迟一分钟触发，窗口之外的执行会被拒绝。",
         _find_short_windows,
     ),
     warning_rule(

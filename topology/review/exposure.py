@@ -11,10 +11,15 @@ from topology.diagnostics.rules import Problem
 from topology.model import Cloud, Opening
 from topology.review.context import ReviewContext, warning_rule
 from topology.review.ingress import DEPARTMENT, EVERYONE
-from topology.review.ports import ADMIN_PORTS, name_database, name_internal_product, name_private_product
+from topology.review.ports import (
+    ADMIN_PORTS,
+    find_database_product,
+    find_department_only_product,
+    find_non_public_product,
+)
 
 PUBLIC_PORTS = frozenset({("udp", 443), *(("tcp", port) for port in (25, 80, 443, 465, 587, 993, 995, 8443, 8883))})
-"""The web, mail, and MQTT over TLS."""
+"""The ports that may be open to the internet without a warning: web, mail, and MQTT over TLS."""
 PUBLIC_PORTS_BY_KIND = {"app": (80, 443), "dns": (53,)}
 CLEARTEXT_PORTS = frozenset({21, 23, 512, 513})
 _DATA_KINDS = frozenset({"postgresql", "etcd", "object-store", "monitoring"})
@@ -25,7 +30,7 @@ _NEGATION = re.compile(r"\b(?:no|not|non|without|from)\b|[不非无禁]|与互�
 
 
 def _list_zones_labelled(cloud: Cloud, label: re.Pattern[str]) -> set[str]:
-    """Return the tenant zones whose name or title matches. The language has no key for the purpose of a zone."""
+    """Return the tenant zones whose name or title matches `label`, the only indication of a zone's purpose."""
     return {
         name
         for name, zone in cloud.zones.items()
@@ -50,7 +55,7 @@ def _find_unusual_public_ports(context: ReviewContext) -> Iterator[Problem]:
     for name, template in context.cloud.templates.items():
         for index, opening in enumerate(template.openings if template.floating else ()):
             is_usual = (opening.protocol, opening.port) in PUBLIC_PORTS or (name, opening.port) in encrypted
-            if opening.source == EVERYONE and not is_usual and not name_private_product(opening):
+            if opening.source == EVERYONE and not is_usual and not find_non_public_product(opening):
                 port = f"{opening.port}/{opening.protocol}"
                 message = Text(
                     f"port {port} is open to the internet, but is not a standard web or mail port",
@@ -66,7 +71,7 @@ def _find_unusual_public_ports(context: ReviewContext) -> Iterator[Problem]:
 def _find_public_service_ports(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.declared_services.items():
         for index, opening in enumerate(service.openings):
-            is_reported = opening.source == EVERYONE and name_private_product(opening)
+            is_reported = opening.source == EVERYONE and find_non_public_product(opening)
             is_meant = opening.port in PUBLIC_PORTS_BY_KIND.get(service.kind, ())
             if _is_from_outside(context.cloud, opening) and not is_meant and not is_reported:
                 message = Text(
@@ -89,8 +94,8 @@ def _find_zone_wide_service_logins(context: ReviewContext) -> Iterator[Problem]:
             is_console = service.kind == "monitoring" and opening.port in {9090, 9093}
             if zone and zone.kind == "tenant" and (is_admin or is_console):
                 message = Text(
-                    f"every department in {opening.source} can reach {name_private_product(opening)} on {name}",
-                    f"{opening.source} 内所有部门都能访问 {name} 的 {name_private_product(opening)}",
+                    f"every department in {opening.source} can reach {find_non_public_product(opening)} on {name}",
+                    f"{opening.source} 内所有部门都能访问 {name} 的 {find_non_public_product(opening)}",
                 )
                 fix = Text(
                     "remove the rule; operators already have access from the `management` network",
@@ -106,7 +111,9 @@ def _find_data_in_internet_zones(context: ReviewContext) -> Iterator[Problem]:
         for name, one in cloud.declared_services.items()
         if one.kind in _DATA_KINDS
     ]
-    placed += [("templates", name, one.zone) for name, one in cloud.templates.items() if name_database(one.openings)]
+    placed += [
+        ("templates", name, one.zone) for name, one in cloud.templates.items() if find_database_product(one.openings)
+    ]
     for section, name, zone in placed:
         if zone in zones:
             inner = next(other for other, one in cloud.zones.items() if one.kind == "tenant" and other not in zones)
@@ -114,13 +121,13 @@ def _find_data_in_internet_zones(context: ReviewContext) -> Iterator[Problem]:
                 f"{name} holds data, but is in the internet-facing zone {zone}",
                 f"{name} 保存数据，却位于面向互联网的网络区 {zone}",
             )
-            fix = Text(f"place it in an inner zone, such as {inner}", f"请放在内部网络区，如 {inner}")
+            fix = Text(f"place its servers in an internal zone, such as {inner}", f"请放在内部网络区，如 {inner}")
             yield Problem((section, name, "zone"), message, fix)
 
 
 def _find_databases_with_floating_ips(context: ReviewContext) -> Iterator[Problem]:
     for name, template in context.cloud.templates.items():
-        if template.floating and (product := name_database(template.openings)):
+        if template.floating and (product := find_database_product(template.openings)):
             message = Text(
                 f"these servers run {product} and have a public address", f"这些服务器运行 {product}，且有公网地址"
             )
@@ -154,7 +161,7 @@ def _find_floating_ips_in_inner_zones(context: ReviewContext) -> Iterator[Proble
     for name, template in cloud.templates.items():
         if template.floating and allowed and template.zone not in allowed:
             message = Text(
-                f"public addresses connect the inner zone {template.zone} to the internet",
+                f"public addresses connect the internal zone {template.zone} to the internet",
                 f"公网地址使内部网络区 {template.zone} 与互联网相通",
             )
             fix = Text(f"remove `floating`, or write zone: {allowed[0]}", f"请删除 `floating`，或写 zone: {allowed[0]}")
@@ -162,7 +169,7 @@ def _find_floating_ips_in_inner_zones(context: ReviewContext) -> Iterator[Proble
 
 
 def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
-    """Yield one problem for each service and zone whose applications use it across an isolated zone's boundary."""
+    """Yield a problem for each data service that applications use across the boundary of an isolated network zone."""
     cloud, isolated = context.cloud, _list_zones_labelled(context.cloud, _ISOLATED_ZONE)
     crossings: dict[tuple[str, str], None] = {}
     for application in list_applications(cloud) if isolated else ():
@@ -175,7 +182,7 @@ def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
     for service, zone in crossings:
         own = context.zone(cloud.services[service])
         message = Text(
-            f"applications in {zone} keep their data in {service}, which joins that zone to {own}",
+            f"applications in {zone} keep their data in {service}, which connects that zone to the zone {own}",
             f"{zone} 中的应用将数据保存在 {service}，使该网络区与 {own} 相通",
         )
         fix = Text(f"give those applications a service in {zone}", f"请为这些应用在 {zone} 中另设服务")
@@ -183,13 +190,16 @@ def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_cleartext_logins(context: ReviewContext) -> Iterator[Problem]:
-    """Yield the rules with `source: department`. Other rules report the wider sources."""
+    """Yield a problem for each ingress rule that opens Telnet, FTP or rsh within a department.
+
+    Other review rules report these ports for wider sources.
+    """
     cloud = context.cloud
     for section, owners in (("templates", cloud.templates), ("services", cloud.declared_services)):
         for name, owner in owners.items():
             for index, opening in enumerate(owner.openings):
                 if opening.source == DEPARTMENT and opening.protocol == "tcp" and opening.port in CLEARTEXT_PORTS:
-                    product = name_internal_product(opening)
+                    product = find_department_only_product(opening)
                     message = Text(f"{product} sends passwords unencrypted", f"{product} 以明文传输口令")
                     fix = Text("remove the rule, and use SSH or SFTP", "请删除该规则，改用 SSH 或 SFTP")
                     yield Problem((section, name, "openings", index, "port"), message, fix)
@@ -222,7 +232,8 @@ EXPOSURE_REVIEWS = (
     ),
     warning_rule(
         "T805",
-        "A server with a floating IP runs no database: one flaw in its web application would expose all the data.",
+        "A server with a floating IP runs no database: "
+        "one vulnerability in its web application would expose all the data.",
         "带浮动地址的服务器不运行数据库：其 Web 应用的一个漏洞即可暴露全部数据。",
         _find_databases_with_floating_ips,
     ),

@@ -1,4 +1,4 @@
-"""Review rules for objectives that the backups, the servers or their size cannot support."""
+"""Review rules for RTOs, RPOs and database settings that the declared backups and servers cannot support."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from topology.model import Service
 from topology.review.capacity import FULL_STANDBY_LEVEL
 from topology.review.context import ReviewContext, get_data_capacity_gb, warning_rule
 from topology.review.links import GIB_TO_MBIT
-from topology.review.ports import name_database
+from topology.review.ports import find_database_product
 from topology.review.redundancy import MANUAL_FAILOVER_S
 
 HOUR, DAY = 3600, 86400
@@ -27,9 +27,9 @@ LONGEST_BY_LEVEL = {
     "rto": {6: HOUR, 5: 2 * DAY, 4: 2 * DAY},
     "rpo": {4: DAY, 3: DAY, 2: 7 * DAY, 1: 7 * DAY},
 }
-"""The most lenient reading of GB/T 20988's informative annex (2007). Rule T526 checks the RPO of levels 5 and 6."""
+"""The longest RTO and RPO per GB/T 20988 level (2007 annex, read leniently). T526 checks levels 5 and 6 for RPO."""
 USUAL_START_S = Program.model_fields["start_timeout"].default
-"""The default is only an upper bound. A program that needs a longer one is known to start slowly."""
+"""The default `start_timeout`. Only a program that declares a longer timeout is assumed to start slowly."""
 CONNECTION_MB = 5
 CONNECTIONS_PER_VCPU, CONNECTIONS_OF_ANY_SERVER = 200, 1000
 """Each connection is a process. These lenient limits are govcloud's own, and assume that most connections are idle."""
@@ -45,15 +45,16 @@ def _find_short_retention(context: ReviewContext) -> Iterator[Problem]:
         days = tier.backup_days or DEFAULT_DAYS
         if days < DEFAULT_DAYS and tier.gbt20988 >= FULL_STANDBY_LEVEL:
             message = Text(
-                f"damage that is noticed after {days} day(s), such as after a holiday, can no longer be undone",
-                f"{days} 天后（如长假之后）才发现的数据损坏将无法恢复",
+                f"backups cover only {days} day(s), so data damage noticed later, such as after a holiday, "
+                "cannot be undone",
+                f"备份只保留 {days} 天，此后（如长假之后）才发现的数据损坏将无法恢复",
             )
             fix = Text(f"set backup_days to at least {DEFAULT_DAYS}", f"请将 backup_days 设为至少 {DEFAULT_DAYS}")
             yield Problem(("tiers", name, "backup_days"), message, fix)
 
 
 def _estimate_restore_s(context: ReviewContext, service: Service, site: str) -> float:
-    """Return the least time to decide on a restore and to copy a backup over the site's fastest remote link."""
+    """Return a database's minimum restore time: the operator's decision plus the transfer over the fastest WAN link."""
     remote = (link for link in context.cloud.links if site in link.between and len(context.cities(link.between)) > 1)
     mbps = max((link.bandwidth_mbps for link in remote), default=None)
     backup_gb = get_data_capacity_gb(service) * DATA_SHARE / COMPRESSION
@@ -87,7 +88,8 @@ def _find_implausible_objectives(context: ReviewContext) -> Iterator[Problem]:
     for name, tier in context.cloud.tiers.items():
         if tier.rto < MIN_RTO_S:
             message = Text(
-                f"no failure is even detected within {duration(tier.rto)}", f"{duration(tier.rto)} 之内连故障都无法发现"
+                f"an RTO of {duration(tier.rto)} is shorter than the time needed to detect a failure",
+                f"RTO 为 {duration(tier.rto)}，短于发现故障所需的时间",
             )
             yield Problem(
                 ("tiers", name, "rto"), message, Text("write an rto such as 60s", "请填写可实现的 rto，如 60s")
@@ -104,7 +106,10 @@ def _find_implausible_objectives(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_missing_standbys(context: ReviewContext) -> Iterator[Problem]:
-    """Yield applications that run only at DR sites, and what rule T531 would report if there were two active sites."""
+    """Yield a problem for each application that runs only at DR sites, and each lone server with a short RTO.
+
+    The latter is checked only in a cloud with one active site; with more, rule T531 reports it.
+    """
     servers = Counter[tuple[object, ...]]()
     for one in context.server_sets:
         servers[one.path] += one.servers * (one.site in context.active_sites)
@@ -112,7 +117,7 @@ def _find_missing_standbys(context: ReviewContext) -> Iterator[Problem]:
         count = servers[path[:2] if path[0] == "services" else path]
         if sites and not count and path[0] == "departments":
             message = Text("this application has servers only at DR sites", "该应用只在灾备中心有服务器")
-            yield Problem(path, message, Text("run it at an active site", "请在生产中心运行该应用"))
+            yield Problem(path, message, Text("run the application at an active site", "请在生产中心运行该应用"))
         elif count == 1 == len(context.active_sites) and tier.rto < MANUAL_FAILOVER_S:
             message = Text(
                 f"tier {name} has an RTO of {duration(tier.rto)}, but no second server can take over automatically",
@@ -140,7 +145,7 @@ def _find_false_data_claims(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
     for application in list_applications(cloud):
         spec, template = application.spec, cloud.templates[application.spec.template]
-        if spec.data == "none" and template.volume_gb and (product := name_database(template.openings)):
+        if spec.data == "none" and template.volume_gb and (product := find_database_product(template.openings)):
             message = Text(
                 f"the application claims to keep no data, but its servers run {product} and have a volume",
                 f"该应用声明不保存数据，但其服务器运行 {product} 且带数据卷",
@@ -177,9 +182,9 @@ def _find_timeouts_above_rto(context: ReviewContext) -> Iterator[Problem]:
             yield Problem((*application.path, "program", "start_timeout"), message, fix)
         if probe and probe.timeout >= rto:
             message = Text(
-                f"an outage of {duration(probe.timeout)} would count as one slow answer, "
+                f"an outage of {duration(probe.timeout)} would not exceed the probe's timeout, "
                 f"but the RTO is {duration(rto)}",
-                f"长达 {duration(probe.timeout)} 的中断只会被当作一次较慢的响应，而 RTO 为 {duration(rto)}",
+                f"长达 {duration(probe.timeout)} 的中断不会超出探针的超时时间，而 RTO 为 {duration(rto)}",
             )
             yield Problem(
                 (*application.path, "probe", "timeout"), message, Text("write timeout: 5s", "请写 timeout: 5s")
@@ -291,8 +296,9 @@ FEASIBILITY_REVIEWS = (
     ),
     warning_rule(
         "T884",
-        f"A database with over {CONNECTIONS_OF_ANY_SERVER:,} connections has a vCPU for every {CONNECTIONS_PER_VCPU}; "
-        "an overloaded primary can miss its lease.",
+        f"A database with over {CONNECTIONS_OF_ANY_SERVER:,} connections has a vCPU per {CONNECTIONS_PER_VCPU} "
+        "connections; "
+        "an overloaded primary can fail to renew its lease.",
         f"连接数超过 {CONNECTIONS_OF_ANY_SERVER:,} 的数据库，每 {CONNECTIONS_PER_VCPU} 个连接须有一个 vCPU；"
         "过载的主库可能无法续约。",
         _find_connections_beyond_cpus,

@@ -1,4 +1,4 @@
-"""Tells the addresses and names of the internet from those that a government network can reach."""
+"""Distinguishes internet addresses and host names from those inside a government network."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ QCOW2_MAGIC = b"QFI\xfb"
 
 @dataclass(frozen=True)
 class ImageFile:
-    """What was found out about an image file on this machine: whether it is readable, where it is, and its format.
+    """The result of inspecting a boot image file on this machine: its readability, location and format.
 
     `is_readable` is whether it can be opened. `outside` is its resolved path if outside the topology's directory.
     """

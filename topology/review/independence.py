@@ -1,4 +1,4 @@
-"""Review rules for sites and links that are independent or redundant in name only."""
+"""Review rules for sites and links that are declared as independent or redundant but can fail together."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from topology.review.links import MAX_SYNC_LATENCY_MS, list_sync_site_pairs
 MIN_SITE_KM, MIN_DR_KM, MAX_CITY_KM = 5, 100, 150
 FIBRE_KM_PER_MS = 200
 COORDINATE_ERROR_KM = 15
-"""How much too long a distance can be if its coordinates have one decimal place."""
+"""The largest error in a distance computed from coordinates with one decimal place."""
 MIN_SPARE_MBPS, MIN_SPARE_SHARE = 1000, 0.1
 _CARRIER_NAMES = {
     "China Telecom": ("telecom", "chinatelecom", "ct", "ctc", "ctcc", "chinanet", "dianxin", "cn2"),
@@ -52,7 +52,7 @@ def _find_adjacent_sites(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_near_dr_sites(context: ReviewContext) -> Iterator[Problem]:
-    """Yield the DR sites if all of them are near all active sites, so that no site is outside the region."""
+    """Yield a problem for each DR site if none is far enough from the active sites to escape a regional disaster."""
     cloud = context.cloud
     dr_sites = [name for name in cloud.sites if name not in context.active_sites]
     distances = {name: [_measure_km(cloud, name, site) for site in context.active_sites] for name in dr_sites}
@@ -74,7 +74,7 @@ def _find_stretched_cities(context: ReviewContext) -> Iterator[Problem]:
         km = _measure_km(context.cloud, one, other)
         if km is not None and km > MAX_CITY_KM and len(context.cities((one, other))) == 1:
             message = Text(
-                f"{one} and {other} have the same city, but are {km:,.0f} km apart",
+                f"{one} and {other} are declared in the same city, but are {km:,.0f} km apart",
                 f"{one} 与 {other} 声明为同城，却相距 {km:,.0f} 公里",
             )
             fix = Text("correct `city` or the coordinates", "请更正 `city` 或坐标")
@@ -87,12 +87,15 @@ def _find_impossible_latencies(context: ReviewContext) -> Iterator[Problem]:
         fix = Text("measure the one-way latency, and check the coordinates", "请实测单向时延，并核对坐标")
         if link.latency_ms * FIBRE_KM_PER_MS < km - COORDINATE_ERROR_KM:
             message = Text(
-                f"light needs {km / FIBRE_KM_PER_MS:.2f} ms in fibre for the {km:,.0f} km between these sites",
-                f"两个中心相距 {km:,.0f} 公里，光在光纤中至少需要 {km / FIBRE_KM_PER_MS:.2f} 毫秒",
+                f"this latency is too low: light needs {km / FIBRE_KM_PER_MS:.2f} ms in fibre for the {km:,.0f} km "
+                "between these sites",
+                f"该时延过低：两个中心相距 {km:,.0f} 公里，光在光纤中至少需要 {km / FIBRE_KM_PER_MS:.2f} 毫秒",
             )
             yield Problem(("links", index, "latency_ms"), message, fix)
         elif link.latency_ms == 0 and len(context.cities(link.between)) == 1:
-            yield Problem(("links", index, "latency_ms"), Text("no link has zero latency", "线路的时延不可能为零"), fix)
+            yield Problem(
+                ("links", index, "latency_ms"), Text("a link cannot have zero latency", "线路的时延不可能为零"), fix
+            )
 
 
 def _split_words(name: str) -> list[str]:
@@ -100,7 +103,7 @@ def _split_words(name: str) -> list[str]:
 
 
 def _normalise_name(name: str) -> Hashable:
-    """Return the same value for names that differ only in case, punctuation, word order or words like `duct`."""
+    """Return a comparison key for a name that ignores case, punctuation, word order and filler words like `duct`."""
     words = [word for word in _split_words(name) if word not in _FILLER_WORDS] or _split_words(name)
     return "".join(sorted(word for word in words if word.isalpha())), tuple(word for word in words if word.isdigit())
 
@@ -113,7 +116,7 @@ def _normalise_carrier(name: str) -> Hashable:
 def _list_aliases(
     names: Iterable[tuple[Path, str]], normalise: Callable[[str], Hashable]
 ) -> Iterator[tuple[Path, str, str]]:
-    """Yield (path, name, earlier name) where another site or link already has a different name for the same thing."""
+    """Yield (topology path, name, earlier name) for each name that appears to be an alias of an earlier name."""
     first: dict[Hashable, tuple[Path, str]] = {}
     for path, name in names:
         other_path, other = first.setdefault(normalise(name), (path, name))
@@ -235,7 +238,7 @@ INDEPENDENCE_REVIEWS = (
     ),
     warning_rule(
         "T843",
-        f"Sites of one city are at most {MAX_CITY_KM} km apart, since `sync: city` relies on their being close.",
+        f"Sites of one city are at most {MAX_CITY_KM} km apart, since `sync: city` needs low latency.",
         f"同城的中心相距不超过 {MAX_CITY_KM} 公里：`sync: city` 以距离近为前提。",
         _find_stretched_cities,
     ),
@@ -265,7 +268,7 @@ INDEPENDENCE_REVIEWS = (
     ),
     warning_rule(
         "T848",
-        "Each of two links between synchronous sites can carry the commits alone.",
+        "Sites that replicate synchronously have two links that are each fast enough to carry all commits.",
         "同步提交的中心之间，两条线路须各自都能独立承载提交。",
         _find_weak_spare_links,
     ),

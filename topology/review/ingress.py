@@ -9,7 +9,7 @@ from topology.derived.applications import list_applications
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Opening
 from topology.review.context import ReviewContext, warning_rule
-from topology.review.ports import name_internal_product, name_private_product
+from topology.review.ports import find_department_only_product, find_non_public_product
 
 EVERYONE, DEPARTMENT = "any", "department"
 PLAIN_PORTS, ENCRYPTED_PORTS = frozenset({80, 8080}), frozenset({443, 8443})
@@ -27,7 +27,7 @@ def _list_ingress_rules(context: ReviewContext) -> Iterator[tuple[Path, tuple[Op
 def _find_public_sensitive_ports(context: ReviewContext) -> Iterator[Problem]:
     for path, openings, zone in _list_ingress_rules(context):
         for index, opening in enumerate(openings):
-            if opening.source == EVERYONE and (what := name_private_product(opening)):
+            if opening.source == EVERYONE and (what := find_non_public_product(opening)):
                 message = Text(f"{what} ({opening.port}) is open to everyone", f"{what}（{opening.port}）对所有人开放")
                 fix = Text(
                     f"restrict the source to department or to the zone {zone}",
@@ -44,7 +44,11 @@ def _find_zone_wide_sensitive_ports(context: ReviewContext) -> Iterator[Problem]
             zone = context.cloud.zones.get(opening.source)
             if zone is None or (zone.kind == "tenant" and (name, opening.port) in served):
                 continue
-            if what := name_private_product(opening) if zone.kind == "edge" else name_internal_product(opening):
+            if (
+                what := find_non_public_product(opening)
+                if zone.kind == "edge"
+                else find_department_only_product(opening)
+            ):
                 message = Text(
                     f"each department's {what} port is open to all departments in {opening.source}",
                     f"某一部门的 {what} 对 {opening.source} 内所有部门开放",
@@ -76,7 +80,7 @@ def _find_any_without_floating_ip(context: ReviewContext) -> Iterator[Problem]:
     """
     for name, template in context.cloud.templates.items():
         for index, opening in enumerate(template.openings):
-            if opening.source == EVERYONE and not template.floating and not name_private_product(opening):
+            if opening.source == EVERYONE and not template.floating and not find_non_public_product(opening):
                 message = Text(
                     "without floating IPs, `source: any` admits no external client but admits every zone",
                     "没有浮动地址，外部无法访问，而所有网络区都可以",

@@ -56,7 +56,7 @@ def _find_missing_repository(context: ReviewContext) -> Iterator[Problem]:
 
 
 def list_jump_hosts(site: Site) -> set[str]:
-    """Return a site's jump hosts without user and port, which do not make one host two."""
+    """Return the host names of a site's SSH jump hosts, in lower case and without user and port."""
     return {jump.rpartition("@")[2].partition(":")[0].lower() for jump in site.access.jump}
 
 
@@ -89,7 +89,7 @@ def _find_missing_images(context: ReviewContext) -> Iterator[Problem]:
                 f"{context.cloud.images[name].file} does not exist or cannot be read",
                 f"{context.cloud.images[name].file} 不存在或无法读取",
             )
-            fix = Text("put the image there, or correct the path", "请放置镜像文件，或更正路径")
+            fix = Text("put the image file at that path, or correct the path", "请放置镜像文件，或更正路径")
             yield Problem(("images", name, "file"), message, fix)
 
 

@@ -140,7 +140,7 @@ def _find_unconnected_replicas(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _list_unconnected_sites(context: ReviewContext, kinds: frozenset[str]) -> Iterator[tuple[str, str, list[str]]]:
-    """Yield (service, site, earlier sites of the service that this site cannot reach) for services of these kinds."""
+    """Yield (service, site, unreachable sites) for each site of a service that has no route to its earlier sites."""
     meeting = _list_connected_pairs(context.cloud)
     for name, service in context.cloud.services.items():
         service_sites = context.sites_of(service) if service.kind in kinds else ()
@@ -341,7 +341,8 @@ LINK_REVIEWS = (
     ),
     warning_rule(
         "T505",
-        "All replicas can reach each other: a site that can replicate from only one other falls behind if that fails.",
+        "All replicas can reach each other: a replica with only one possible upstream site falls behind if that site "
+        "fails.",
         "各副本之间须可互通：只由一个中心供数的副本，会在该中心失效后停止更新。",
         _find_unconnected_replicas,
     ),
@@ -371,8 +372,8 @@ LINK_REVIEWS = (
     ),
     warning_rule(
         "T514",
-        "Comparable values have a similar magnitude. The units are milliseconds, GiB and TiB.",
-        "同类数值应在同一量级：毫秒、GiB、TiB。",
+        "No latency or capacity is over 100 times that of its peers, which suggests a wrong unit (ms, GiB, TiB).",
+        "时延或容量不应超过同类数值的 100 倍，否则可能是单位有误（毫秒、GiB、TiB）。",
         _find_unit_mistakes,
     ),
     warning_rule(
@@ -384,7 +385,8 @@ LINK_REVIEWS = (
     ),
     warning_rule(
         "T512",
-        "A link can rebuild its replicas within a week; redundancy is reduced until the rebuild ends.",
+        "A link has the bandwidth to rebuild the replicas behind it within a week; "
+        "redundancy is reduced until the rebuild ends.",
         "需要重建的副本经线路传输，完成之前少一份副本。",
         _find_low_bandwidth_links,
     ),

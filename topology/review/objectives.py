@@ -53,9 +53,9 @@ def _find_inverted_tiers(context: ReviewContext) -> Iterator[Problem]:
             objective, other = getattr(high, key), getattr(low, key)
             if high.gbt20988 > low.gbt20988 and objective > other:
                 message = Text(
-                    f"{higher} claims level {high.gbt20988} and allows {duration(objective)}; "
+                    f"tier {higher} claims level {high.gbt20988} and allows an {key.upper()} of {duration(objective)}; "
                     f"{lower}, of level {low.gbt20988}, allows {duration(other)}",
-                    f"{higher} 声明 {high.gbt20988} 级却允许 {duration(objective)}；"
+                    f"{higher} 声明 {high.gbt20988} 级却允许 {duration(objective)} 的 {key.upper()}；"
                     f"{low.gbt20988} 级的 {lower} 只允许 {duration(other)}",
                 )
                 fix = Text("check the units and the levels of both tiers", "请核对两者的单位与等级")

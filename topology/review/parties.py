@@ -137,7 +137,7 @@ PARTY_REVIEWS = (
     ),
     warning_rule(
         "T563",
-        "A supervising or operating party gets an account of its name on every host, so the name must be unused.",
+        "A supervising or operating organisation gets a login on every host, so its name must not be a system account.",
         "承担监督或运维职责的单位会以其名称在每台主机上成为账户。",
         _find_reserved_party_names,
     ),

@@ -1,4 +1,4 @@
-"""The default ports of the products that must not be reachable by everyone, by what an intruder would gain."""
+"""The default ports of databases, middleware and admin tools, which must not be open to everyone."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ CONSOLE_PORTS = _index_by_port({
     "WebLogic": (7001, 7002), "XXL-JOB": (9999,), "YARN": (8088,), "Zabbix": (10050, 10051),
     "Webmin or Hive": (10000,), "X11": (6000,),
 })  # fmt: skip
-"""Ports that may be open to a zone, because ordinary web applications use them too or a whole zone needs them."""
+"""Console ports that must not be public, but may be open to a zone because of their other legitimate uses."""
 UDP_PORTS = _index_by_port({
     "IPMI": (623,), "memcached": (11211,), "NetBIOS": (137, 138), "NFS": (111, 2049), "RDP": (3389,), "SNMP": (161,),
     "SQL Server": (1434,), "SSDP": (1900,), "TFTP": (69,),
@@ -45,17 +45,19 @@ UDP_PORTS = _index_by_port({
 _INTERNAL_TCP_PORTS = DATABASE_PORTS | MIDDLEWARE_PORTS | ADMIN_PORTS
 
 
-def name_internal_product(opening: Opening) -> str | None:
-    """Return the product behind a port that only its own department should reach, or None for any other port."""
+def find_department_only_product(opening: Opening) -> str | None:
+    """Return the product, such as MySQL, if an ingress rule's port should stay within a department; otherwise None."""
     return (_INTERNAL_TCP_PORTS if opening.protocol == "tcp" else UDP_PORTS).get(opening.port)
 
 
-def name_private_product(opening: Opening) -> str | None:
-    """Return the product behind a port that must not be public, or None for any other port."""
-    return name_internal_product(opening) or (CONSOLE_PORTS.get(opening.port) if opening.protocol == "tcp" else None)
+def find_non_public_product(opening: Opening) -> str | None:
+    """Return the product, such as Grafana, if an ingress rule's port must not be open to the internet; else None."""
+    return find_department_only_product(opening) or (
+        CONSOLE_PORTS.get(opening.port) if opening.protocol == "tcp" else None
+    )
 
 
-def name_database(openings: tuple[Opening, ...]) -> str | None:
+def find_database_product(openings: tuple[Opening, ...]) -> str | None:
     """Return the database product that servers with these ingress rules run, if any."""
     return next(
         (DATABASE_PORTS[one.port] for one in openings if one.protocol == "tcp" and one.port in DATABASE_PORTS), None

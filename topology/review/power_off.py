@@ -21,7 +21,7 @@ _REACHABILITY = frozenset({"ping", "ping6", "fping", "arping", "nc", "ncat", "nm
 _STATUS_PRINTERS = frozenset(
     {"ipmitool", "ipmipower", "virsh", "racadm", "redfishtool", "snmpget", "curl", "wget", "ssh"}
 )
-"""Tools whose exit code says whether they got an answer, and not what the answer was."""
+"""Tools that print the power state and exit with 0 whether the server is on or off."""
 _OFF_WORDS = frozenset({"off", "poweroff", "power-off", "powerdown", "destroy", "stop", "shutdown", "forceoff"})
 _OTHER_ACTIONS = frozenset({
     "on", "poweron", "power-on", "start", "status", "state", "is-off", "is-on", "domstate", "list", "show", "reset",
@@ -53,15 +53,15 @@ def _does_nothing(command: Command) -> bool:
 def _explain_useless_command(command: Command) -> Text | None:
     programs, words = {call[0] for call in command.calls}, _list_words(command)
     if _does_nothing(command) or (programs and programs <= _REACHABILITY):
-        return Text("this command powers nothing off", "该命令不会使任何服务器断电")
+        return Text("this power-off command does not power off any server", "该命令不会使任何服务器断电")
     if programs & _LOCAL_SHUTDOWN:
         return Text(
-            "this command acts on the operator's machine, not on the server",
+            "this power-off command acts on the operator's machine, not on the server",
             "该命令作用于运维人员的机器，而非目标服务器",
         )
     if programs & _IN_BAND or ("ssh" in programs and words & _LOCAL_SHUTDOWN):
         return Text(
-            "this command needs Nova or the server itself, but it runs only when both are unreachable",
+            "this power-off command needs Nova or the server itself, but it runs only when both are unreachable",
             "该命令依赖 Nova 或服务器自身，而它只在两者均不可达时才执行",
         )
     if words & _OTHER_ACTIONS and not words & _OFF_WORDS:
@@ -77,7 +77,7 @@ def _explain_useless_query(query: Command) -> Text | None:
         )
     if not _REACHABILITY.isdisjoint(word for call in query.calls for word in call[:2]):
         return Text(
-            "this query tests the network, but an unreachable server may still be running",
+            "this power state query tests the network, but an unreachable server may still be running",
             "该查询测试的是网络，而不可达的服务器可能仍在运行",
         )
     if words & _CHANGING_ACTIONS and not _COMPARISON.search(query.text):
@@ -87,7 +87,8 @@ def _explain_useless_query(query: Command) -> Text | None:
     prints_status = programs[-1] in _STATUS_PRINTERS | _IN_BAND or programs[-1].startswith("fence_")
     if (prints_status and not is_remote_script and not is_filtered) or words & {"is-on", "is-up", "is-running"}:
         return Text(
-            "this query also exits with 0 while the server is on", "服务器仍在运行时，该查询同样以退出码 0 结束"
+            "this power state query also exits with 0 while the server is on",
+            "服务器仍在运行时，该查询同样以退出码 0 结束",
         )
     return None
 
@@ -130,7 +131,7 @@ def _find_ignored_hosts(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
     prefixes = "|".join(f"{name}-{site}" for name in cloud.of_kind("postgresql") for site in cloud.sites)
     message = Text(
-        "the appended host name does not select the server that this command acts on",
+        "this command does not use the host name that govcloud appends to select the target server",
         "末尾附加的主机名并不决定该命令作用于哪台服务器",
     )
     for command in list_power_commands(cloud):
@@ -147,7 +148,7 @@ def _find_commands_for_other_sites(context: ReviewContext) -> Iterator[Problem]:
             yield Problem(
                 command.path,
                 Text(f"this command of {own} names the site {other}", f"{own} 的该命令指向中心 {other}"),
-                Text(f"make it act on the servers of {own}", f"请使其作用于 {own} 的服务器"),
+                Text(f"make the command act on the servers of {own}", f"请使其作用于 {own} 的服务器"),
             )
 
 
@@ -172,8 +173,9 @@ POWER_OFF_REVIEWS = (
     ),
     warning_rule(
         "T839",
-        "A power-off command and its query act on their own site; a copy from another site proves nothing.",
-        "断电命令及其查询须作用于本中心；从其他中心复制的命令不能证明本中心已断电。",
+        "A power-off command and its query act on their own site; "
+        "a command copied from another site controls the wrong servers.",
+        "断电命令及其查询须作用于本中心；从其他中心复制的命令会作用于错误的服务器。",
         _find_commands_for_other_sites,
     ),
 )

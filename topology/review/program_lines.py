@@ -1,4 +1,4 @@
-"""Reads the files of managed applications as lines and settings, for the rules that search them."""
+"""Parses the files of managed applications into lines and settings, for the review rules that search them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from topology.language.source import printable_path
 from topology.model import Cloud
 
 MAX_STATEMENT_LENGTH = 2000
-"""A longer line is generated content, such as minified JavaScript."""
+"""The longest line that is reviewed; a longer line is taken for generated content, such as minified JavaScript."""
 _SOURCE_SUFFIXES = frozenset({
     ".py", ".rb", ".js", ".ts", ".php", ".java", ".go", ".lua", ".pl", ".sh", ".sql", ".html", ".css", ".erb", ".vue",
 })  # fmt: skip
@@ -55,9 +55,10 @@ class ProgramLine(NamedTuple):
 
 
 class ProgramSetting(NamedTuple):
-    """A `key = value` in any common syntax. `name` is the key after its section, in lower case.
+    """A `key = value` setting in a program's file, in any common syntax.
 
-    `is_assignment` is false if only a space separates the two, as in a command line, but also in a sentence.
+    `name` is the key prefixed with its section, in lower case. `is_assignment` is false if only a space separates key
+    and value, which occurs in command lines but also in prose.
     """
 
     line: ProgramLine
@@ -69,19 +70,19 @@ class ProgramSetting(NamedTuple):
 
 @dataclass(frozen=True)
 class ProgramText:
-    """The text files of one program folder."""
+    """The lines of all text files in one managed application's program folder, prepared for review rules."""
 
     lines: tuple[ProgramLine, ...] = ()
 
     @cached_property
     def statements(self) -> tuple[ProgramLine, ...]:
-        """The lines that have an effect: all but empty lines, comments and documentation."""
+        """The lines of the program's files, without empty lines, comments and documentation."""
         lines = (one for one in self.lines if 0 < len(one.text) <= MAX_STATEMENT_LENGTH and not one.is_comment)
         return tuple(one for one in lines if one.suffix not in _DOCUMENT_SUFFIXES)
 
     @cached_property
     def files(self) -> Mapping[str, list[ProgramLine]]:
-        """The statements of each file, by its path on the host."""
+        """The non-comment lines of each program file, by the file's path on the host."""
         files: dict[str, list[ProgramLine]] = {}
         for line in self.statements:
             files.setdefault(line.installed_as, []).append(line)
@@ -129,7 +130,7 @@ def read_program_texts(cloud: Cloud, folder: Path) -> dict[str, ProgramText]:
 
 
 def _locate_in_sections(lines: Iterable[str]) -> Iterator[tuple[str, str]]:
-    """Yield each line without its indentation, and its section."""
+    """Yield each line of a configuration file, unindented, with its enclosing INI section or YAML and JSON keys."""
     parents: list[tuple[int, str]] = []
     for line in lines:
         text, indent = line.strip(), len(line) - len(line.lstrip())

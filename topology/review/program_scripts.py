@@ -16,7 +16,10 @@ _WORD = re.compile(r"[\w.@+/-]+")
 
 
 def list_unattended_lines(context: ReviewContext) -> Iterator[tuple[DeclaredApplication, ProgramText, ProgramLine]]:
-    """Yield each such line for the first of the applications that have the same files, commands and folders."""
+    """Yield the script lines that managed applications run unattended: from hooks, jobs, systemd units and cron.
+
+    Of several applications with the same files, commands and folders, only the first is reported.
+    """
     seen: set[object] = set()
     for application in list_applications(context.cloud):
         program = application.spec.program
@@ -50,7 +53,7 @@ def _follow_commands(text: ProgramText, commands: Iterable[str]) -> Iterator[Pro
 
 
 def _list_named_files(text: ProgramText, commands: Iterable[str]) -> list[str]:
-    """Return the program's files that commands name, by their path or, for a relative path, by their file name."""
+    """Return the program files that the given commands refer to, by absolute path or by file name."""
     words = {word for command in commands for word in _WORD.findall(command)}
     names = {PurePosixPath(word).name for word in words if not word.startswith("/")}
     return [path for path in text.files if path in words or PurePosixPath(path).name in names]

@@ -1,4 +1,4 @@
-"""Finds the secrets in a program's files, using what a single line does not show: the kind of file and its syntax."""
+"""Finds secrets in a program's files, taking the file type and its syntax into account."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def _is_secret_setting(text: ProgramText, setting: ProgramSetting) -> bool:
 
 
 def _list_secret_files(text: ProgramText) -> Iterator[ProgramLine]:
-    """Yield the lines of the files that hold nothing but a secret, and say so only in their name."""
+    """Yield the lines of password and key files, such as `.pgpass`, that are recognisable only by their file name."""
     for path, lines in text.files.items():
         name = PurePosixPath(path).name.lower()
         if "pgpass" in name:

@@ -15,7 +15,7 @@ from topology.review.program_lines import ProgramSetting, ProgramText
 from topology.review.program_values import is_transient_name, list_folders, mentions_path
 
 MAX_MEMORY_PERCENT = 90
-"""The rest is the least that the system, the proxy and the program's own overhead need."""
+"""The largest share of a server's memory for a program's heap; the OS, the proxy and overhead need the remainder."""
 _IS = r"""["']?\s{0,8}(?:=>|[:=>]|\s)\s{0,8}["']?"""
 _OFF = r"(?:false|no|off|0|none|disabled?)\b"
 _WEAK_MODE = r"(?:disabled?|allow|prefer)\b"
@@ -48,7 +48,10 @@ _STORAGE_NAME = re.compile(r"(?:storage|data|files?|documents?)[_.-]?(?:dir|dire
 def _list_distinct_programs(
     context: ReviewContext, read_inputs: Callable[[DeclaredApplication], Hashable]
 ) -> Iterator[tuple[DeclaredApplication, ProgramText]]:
-    """Yield the first application for each program folder and inputs, because thousands may share one program."""
+    """Yield one application, with its files, per distinct program folder and value of `read_inputs`.
+
+    Thousands of applications may share one program, which then needs to be reviewed only once.
+    """
     seen: set[Hashable] = set()
     for application in list_applications(context.cloud):
         program = application.spec.program
@@ -68,7 +71,8 @@ def _weakens_tls(text: str) -> bool:
 def _find_weak_tls(context: ReviewContext) -> Iterator[Problem | FileProblem]:
     message = Text("this setting turns off TLS or the verification of the server", "该设置会关闭 TLS 或对服务器的验证")
     fix = Text(
-        "use the need's `url`, or its `sslmode` and `sslrootcert`; for a bucket, trust its `ca_file`",
+        "use the `url` of the database under `needs`, or its `sslmode` and `sslrootcert`; for a bucket, "
+        "trust its `ca_file`",
         "请使用需求的 `url`，或其 `sslmode` 与 `sslrootcert`；存储桶请信任其 `ca_file`",
     )
     yield from (Problem(one.path, message, fix) for one in list_host_commands(context.cloud) if _weakens_tls(one.text))
@@ -80,7 +84,7 @@ def _find_weak_tls(context: ReviewContext) -> Iterator[Problem | FileProblem]:
 
 
 def _describe_memory_excess(text: str, ram_gb: int) -> tuple[Text, Text] | None:
-    """Return the message and the fix if a text lets a process take nearly all of a server's memory."""
+    """Return a warning and its fix if a command or setting lets a process use nearly all of a server's memory."""
     ram_mb, sizes = ram_gb * 1024, [0.0]
     for found in _MEMORY_SIZE.finditer(text):
         if found["percent"]:
@@ -90,7 +94,8 @@ def _describe_memory_excess(text: str, ram_gb: int) -> tuple[Text, Text] | None:
     if max(sizes) * 100 <= ram_mb * MAX_MEMORY_PERCENT:
         return None
     return Text(
-        f"this lets the program use {max(sizes):,.0f} MiB of memory, but its servers have {ram_mb:,} MiB in all",
+        f"this setting lets the program use {max(sizes):,.0f} MiB of memory, "
+        f"but its servers have {ram_mb:,} MiB in all",
         f"该设置允许程序使用 {max(sizes):,.0f} MiB 内存，而其服务器总共只有 {ram_mb:,} MiB",
     ), Text(
         f"allow at most {ram_mb * 3 // 4} MiB, or choose a template with a larger flavor.ram_gb",
@@ -115,14 +120,18 @@ def _get_connection_limit(application: DeclaredApplication) -> int:
 
 
 def _find_oversized_pools(context: ReviewContext) -> Iterator[FileProblem]:
-    fix = Text("use a smaller pool, or raise the need's `connections`", "请缩小连接池，或调高需求的 `connections`")
+    fix = Text(
+        "use a smaller pool, or raise `connections` in the application's `needs`",
+        "请缩小连接池，或调高需求的 `connections`",
+    )
     for application, text in _list_distinct_programs(context, _get_connection_limit):
         limit = _get_connection_limit(application)
         for one in text.settings if limit else ():
             size = int(one.value) if one.value.isdecimal() else 0
             if size > limit and _POOL_SIZE.search(one.name) and _is_database_setting(one):
                 message = Text(
-                    f"one instance may open {size:,} database connections, but all together are allowed {limit:,}",
+                    f"one instance may open {size:,} database connections, "
+                    f"but the limit for all instances together is {limit:,}",
                     f"单个实例最多会建立 {size:,} 个数据库连接，而所有实例合计只允许 {limit:,} 个",
                 )
                 yield FileProblem((*application.path, "program", "files"), message, fix, one.line.place)
@@ -190,13 +199,13 @@ PROGRAM_SETTING_REVIEWS = (
     ),
     warning_rule(
         "T878",
-        "A program's connection pool fits the `connections` of its database need.",
+        "A program's connection pool does not exceed the `connections` of its database under `needs`.",
         "程序的连接池不得超过其数据库需求的 `connections`。",
         _find_oversized_pools,
     ),
     warning_rule(
         "T879",
-        "A program is configured to keep uploaded files in a replicated folder; no other path reaches another host.",
+        "A program is configured to keep uploaded files in a replicated folder; no other path is replicated.",
         "程序须将上传的文件存入共享文件夹；其他路径不会复制到别的主机。",
         _find_unreplicated_files,
     ),

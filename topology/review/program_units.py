@@ -21,19 +21,19 @@ _ROOT_RIGHTS = {
         r"^~|CAP_(?:SYS_(?:ADMIN|MODULE|PTRACE|RAWIO)|DAC_\w+|SET[UG]ID|CHOWN|FOWNER|NET_ADMIN)", re.IGNORECASE
     ),
 }
-"""The directives that give a unit the power of root although it has another user."""
+"""The systemd directives, with their values, that give a unit root privileges even if it runs as another user."""
 _UNIT_FIX = Text(
-    "write `User=` with the name in `program.user`, and do what needs root in the `install` hook",
+    "write `User=` with the name in `program.user`, and move operations that need root to the `install` hook",
     "请在 `User=` 中填写 `program.user` 的用户名，需要 root 权限的操作请放入 `install` 钩子",
 )
 _CRON_FIX = Text(
-    "declare it under `program.jobs`, which runs it on one host as the program's user",
+    "declare the job under `program.jobs`, which runs it on one host as the program's user",
     "请在 `program.jobs` 中声明，它会以程序的用户身份在一台主机上执行",
 )
 
 
 def _group_unit_lines(text: ProgramText) -> Iterator[tuple[str, bool, list[ProgramLine]]]:
-    """Yield each unit, whether the program has its main file, and its lines in the order that systemd reads."""
+    """Yield (unit name, whether the program has its main file, lines) for each systemd unit, including drop-ins."""
     matches = (found for path in text.files if (found := _UNIT_FILE.fullmatch(path)))
     units: dict[str, list[re.Match[str]]] = {}
     for found in sorted(matches, key=lambda one: one["drop_in"] or ""):
@@ -43,7 +43,10 @@ def _group_unit_lines(text: ProgramText) -> Iterator[tuple[str, bool, list[Progr
 
 
 def _find_root_line(lines: Sequence[ProgramLine], *, is_complete: bool) -> ProgramLine | None:
-    """Return the line that gives a unit root's rights. The user of a package's unit is unknown without a `User=`."""
+    """Return the line that makes a systemd unit run with root privileges, or None.
+
+    If only drop-ins are known (`is_complete` is false), a missing `User=` is not reported.
+    """
     directives = [
         (key.strip(), value.strip().strip('"'), line)
         for line in lines

@@ -1,4 +1,4 @@
-"""Review rules for what the cloud's hosts cannot reach, because they have no internet access."""
+"""Review rules that find dependencies on the internet, which the cloud's hosts cannot reach."""
 
 from __future__ import annotations
 
@@ -32,7 +32,8 @@ def _report_unreachable(cloud: Cloud, host: str, path: Path, fix: Text) -> Itera
         yield Problem(path, _describe_internet_host(host), fix)
     elif is_loopback_host(host):
         message = Text(
-            f"{host} is each host itself, where no such service runs", f"{host} 指各主机自身，而其上没有该服务"
+            f"{host} is a loopback address, and the cloud's hosts do not run this service locally",
+            f"{host} 是环回地址，而云内主机本机没有该服务",
         )
         yield Problem(path, message, fix)
 

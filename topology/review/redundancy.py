@@ -117,7 +117,7 @@ def _find_services_outside_department(context: ReviewContext) -> Iterator[Proble
         for site in context.sites_of(service):
             if site not in department_sites:
                 message = Text(
-                    f"its department {service.department} has no project at {site}",
+                    f"the service's department {service.department} has no project at {site}",
                     f"所属部门 {service.department} 不在 {site}",
                 )
                 fix = Text(
@@ -128,7 +128,7 @@ def _find_services_outside_department(context: ReviewContext) -> Iterator[Proble
 
 
 def _find_oversized_dr(context: ReviewContext) -> Iterator[Problem]:
-    """Yield applications with more servers at one DR site than at all active sites together."""
+    """Yield a problem for each application with more servers at one DR site than at all active sites together."""
     cloud = context.cloud
     for name, department in cloud.departments.items():
         department_sites = cloud.sites_of(name)
@@ -150,7 +150,7 @@ def _find_oversized_dr(context: ReviewContext) -> Iterator[Problem]:
                     f"灾备中心有 {waiting} 台待命，而在用的只有 {running} 台",
                 )
                 path = ("departments", name, "applications", title)
-                yield Problem(path, message, Text("check dr_count", "请核对 dr_count"))
+                yield Problem(path, message, Text("lower dr_count, or raise count", "请调低 dr_count，或增大 count"))
 
 
 def _find_backups_too_close(context: ReviewContext) -> Iterator[Problem]:
@@ -183,7 +183,7 @@ def _map_backup_stores(context: ReviewContext) -> dict[str, str | None]:
 
 
 def _find_site_without_backups(context: ReviewContext, database: str, store: str) -> str | None:
-    """Return the first site of a database from which no server of the backup store is far enough away, or None."""
+    """Return the first database site that has no backup server far enough away, or None if every site has one."""
     cloud = context.cloud
     store_sites, database_sites = (
         set(context.sites_of(cloud.services[store])),
@@ -227,8 +227,10 @@ def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
         need = ceil(100 * max(kept / BUDGET_PERCENT, (kept + scratch) / USABLE_PERCENT))
         if sum(map(get_data_capacity_gb, databases)) <= size < need:
             message = Text(
-                f"its backups need a volume of about {need:,} GiB, not {size:,}: {fulls:,.0f} for full backups,"
-                f" {changes:,.0f} for changes, {wal:,.0f} for WAL, {scratch:,.0f} for a scratch copy, and a reserve",
+                f"the backups in this object store need a volume of about {need:,} GiB, not {size:,}: "
+                f"{fulls:,.0f} for full backups,"
+                f" {changes:,.0f} for differential backups, {wal:,.0f} for WAL, "
+                f"{scratch:,.0f} for a temporary restore, and a reserve",
                 f"其备份约需 {need:,} GiB 的卷，而现有 {size:,}：全量备份 {fulls:,.0f}，差异备份 {changes:,.0f}，"
                 f"WAL {wal:,.0f}，临时副本 {scratch:,.0f}，另加预留空间",
             )
@@ -294,13 +296,13 @@ REDUNDANCY_REVIEWS = (
     ),
     warning_rule(
         "T536",
-        "A backup store holds at least one copy of what it backs up.",
+        "A backup store is at least as large as all the databases that it backs up.",
         "备份存储至少能容纳一份被备份的数据。",
         _find_undersized_stores,
     ),
     warning_rule(
         "T567",
-        "A backup store has space for full backups, changes and WAL over their retention, and for a scratch copy.",
+        "A backup store has space for the retained full and differential backups and WAL, and a temporary restore.",
         "备份存储能容纳保留期内的全量备份、差异备份与 WAL，以及一份临时副本。",
         _find_stores_below_estimate,
     ),

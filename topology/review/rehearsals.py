@@ -1,6 +1,6 @@
-"""Review rules for drills on production: each scheduled drill could really run, and the guard rails make sense.
+"""Review rules for drills on production: every scheduled drill is permitted, and windows and blackouts are valid.
 
-They are review rules and not checks, so that a mistake in them never keeps `recover` from loading the topology.
+They are review rules and not load-time checks, so that a mistake never keeps `recover` from loading the topology.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from topology.review.drills import format_local_time, list_scheduled_drills
 
 MIN_TIME_LEFT = timedelta(minutes=10)
 """How long a window must stay open after a drill's scheduled start, for the timer's delay and the drill itself."""
-_LAB_ONLY_FIX = Text("remove its schedule to keep it as a lab drill", "去掉 schedule 即可保留为实验环境演练")
+_LAB_ONLY_FIX = Text("remove the drill's schedule to keep it as a lab drill", "去掉 schedule 即可保留为实验环境演练")
 
 
 def list_windows(cloud: Cloud) -> tuple[RehearsalWindow, ...]:
@@ -40,14 +40,17 @@ def list_windows(cloud: Cloud) -> tuple[RehearsalWindow, ...]:
 
 
 def _list_production_drills(cloud: Cloud) -> dict[str, Drill]:
-    """Return the scheduled drills that inject faults, if the topology says that its schedules run on production."""
+    """Return the scheduled drills that inject faults into production; none without a `rehearsals` section."""
     return {
         name: one for name, one in cloud.drills.items() if cloud.rehearsals and one.schedule and injects_faults(one)
     }
 
 
 def describe_lab_only_schedules(cloud: Cloud) -> Iterator[Text]:
-    """Yield a remark if faults are scheduled but not permitted. A warning would fail old topologies with --strict."""
+    """Yield a note if drills with faults are scheduled but the topology does not permit them on production.
+
+    A warning would make older topologies fail with --strict.
+    """
     names = [name for name, drill in cloud.drills.items() if drill.schedule and injects_faults(drill)]
     if names and cloud.rehearsals is None:
         yield Text(
@@ -128,14 +131,15 @@ def _find_dangerous_drills(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _list_consent_problems(cloud: Cloud) -> Iterator[tuple[bool, Problem]]:
-    """Yield a problem for each owner that a scheduled drill affects without its opt-in, and whether it is an error."""
+    """Yield (is an error, problem) for each service or application that a scheduled drill affects without opt-in."""
     tests = {name: one for name, one in cloud.drills.items() if one.schedule and one.scenario == TEST_FAILOVER}
     impact, first_drill = dict[DrillKind, set[str]](), dict[tuple[str, DrillKind], str]()
     for name, drill in (_list_production_drills(cloud) | tests).items():
         if name in tests and not list_tested_applications(cloud, drill):
             message = Text("no managed application allows a test failover", "没有托管应用许可隔离切换测试")
             fix = Text(
-                "add `drills: {allow: [test-failover]}` to one", "请为应用添加 `drills: {allow: [test-failover]}`"
+                "add `drills: {allow: [test-failover]}` to a managed application",
+                "请为应用添加 `drills: {allow: [test-failover]}`",
             )
             yield True, Problem(("drills", name), message, fix)
         if explain_data_loss(drill) or find_drill_obstacle(cloud, drill.scenario, drill.link or ""):
@@ -150,7 +154,8 @@ def _list_consent_problems(cloud: Cloud) -> Iterator[tuple[bool, Problem]]:
             dict.fromkeys(first_drill[missing.name if is_service else permanent, k] for k in missing.kinds)
         )
         message = Text(
-            f"{missing.name} has not opted in to the scheduled drills that affect it, so production refuses: {drills}",
+            f"{missing.name} has not opted in to the scheduled drills that affect it, "
+            f"so these are refused on production: {drills}",
             f"{missing.name} 尚未许可会影响它的定时演练，生产环境将拒绝执行：{drills}",
         )
         fix = Text(
@@ -169,7 +174,7 @@ def _find_applications_without_consent(context: ReviewContext) -> Iterator[Probl
 
 
 def _list_missed_windows(context: ReviewContext) -> Iterator[tuple[str, datetime, bool]]:
-    """Yield each drill with a run that fits no window: its name, the first such run, and whether no run fits."""
+    """Yield (drill, first missed run, whether all runs miss) for each drill scheduled outside the allowed windows."""
     windows, schedules = list_windows(context.cloud), context.schedules or {}
     if not windows or any(one.schedule not in schedules or not schedules[one.schedule].valid for one in windows):
         return
@@ -187,13 +192,16 @@ def _list_missed_windows(context: ReviewContext) -> Iterator[tuple[str, datetime
 
 
 _WINDOW_FIX = Text(
-    "start it at least 10 minutes before the end of one of rehearsals.windows, or add a window",
+    "start the drill at least 10 minutes before the end of one of rehearsals.windows, or add a window",
     "请在 rehearsals.windows 的某个窗口内、距其结束至少 10 分钟时开始，或添加窗口",
 )
 
 
 def _find_drills_outside_windows(context: ReviewContext) -> Iterator[Problem]:
-    message = Text("this schedule never fits a rehearsal window", "该时间始终不在允许演练的窗口内")
+    message = Text(
+        "this drill's schedule is always outside rehearsals.windows, or too close to a window's end",
+        "该演练的时间始终不在 rehearsals.windows 之内，或距窗口结束太近",
+    )
     missed = _list_missed_windows(context)
     return (Problem(("drills", name, "schedule"), message, _WINDOW_FIX) for name, _, always in missed if always)
 
@@ -248,14 +256,14 @@ REHEARSAL_REVIEWS = (
     ),
     error_rule(
         "T646",
-        "The services that a scheduled drill affects on production, and all that a test failover copies, opt in.",
+        "Every service that a scheduled production drill affects, and every workload in a test failover, has opted in.",
         "定时演练在生产环境中影响的服务，以及隔离切换测试复制的服务与应用，均须给出许可。",
         _find_services_without_consent,
     ),
     warning_rule(
         "T647",
         "The applications that a scheduled drill affects on production opt in; otherwise the drill is refused. It is "
-        "no error, so that a department can add an application or withdraw its consent at any time.",
+        "a warning, so that a department can add an application or withdraw its consent at any time.",
         "定时演练在生产环境中影响的应用须给出许可，否则演练会被拒绝。此项不是错误，以便部门随时添加应用或撤回许可。",
         _find_applications_without_consent,
     ),
@@ -267,7 +275,7 @@ REHEARSAL_REVIEWS = (
     ),
     warning_rule(
         "T649",
-        "Every run of a scheduled drill fits a rehearsal window; the others are refused.",
+        "Every run of a scheduled drill fits a rehearsal window; a run outside the windows is refused.",
         "定时演练的每次执行都应在允许的窗口内，否则该次执行会被拒绝。",
         _find_runs_outside_windows,
     ),

@@ -82,7 +82,7 @@ _SCHEDULE_RULE_IDS = frozenset(
 
 
 class SkippedCheck(NamedTuple):
-    """Something that could not be checked on this machine, with the IDs of the rules that depend on it."""
+    """A review check that could not run on this machine, with the IDs of the affected rules."""
 
     what: Text
     rules: frozenset[str]

@@ -1,4 +1,4 @@
-"""Review rules for secrets in the topology's values, its comments and its programs' files. No finding quotes one."""
+"""Review rules that find secrets in a topology's values, comments and program files, without quoting them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from topology.review.context import FileProblem, ReviewContext, warning_rule
 from topology.review.program_secrets import list_lines_with_secrets
 
 _ACCEPTABLE_KEY = re.compile(r"[a-z0-9_.-]+")
-"""The keys that `accepted.*.at` can name. A finding below any other key is reported at the key's parent."""
+"""Matches the keys that an `accepted` entry's path can contain. A finding under another key moves to its parent."""
 _COMMENT = re.compile(r"(?:^|[ \t])#(.*)")
 _FIELD_SECTIONS = frozenset({"headers", "form", "json_body", "parameters"})
 _APPLICATION_FIX = Text(
@@ -32,7 +32,7 @@ _OTHER_FIX = Text(
 
 
 def _list_texts(node: Any, path: Path = ()) -> Iterator[tuple[Path, str]]:
-    """Yield each text of the topology. A command is one text, and a named field is `NAME=VALUE`."""
+    """Yield (path, text) for each string in the topology, with commands joined and named fields as `NAME=VALUE`."""
     if isinstance(node, dict):
         for key, value in node.items():
             yield from _list_texts(value, (*path, key))
@@ -87,7 +87,7 @@ def _find_secrets_in_files(context: ReviewContext) -> Iterator[FileProblem]:
 SECRET_REVIEWS = (
     warning_rule(
         "T821",
-        "No value holds a password, token or key: a topology is not secret, nor is a command line.",
+        "No value holds a password, token or key: topology files and command lines are readable by others.",
         "任何值都不得含有密码、令牌或密钥：拓扑文件不保密，命令行参数对本机所有用户可见。",
         _find_secrets_in_values,
     ),
