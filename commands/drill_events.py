@@ -106,6 +106,11 @@ def _format_healed(data: Mapping[str, Any]) -> Text:
     return Text(f"NOT HEALED: {fault.en}: {trouble}", f"未能撤除：{fault.zh}：{trouble}")
 
 
+def _format_step_waiting(data: Mapping[str, Any]) -> Text:
+    step, reason = data["step"], data["reason"]
+    return Text(f"step {step} is waiting: {reason['en']}", f"步骤 {step} 正在等待：{reason['zh']}")
+
+
 def _format_step_started(data: Mapping[str, Any]) -> Text:
     due, limit = data["predicted_s"], data["budget_s"]
     return Text(
@@ -159,6 +164,7 @@ _FORMATTERS: dict[str, Callable[[Mapping[str, Any]], Text]] = {
     "phase-ended": _format_phase_ended,
     "fault-intent": _make_fault_formatter("injecting", "正在注入故障"),
     "fault-injected": _make_fault_formatter("injected", "故障已注入"),
+    "step-waiting": _format_step_waiting,
     "step-intent": _format_step_started,
     "step-done": _format_step_done,
     "step-doubt": _format_step_unknown,

@@ -22,6 +22,8 @@ from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, Pl
 
 GUARD_TIMEOUT_S = 60.0
 """How long a step's precondition may stay unmet without progress. Right after a fault, much state is still unknown."""
+WAIT_NOTICE_S = 3.0
+"""A longer wait for a precondition is recorded with its reason, so that the operator sees why nothing happens."""
 POLL_INTERVAL_S = 0.1
 MAX_STEP_ATTEMPTS = 3
 """How many times one step is attempted before the plan is aborted."""
@@ -88,6 +90,7 @@ class PlanExecutor:
         refused_since: float | None = None
         watches: dict[str, ProgressWatch] = {}
         tries = Counter[tuple[str, str]]()
+        acted_s, noticed = self._clock.monotonic(), set[tuple[str, str]]()
         while True:
             states = self._driver.observe_services()
             plans = {service: build_plan(request.kind, states[service], request.case) for service in services}
@@ -103,7 +106,10 @@ class PlanExecutor:
                     raise _build_no_effect_error(service, step)
                 self._log.enter_phase(only_phase or PHASE_BY_ACTION[step.rule.action])
                 self._execute_step(service, step, request)
+                acted_s = self._clock.monotonic()
             elif refused:
+                if self._clock.monotonic() - acted_s > WAIT_NOTICE_S:
+                    self._record_waits(refused, noticed)
                 watches |= {
                     name: self._driver.watch_step(name, plan.step) for name, plan in refused if name not in watches
                 }
@@ -114,6 +120,14 @@ class PlanExecutor:
                 self._clock.sleep(POLL_INTERVAL_S)
             else:
                 return
+
+    def _record_waits(self, refused: Iterable[tuple[str, PlanRefusal]], noticed: set[tuple[str, str]]) -> None:
+        """Record why each blocked step waits. `noticed` holds the steps that already have such an event."""
+        for service, refusal in refused:
+            if (service, refusal.step.id) not in noticed:
+                noticed.add((service, refusal.step.id))
+                step, reason = f"{service}/{refusal.step.id}", refusal.unmet._asdict()
+                self._log.write(EventKind.STEP_WAITING, refusal.step.rule.id, step=step, service=service, reason=reason)
 
     def _execute_step(self, service: str, step: PlanStep, request: PlanRequest) -> None:
         rule = step.rule

@@ -25,6 +25,7 @@ def test_every_event_renders_in_both_languages() -> None:
     lines = {event.kind: format_event(event) for event in site_lost()}
     lines["resumed"], lines["torn-tail"] = render_event(EventKind.RESUMED), render_event(EventKind.TORN_TAIL)
     lines["gate"] = render_event(EventKind.GATE, passed=True, remarks=[])
+    lines["step-waiting"] = render_event(EventKind.STEP_WAITING, step="s/fence", reason={"en": "busy", "zh": "繁忙"})
     lines["step-doubt"] = render_event(
         EventKind.STEP_DOUBT, step="s/switch/b", seconds=30.0, detail={"en": "silent", "zh": "无应答"}
     )

@@ -24,6 +24,7 @@ class EventKind(StrEnum):
     PHASE_ENDED = "phase-ended"
     FAULT_INTENT = "fault-intent"
     FAULT_INJECTED = "fault-injected"
+    STEP_WAITING = "step-waiting"
     STEP_INTENT = "step-intent"
     STEP_DONE = "step-done"
     STEP_DOUBT = "step-doubt"

@@ -27,6 +27,7 @@ KINDS: dict[str, Text] = {
     "fault-injected": Text("fault injected", "故障已注入"),
     "step-intent": Text("step started", "步骤开始"),
     "step-done": Text("step ended", "步骤结束"),
+    "step-waiting": Text("step waits for its precondition", "步骤等待前提条件"),
     "step-doubt": Text("step outcome unknown", "步骤结果未知"),
     "approval": Text("approval", "批准"),
     "heal-intent": Text("about to heal fault", "即将撤除故障"),

@@ -7,8 +7,9 @@ from dataclasses import replace
 import pytest
 
 from dr_drills.drills.forecast import predict_steps
+from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.run_log import RunLog
-from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor, PlanRequest
+from dr_drills.failover.executor import GUARD_TIMEOUT_S, WAIT_NOTICE_S, PlanExecutor, PlanRequest
 from govcloud.errors import GateRefused, OutcomeUnknown
 from tests.dr_drills.drills.simulated_cloud import A_LOST, FAST, SERVICE, FakeStepResult, SimulatedCloud
 from tests.dr_drills.failover.actions.scripted import Advancing
@@ -20,6 +21,7 @@ def execute_failover(cloud, services=(SERVICE,)):
     with cloud.begin(FAST) as journal:
         executor = PlanExecutor(RunLog(journal, lambda _: None, cloud.monotonic), cloud, cloud, approved=False)
         executor.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], services)
+        return journal.events
 
 
 def fail_over(folder, done, **first):
@@ -79,6 +81,20 @@ def test_unmet_guard_is_awaited_until_progress_ends(polls, tmp_path):
     with pytest.raises(GateRefused):
         execute_failover(cloud)
     assert cloud.now - began == pytest.approx(10 * polls + GUARD_TIMEOUT_S, abs=10)
+
+
+@pytest.mark.parametrize(("blocked_s", "count"), [(WAIT_NOTICE_S / 2, 0), (WAIT_NOTICE_S * 5, 1)])
+def test_long_wait_for_a_precondition_is_recorded_once(blocked_s, count, tmp_path):
+    """A short wait is normal right after a fault, and leaves no event."""
+    cloud = SimulatedCloud(tmp_path, "b")
+    observe, until = cloud.observe_services, cloud.now + blocked_s
+    cloud.observe_services = lambda: (
+        {SERVICE: replace(observe()[SERVICE], copies=None)} if cloud.now < until else observe()
+    )
+
+    waits = [event for event in execute_failover(cloud) if event.kind == EventKind.STEP_WAITING]
+
+    assert [(event.row, bool(event.data["reason"]["zh"])) for event in waits] == [("release-lease", True)] * count
 
 
 @pytest.mark.parametrize(("is_final", "attempts"), [(True, 1), (False, 3)])
