@@ -338,7 +338,9 @@ def _confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptio
 
 def _require_confirmation(console: Console, question: Text) -> None:
     if not create_terminal(console).confirm(question, "yes"):
-        raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
+        # Repairs that were confirmed earlier in the same command may already have run.
+        what = Text("not confirmed; the proposed action was not started", "未确认；未执行所提议的操作")
+        raise GateRefused(what, code="not-confirmed")
 
 
 def _execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
