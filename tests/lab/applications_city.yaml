@@ -1,4 +1,4 @@
-# A cloud without the certificate demo. It has no applications: the tests add them.
+# A cloud without the certificate demo. The tests add their applications to it.
 cloud: appcity
 title: {zh: 应用城, en: Application City}
 sites:
@@ -33,7 +33,12 @@ services:
   files: {kind: object-store, tier: important, department: operator, placement: {north: 1, south: 1, away: 1}, volume_gb: 40}
 departments:
   operator: {title: {zh: 云运营方, en: Cloud operator}, quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}}
-  petitions: {title: {zh: 信访局, en: Petitions office}, quota: {vcpus: 8, ram_gb: 16, disk_gb: 128}}
+  petitions:
+    title: {zh: 信访局, en: Petitions office}
+    quota: {vcpus: 8, ram_gb: 16, disk_gb: 128}
+    applications:
+      # Removing a department's last application would also delete its networks, which `deploy` refuses.
+      archive: {template: external, tier: important}
   identity: {title: {zh: 身份认证中心, en: Identity office}, quota: {vcpus: 8, ram_gb: 16, disk_gb: 128}}
 drills:
   weekly-site-loss: {scenario: site-network-loss-fast, site: north, schedule: "Sat 02:00", window: 2h}
