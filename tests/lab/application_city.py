@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import secrets
 import tempfile
 import time
@@ -166,13 +167,16 @@ class ApplicationCity:
 
     @contextmanager
     def restore_afterwards(self, file: Path, *options: str) -> Iterator[None]:
-        """Put a file back after the block, and deploy it with `options`."""
+        """Put a file back after the block, and deploy it with `options`. Servers that the block added are deleted."""
         original = file.read_bytes()
         try:
             yield
         finally:
             file.write_bytes(original)
-            self.deploy(*options)
+            ended = self.deploy(*options, expect=None)
+            if urns := dict.fromkeys(re.findall(r"--delete '([^']+)'", ended.err)):
+                ended = self.deploy(*options, *(word for urn in urns for word in ("--delete", urn)), expect=None)
+            assert ended.code == 0, ended.text
 
     def _open_inventory(self) -> LoadedInventory:
         return open_inventory(self.path, self.environ, lambda _: None)

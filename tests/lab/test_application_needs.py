@@ -18,6 +18,7 @@ import pytest
 
 from govcloud.polling import wait_until
 from health.probes.gslb import resolve_name
+from inventories.applications import ApplicationInstance
 from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.serve.approvers import create_approvers
 
@@ -44,6 +45,10 @@ class Tenants:
         with self.city.connect(values) as session:
             cursor = session.execute(statement)
             return cursor.fetchall() if cursor.description else []
+
+    def run_on_server(self, instance: ApplicationInstance, *argv: str) -> None:
+        """Run a command as the department would. Its servers have the same name at each site."""
+        self.city.run_on(f"{instance.site}/{instance.name.removesuffix(f'.{instance.site}')}", *argv)
 
     def send_s3_request(self, values: dict[str, Any], name: str, *options: str) -> tuple[str, str]:
         """Send a request with curl's own S3 signing, and return the body and the status."""
@@ -74,7 +79,7 @@ def tenants() -> Iterator[Tenants]:
         found = Tenants(city, *city.read_values(f"petitions-{registry}", f"petitions-{neighbour}"))
         found.run_sql(found.registry, "CREATE TABLE marks (mark text)")
         for instance in city.read_application(found.registry["app"]["name"]).instances:
-            city.run_on(instance.name, *SERVE)
+            found.run_on_server(instance, *SERVE)
         city.wait_until_healthy()
         yield found
 
@@ -88,12 +93,12 @@ def test_dns_follows_the_departments_own_servers(tenants: Tenants) -> None:
         return {one for server in app["dns_servers"] for one in resolve_name(server, app["dns_name"], 5.0).addresses}
 
     assert list_answers() == {north.address, south.address}
-    city.run_on(north.name, "systemctl", "stop", "registry")
+    tenants.run_on_server(north, "systemctl", "stop", "registry")
     try:
         assert wait_until(lambda: list_answers() == {south.address}, 30.0, 0.5)
         assert north.name in city.run("status", expect=1).out
     finally:
-        city.run_on(north.name, *SERVE)
+        tenants.run_on_server(north, *SERVE)
         city.wait_until_healthy()
 
 
