@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 NOT_RECOVERED = Text("did not recover", "没有恢复")
 NOT_MEASURED = Text("not measured", "未测得")
+NOTICEABLE_WAIT_S = 3.0
+"""A request can wait through a whole failover and then succeed. A wait of this length is not reported as no outage."""
 
 
 def format_event(event: Event) -> Text:
@@ -31,6 +33,8 @@ def format_outage(outage: Mapping[str, Any] | None) -> Text:
     if seconds is None:
         return NOT_RECOVERED
     if not outage.get("failed") and not seconds:
+        if (wait_s := outage.get("high_s") or 0.0) >= NOTICEABLE_WAIT_S:
+            return Text(f"no failed request; longest wait {wait_s:.1f} s", f"无失败请求；最长等待 {wait_s:.1f} 秒")
         return Text(f"none ({outage['attempts']} attempts)", f"无感（{outage['attempts']} 次尝试）")
     low, high = outage["low_s"], outage["high_s"]
     text = Text(f"{seconds:.1f} s ({low:.1f} to {high:.1f})", f"{seconds:.1f} 秒（{low:.1f} 至 {high:.1f}）")
