@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 import psycopg
 import pytest
@@ -57,10 +57,11 @@ class Tenants:
             *("curl", "-sS", "--noproxy", "*", "--config", "-", "--write-out", "\n%{http_code}", *options),
             *("--cacert", str(self.city.ca_file), "--resolve", f"{endpoint.netloc}:{bucket['addresses'][0]}"),
             *("--aws-sigv4", f"aws:amz:{bucket['region']}:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"),
-            f"{bucket['endpoint']}/{bucket['bucket']}/{name}",
         )
-        login = f'user = "{bucket["access_key"]}:{bucket["secret_key"]}"'
-        output = subprocess.run(argv, input=login, capture_output=True, text=True, check=True, timeout=60).stdout
+        # The access key contains a colon, which curl's --user would take for the start of the password.
+        login = ":".join(quote(bucket[key], safe="") for key in ("access_key", "secret_key"))
+        config = f'url = "https://{login}@{endpoint.netloc}/{bucket["bucket"]}/{name}"'
+        output = subprocess.run(argv, input=config, capture_output=True, text=True, check=True, timeout=60).stdout
         body, _, status = output.rpartition("\n")
         return body, status
 
