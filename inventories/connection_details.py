@@ -90,7 +90,9 @@ def _describe_database(
     tls = {"sslmode": "verify-full", "sslrootcert": ca_file}
     libpq = {**tls, "connect_timeout": CONNECT_TIMEOUT_SECONDS}
     # libpq connects to `hostaddr` and verifies `host`. The database's certificate does not name the proxies' addresses.
-    without_dns = {**libpq, "hostaddr": ",".join(addresses), "target_session_attrs": "read-write"}
+    # The proxies route only to the primary. `target_session_attrs=read-write` would lock a department out of a database
+    # that is read-only because it is over its size limit, and clients older than libpq 14 do not know `primary`.
+    without_dns = {**libpq, "hostaddr": ",".join(addresses)}
     hosts = ",".join(f"{host}:{port}" for _ in addresses)
     return {
         "host": host,

@@ -62,6 +62,7 @@ def test_details_hold_only_the_applications_own_values(loaded: LoadedInventory) 
     """The URL that needs no DNS is valid for libpq, and verifies a name that the database's certificate has."""
     details, secrets = access.read_connection_details(loaded, "roads-portal"), read_secrets(loaded)
     options = conninfo_to_dict(details["db"]["multi_host_url"])
+    assert "target_session_attrs" not in options, "a database that is over its size limit must still accept logins"
 
     assert {name for name, value in secrets.passwords.items() if value in json.dumps(details)} == {
         "application/roads_portal_db",
