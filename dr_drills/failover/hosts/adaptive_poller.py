@@ -14,6 +14,8 @@ TIMEOUT_FACTOR, MIN_TIMEOUT_S = 4.0, 0.5
 """The timeout is TIMEOUT_FACTOR times the slowest previous response, and at least MIN_TIMEOUT_S."""
 RECHECK_INTERVAL_S = 0.05
 """How often a poll checks whether the hosts it is still waiting for have been found unreachable."""
+REMEMBERED_POLLS = 64
+"""Late responses to this many earlier polls are noticed. A poll that waits for no target ends at once."""
 NO_RESPONSE = Unknown(Text("the host responded to neither this poll nor the previous one", "本次及上一次轮询均无应答"))
 
 
@@ -47,7 +49,7 @@ class AdaptivePoller:
             | self._collect_late_responders()
             | skipped
         )
-        self._late = [*self._late[-8:], answers]
+        self._late = [*self._late[-REMEMBERED_POLLS:], answers]
         return {key: results.get(key, NO_RESPONSE) for key in calls}
 
     def _collect(self, answers: BackgroundCalls[Any, Any], waited: set[Any], until: float) -> dict[Any, Any]:

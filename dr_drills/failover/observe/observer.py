@@ -24,13 +24,18 @@ from health.probes.proxy import read_proxy
 from health.status.readings import Readings, probe_fleet
 from inventories.components import Component
 from inventories.fleet import Fleet
-from topology.planning.cluster_state import ClusterState
+from topology.planning.cluster_state import ClusterState, NodeRole
 
 POLLED_COMPONENTS = (Component.PATRONI, Component.ETCD, Component.PROXY)
 """Only these components affect a database's state, so only their hosts are polled."""
 READERS = (read_patroni, read_etcd, read_proxy, read_host)
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the database hosts. Only the first poll waits this long for an unreachable site."""
+EXTENDED_POLL_TIMEOUT_S, EXTEND_AFTER_S = 6.0, 3.0
+"""Once a primary has not been seen for EXTEND_AFTER_S, a poll waits up to this long for hosts that respond slowly.
+
+Otherwise no plan could proceed while the hosts are overloaded. A normal failover ends before the timeout is extended.
+"""
 CALL_TIMEOUT_FRACTION = 0.9
 """The fraction of the poll timeout that one call gets, so that it fails with its own error before the poll ends."""
 TIMEOUT_MARGIN_S = 1.0
@@ -55,7 +60,10 @@ class ClusterObserver:
         self.databases = find_databases(self.fleet)
         self.fencer, self.seconds = fencer, seconds
         self.evidence = {} if evidence is None else evidence
-        self._client = ProbeClient(keys, seconds * CALL_TIMEOUT_FRACTION)
+        self._extended_s = max(seconds, EXTENDED_POLL_TIMEOUT_S)
+        # A slow call may outlast its poll. Its late response shows that the host is worth waiting for.
+        self._client = ProbeClient(keys, self._extended_s * CALL_TIMEOUT_FRACTION, seconds * CALL_TIMEOUT_FRACTION)
+        self._primary_missing_since_s: float | None = None
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False
         """Returns whether all site observers find a site unreachable; its hosts are then not waited for."""
         self._sites = {name: host.site for host in self.fleet.hosts for name in (host.name, host.address)}
@@ -73,8 +81,14 @@ class ClusterObserver:
 
     def observe_all(self) -> dict[str, ClusterState]:
         """Poll and return the current state of each database service, within about `seconds`."""
-        self._last = self._derive_states(self._poll_sources())
+        began_s, missing_s = time.monotonic(), self._primary_missing_since_s
+        is_extended = missing_s is not None and began_s - missing_s > EXTEND_AFTER_S
+        self._last = self._derive_states(self._poll_sources(self._extended_s if is_extended else self.seconds))
         self._polled_s = time.monotonic()
+        if not all(map(_has_known_primary, self._last.values())):
+            self._primary_missing_since_s = self._polled_s if missing_s is None else missing_s
+        elif self._polled_s - began_s < self.seconds:  # The normal timeout would have been enough.
+            self._primary_missing_since_s = None
         return self._last
 
     def observe_unless_fresh(self) -> dict[str, ClusterState]:
@@ -110,25 +124,25 @@ class ClusterObserver:
         """
         return reader is read_patroni if host in self._database_hosts else reader is not read_host
 
-    def _poll_sources(self) -> Mapping[str, Any]:
+    def _poll_sources(self, seconds: float) -> Mapping[str, Any]:
         clusters = tuple(cluster for database in self.databases.values() for cluster in database.clusters)
         calls: dict[str, Callable[[], Any]] = {
-            "readings": partial(probe_fleet, self.fleet, self._client, self.seconds, self._poll_hosts, READERS),
+            "readings": partial(probe_fleet, self.fleet, self._client, seconds, self._poll_hosts, READERS),
             "keys": partial(
                 read_from_all_members,
                 self._client,
                 clusters,
-                self.seconds,
+                seconds,
                 self._stores,
                 self._list_trusted_addresses(),
             ),
         }
         if self._without_quorum:
-            target = partial(read_from_all_members, self._client, self._without_quorum, self.seconds, self._members)
+            target = partial(read_from_all_members, self._client, self._without_quorum, seconds, self._members)
             calls["records"] = partial(target, serializable=True)
         if self.fencer:
             calls["fences"] = self.fencer.read_fences
-        return call_parallel(calls, self.seconds + TIMEOUT_MARGIN_S)
+        return call_parallel(calls, seconds + TIMEOUT_MARGIN_S)
 
     def _list_trusted_addresses(self) -> frozenset[str]:
         """Return the addresses of etcd members forced into a new cluster. Only that cluster is trusted."""
@@ -160,3 +174,8 @@ class ClusterObserver:
             for name, database in self.databases.items()
         }
         return states
+
+
+def _has_known_primary(state: ClusterState) -> bool:
+    """Return whether the holder of the lease was seen to run as the primary."""
+    return state.holder in state.nodes and state.nodes[state.holder].role is NodeRole.PRIMARY
