@@ -18,6 +18,7 @@ from lab.wan.faults import LinkState
 from lab.wan.packet_queue import PacketQueue
 from lab.wan.tun import MAX_PACKET_BYTES, open_tun, set_segmentation_offload
 
+NICENESS = -15
 READ_BATCH = 64
 """The maximum number of packets to read in one go before forwarding the queued packets whose delay has passed."""
 
@@ -97,10 +98,23 @@ class LinkForwarder:
                 queue.clear()
 
 
+def raise_priority() -> None:
+    """Let this process run before the lab's hosts, where the machine permits that.
+
+    A real link does not slow down when the hosts are busy. At their priority, every packet would wait for a processor.
+    """
+    with contextlib.suppress(PermissionError):
+        os.setpriority(os.PRIO_PROCESS, 0, NICENESS)
+    # With the kernel's autogroup scheduling, a process's niceness counts only within its session.
+    with contextlib.suppress(OSError):
+        Path("/proc/self/autogroup").write_text(str(NICENESS))
+
+
 def main() -> None:
     """Forward packets until the process is killed."""
     spec = read_spec(Path(sys.argv[1]).read_text())
     daemonize()
+    raise_priority()
     hold_lock(Path(spec.lock))
     first, second = (open_tun(edge, spec.device) for edge in spec.edges)
     Path(spec.socket).unlink(missing_ok=True)
