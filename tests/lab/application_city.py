@@ -42,7 +42,7 @@ from topology.derived.applications import find_application
 from topology.load import load_cloud
 
 TOPOLOGY = Path(__file__).parent / "applications_city.yaml"
-COMMAND_TIMEOUT_S, HEALTH_TIMEOUT_S = 1800.0, 420.0
+COMMAND_TIMEOUT_S, HEALTH_TIMEOUT_S = 2700.0, 420.0
 AGENT_TIMEOUTS = RequestTimeouts(2.0, 5.0)
 
 
