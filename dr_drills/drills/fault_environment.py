@@ -60,7 +60,7 @@ def choose_environment(connection: CloudConnection) -> FaultEnvironment:
 
 
 def read_auth_url(entry: str) -> str:
-    """Return the Keystone URL of a clouds.yaml entry, or "" if there is none. Raises InputInvalid if it is unknown."""
+    """Return the Keystone URL of a clouds.yaml entry, or "" if it has none. Raises InputInvalid for a missing entry."""
     try:
         return read_site_access(entry).auth_url
     except InputInvalid as error:

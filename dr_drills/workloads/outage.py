@@ -185,7 +185,7 @@ def _get_span_end(span: OutageSpan) -> float:
 def _find_interruptions(
     after: Sequence[Attempt], fault_s: float, normal_latency_s: float, slow_s: float, *, pause_s: float
 ) -> Iterator[OutageSpan]:
-    """Yield a span for each failure, answer slower than `slow_s`, and time over `pause_s` without an attempt."""
+    """Yield a span for each failed request, each one slower than `slow_s`, and each idle gap over `pause_s`."""
     if not after:
         yield OutageSpan(fault_s, None, fault_s)
     last_s = fault_s
