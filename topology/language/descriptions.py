@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from govcloud.text import Text
 from topology.language.application_descriptions import APPLICATION_KEY_DESCRIPTIONS, APPLICATION_OBJECT_DESCRIPTIONS
+from topology.language.flow_descriptions import FLOW_KEY_DESCRIPTIONS, FLOW_OBJECT_DESCRIPTIONS
 from topology.language.rehearsal_descriptions import (
     CONSENT_KEY_DESCRIPTION,
     REHEARSAL_KEY_DESCRIPTIONS,
@@ -50,6 +51,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Party": Text("An organisation that operates or uses the cloud.", "运维或使用该云的单位。"),
     "Supervisor": Text("An organisation that supervises the cloud.", "承担监督职责的单位。"),
     "Duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用三方职责。"),
+    **FLOW_OBJECT_DESCRIPTIONS,
     "Rules": Text("Safety rules that every plan is checked against.", "每个计划都须遵守的安全规则。"),
     "Drill": Text("A failure drill.", "一次故障演练。"),
     **REHEARSAL_OBJECT_DESCRIPTIONS,
@@ -93,6 +95,11 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "templates": Text("The server templates for applications.", "应用模板。"),
         "services": Text("The replicated services.", "有副本的公共服务。"),
         "departments": Text("The departments (tenants).", "各部门（租户）。"),
+        "external_systems": Text("The systems outside the cloud that it is connected to.", "与本云相连的外部系统。"),
+        "network_flows": Text(
+            "The permitted connections between tenants, and with external systems.",
+            "租户之间以及与外部系统之间允许的网络访问。",
+        ),
         "rules": Text("The safety rules.", "安全规则。"),
         "duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用职责。"),
         "drills": Text("The failure drills.", "演练。"),
@@ -273,6 +280,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "operate": Text("Organisations that build and operate the cloud.", "运：建设与运维。"),
         "use": Text("Organisations that use the cloud.", "用：提出需求并使用。"),
     },
+    **FLOW_KEY_DESCRIPTIONS,
     "Rules": {
         "min_active_sites": Text("How many active sites must always remain.", "始终须保有的生产中心数。"),
         "max_primaries": Text("How many writable primaries a service may have.", "一个服务最多可有的可写主库数。"),

@@ -6,6 +6,7 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.language import model_applications as applications
+from topology.language.model_flows import FlowEndName, PortRange
 from topology.language.model_oversight import TargetName
 from topology.language.values import Argument, JumpHostAddress, Webhook
 
@@ -93,6 +94,14 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
         Text(
             "write a URL without a login or a query; a gateway that needs a token needs a relay in front of it",
             "请写不含登录信息和查询参数的 URL；需要令牌的网关须经中转服务访问",
+        ),
+    ),
+    (PortRange, Text("write a port or a range, such as 443 or 8000-8010", "请写端口或端口范围，如 443 或 8000-8010")),
+    (
+        FlowEndName,
+        Text(
+            "write the name of an application, department or external system, or a CIDR such as 192.0.2.7/32",
+            "请写应用、部门或外部系统的名称，或网段（如 192.0.2.7/32）",
         ),
     ),
     (applications.HeaderName, Text("use only letters, digits and -", "只能使用字母、数字和 -")),
