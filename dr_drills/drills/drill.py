@@ -141,7 +141,7 @@ def _require_permitted_to_resume(
     """
     if resolved.scenario.is_recovery or has_made_changes(recorded.events) or has_run_ended(recorded.events):
         return None
-    planned = plan_resolved_scenario(connection, connection.observer.observe_all(), resolved)
+    planned = plan_resolved_scenario(connection, connection.observer.observe_until_settled(), resolved)
     is_production = is_production_run(recorded.events)
     if is_production:
         require_injectable_faults(planned)

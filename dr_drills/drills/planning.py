@@ -112,7 +112,7 @@ def plan_drill(
     scenario = load_named_scenario(name)
     _require_supported_level(scenario, options.level)
     connection = connect_to_cloud(path, find_lab, note)
-    states = connection.observer.observe_all()
+    states = connection.observer.observe_until_settled()
     machines = tuple(host.name for host in connection.fleet.hosts)
     context = ResolutionContext(
         connection.cloud, states, connection.map_database_hosts(), TargetSelection(**options.targets), machines

@@ -15,6 +15,7 @@ from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members
 from dr_drills.failover.observe.nodes import WalPositions, collect_wal_positions
 from dr_drills.failover.observe.services import PatroniCluster, find_databases
 from govcloud.parallel import Unknown, call_parallel
+from govcloud.polling import poll
 from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import read_etcd
 from health.probes.exporter import read_host
@@ -24,7 +25,7 @@ from health.probes.proxy import read_proxy
 from health.status.readings import Readings, probe_fleet
 from inventories.components import Component
 from inventories.fleet import Fleet
-from topology.planning.cluster_state import ClusterState, NodeRole
+from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 
 POLLED_COMPONENTS = (Component.PATRONI, Component.ETCD, Component.PROXY)
 """Only these components affect a database's state, so only their hosts are polled."""
@@ -40,6 +41,7 @@ CALL_TIMEOUT_FRACTION = 0.9
 """The fraction of the poll timeout that one call gets, so that it fails with its own error before the poll ends."""
 TIMEOUT_MARGIN_S = 1.0
 MAX_STATE_AGE_S = 0.3
+SETTLE_TIMEOUT_S, SETTLE_INTERVAL_S = 8.0, 0.3
 
 
 class ClusterObserver:
@@ -89,6 +91,17 @@ class ClusterObserver:
             self._primary_missing_since_s = self._polled_s if missing_s is None else missing_s
         elif self._polled_s - began_s < self.seconds:  # The normal timeout would have been enough.
             self._primary_missing_since_s = None
+        return self._last
+
+    def observe_until_settled(self) -> dict[str, ClusterState]:
+        """Poll until every database is seen to replicate, or for SETTLE_TIMEOUT_S, and return the last states.
+
+        One poll is too few to plan from. A busy host may miss it, and while clients write, a standby counts as
+        streaming only after a second poll has shown its progress.
+        """
+        for _ in poll(SETTLE_TIMEOUT_S, SETTLE_INTERVAL_S):
+            if all(map(_is_settled, self.observe_all().values())):
+                break
         return self._last
 
     def observe_unless_fresh(self) -> dict[str, ClusterState]:
@@ -179,3 +192,14 @@ class ClusterObserver:
 def _has_known_primary(state: ClusterState) -> bool:
     """Return whether the holder of the lease was seen to run as the primary."""
     return state.holder in state.nodes and state.nodes[state.holder].role is NodeRole.PRIMARY
+
+
+def _is_settled(state: ClusterState) -> bool:
+    """Return whether a poll has shown everything that a healthy database service can show."""
+    answers = (state.quorum, state.one_store, *(site.fenced for site in state.sites.values()))
+    return (
+        Tristate.UNKNOWN not in answers
+        and state.route is not None
+        and all(state.nodes[site].streaming is Tristate.YES for site in (*state.city, state.dr) if site)
+        and not (state.dr and Tristate.UNKNOWN in map(state.following, ClusterSide))
+    )

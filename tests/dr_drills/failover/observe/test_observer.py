@@ -11,7 +11,9 @@ from govcloud.parallel import NoAnswer
 from govcloud.polling import wait_until
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
+from health.probes.patroni import read_patroni
 from tests.dr_drills import city
+from tests.dr_drills.failover.observe.test_cluster_state import CITY, DR, build_dr_keys, build_keys
 from topology.planning.cluster_state import Tristate
 
 
@@ -54,3 +56,34 @@ def test_overloaded_etcd_is_awaited_once_the_primary_is_missing(monkeypatch, ext
         return all(state.quorum is Tristate.YES for state in cluster_observer.observe_all().values())
 
     assert bool(wait_until(has_quorum, 5.0 if is_seen else 1.5, 0.02)) is is_seen
+
+
+def build_observer(monkeypatch, *readings):
+    """Return an observer whose polls give these readings, and then repeat the last."""
+    remaining = iter(readings)
+    monkeypatch.setattr(observer, "probe_fleet", lambda *_: next(remaining, readings[-1]))
+    monkeypatch.setattr(observer, "read_from_all_members", lambda *_: {CITY: build_keys(), DR: build_dr_keys()})
+    monkeypatch.setattr(observer, "ProbeClient", lambda *_: None)
+    monkeypatch.setattr(observer, "SETTLE_INTERVAL_S", 0.01)
+    return observer.ClusterObserver(city.everyone(), ProbeCredentials(""))
+
+
+@pytest.mark.parametrize("cause", ["slow host", "clients write"])
+def test_planning_waits_for_what_one_poll_cannot_show(monkeypatch, cause) -> None:
+    """Polling stops at the first complete state, so the lost site of the third poll is never seen."""
+    trailing = city.swapped(read_patroni, {city.REMOTE: city.patroni(city.REMOTE, replayed=900)})
+    polls = (city.dark("changle") if cause == "slow host" else trailing, city.well(), city.dark("changle"))
+
+    once = build_observer(monkeypatch, *polls).observe_all()[CITY]
+    settled = build_observer(monkeypatch, *polls).observe_until_settled()[CITY]
+
+    assert (once.nodes["changle"].streaming, settled.nodes["changle"].streaming) == (Tristate.UNKNOWN, Tristate.YES)
+
+
+def test_planning_reports_a_site_that_stays_unreachable(monkeypatch) -> None:
+    """The wait has a time limit."""
+    monkeypatch.setattr(observer, "SETTLE_TIMEOUT_S", 0.05)
+
+    state = build_observer(monkeypatch, city.dark("changle")).observe_until_settled()[CITY]
+
+    assert state.sites["changle"].reached is Tristate.NO
