@@ -7,11 +7,17 @@ from dataclasses import dataclass
 
 from stacks.inputs import IngressRuleInput
 from topology.addressing.addresses import AddressPlan
-from topology.derived.application_traffic import NAMED_ZONE, get_service_zone, list_self_managed_ingress
+from topology.derived.application_traffic import (
+    NAMED_ZONE,
+    get_service_zone,
+    list_floating_host_ranges,
+    list_self_managed_ingress,
+)
 from topology.derived.applications import DeclaredApplication
 from topology.derived.service_kind import (
     ANY,
     DEPARTMENT,
+    HOSTS,
     MANAGEMENT,
     SERVICE,
     TENANTS,
@@ -101,6 +107,8 @@ def _source_prefixes(
 
 def _global_prefixes(source: str, cloud: Cloud, site: str) -> tuple[str, ...]:
     """Return the CIDRs of an ingress rule's named source, for sources that are the same for every department."""
+    if source == HOSTS:
+        return (*_global_prefixes(TENANTS, cloud, site), *map(str, list_floating_host_ranges(cloud)))
     if source == TENANTS:
         return tuple(str(z.addresses) for z in cloud.zones.values() if z.kind == "tenant")
     return tuple(map(str, cloud.management_at(site) if source == MANAGEMENT else cloud.ranges_of(source)))

@@ -6,6 +6,7 @@ from typing import Any
 
 from inventories.fences import fence_table_name, render_fence_rules, site_networks
 from inventories.hosts import HostRegistry, PlannedHost
+from topology.derived.application_traffic import list_floating_host_ranges
 from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.object_store import PEER_PORTS
 from topology.language.releases import RELEASES
@@ -62,8 +63,15 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
         **({"base_management_here": [str(site.access.management)]} if site.access.management else {}),
         "base_fences": _fence_rules(registry, host),
         **_time_server_variables(registry, host),
+        **_time_client_variables(registry, host),
         **_platform_port_variables(registry, host),
     }
+
+
+def _time_client_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
+    """Return the floating IP ranges that a repository host also serves the time to, or {} if there are none."""
+    ranges = list_floating_host_ranges(registry.cloud) if registry.service(host).kind == "repository" else ()
+    return {"base_floating_networks": list(map(str, ranges))} if ranges else {}
 
 
 def _platform_port_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

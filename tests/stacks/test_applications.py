@@ -16,6 +16,7 @@ from stacks.rollout.effects import PORT, ServerEffect, ServerSize, StackChanges,
 from stacks.shard_inputs import department_inputs
 from tests.inventories import application_clouds, clouds
 from tests.stacks import small
+from tests.topology.application_town import build_town
 from topology.addressing.addresses import fixed_range
 from topology.addressing.ledger_text import parse_ledger, render_ledger
 from topology.addressing.slots import AddressLedger
@@ -180,3 +181,13 @@ def test_needing_another_database_moves_no_proxy_port() -> None:
     assert ports[0].items() < ports[1].items() < ports[2].items()
     proxied = derive_inventory(clouds.hosts(data)).variables["entrance-east-1"]["haproxy_clusters"]
     assert len({port for one in proxied for port in (one["write_port"], one["read_port"])}) == 6
+
+
+@pytest.mark.parametrize("is_floating", [True, False])
+@pytest.mark.parametrize(("service", "port"), [("entrance", 5000), ("files", 8080), ("packages", 443)])
+def test_application_with_a_floating_ip_reaches_its_services(service: str, port: int, *, is_floating: bool) -> None:
+    """Its router translates the source address, so its connections come from the edge zone."""
+    packages = {"kind": "repository", "department": "cloud", "placement": {"east": 1}}
+    data = build_town({"/templates.small.floating": is_floating, "/services.packages": packages})
+
+    assert is_admitted(data, "cloud", service, port, "172.20.0.50") is is_floating

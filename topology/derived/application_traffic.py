@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
+from ipaddress import IPv4Network
 
-from topology.derived.applications import DeclaredApplication, find_dns_service, list_applications
+from topology.derived.applications import DeclaredApplication, find_application, find_dns_service, list_applications
 from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule
+from topology.kinds import MANAGED_APPLICATION
 from topology.model import Cloud
 
 NAMED_ZONE = "zone:"
@@ -77,6 +79,23 @@ def list_store_databases(cloud: Cloud, store: str) -> set[str]:
     return {need.service or "" for one in list_client_applications(cloud, store) for need in one.list_needs("database")}
 
 
+def list_source_zones(cloud: Cloud, application: DeclaredApplication) -> tuple[str, ...]:
+    """Return the zones from whose addresses an application's connections arrive.
+
+    The router translates a server's address to its floating IP for every destination outside its own subnet.
+    """
+    template = cloud.templates[application.spec.template]
+    edges = [name for name, zone in cloud.zones.items() if zone.kind == "edge"] if template.floating else []
+    return (template.zone, *edges[:1])
+
+
+def list_floating_host_ranges(cloud: Cloud) -> tuple[IPv4Network, ...]:
+    """Return the floating IP ranges from which hosts of managed applications connect; () if no host has one."""
+    managed = filter(None, (find_application(cloud, name) for name in cloud.of_kind(MANAGED_APPLICATION)))
+    edge = next((zone for one in managed for zone in list_source_zones(cloud, one)[1:]), None)
+    return cloud.ranges_of(edge) if edge else ()
+
+
 def admit_applications(
     cloud: Cloud, applications: Iterable[DeclaredApplication], port: int, open_zone: str = ""
 ) -> Iterator[KindIngressRule]:
@@ -84,7 +103,7 @@ def admit_applications(
 
     `open_zone` is skipped, because the port is already open to that zone.
     """
-    zones = dict.fromkeys(cloud.templates[application.spec.template].zone for application in applications)
+    zones = dict.fromkeys(zone for application in applications for zone in list_source_zones(cloud, application))
     yield from (
         KindIngressRule("tcp", port, NAMED_ZONE + zone, "applications that need it")
         for zone in zones

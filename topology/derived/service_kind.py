@@ -25,6 +25,7 @@ DEPARTMENT = "department"
 TENANTS = "tenants"
 MANAGEMENT = "management"
 ZONE = "zone"
+HOSTS = "hosts:"
 SERVICE = "service:"
 
 
@@ -45,8 +46,8 @@ class ServiceDependency:
 class KindIngressRule:
     """An ingress rule that a service kind requires.
 
-    `source` is `any`, `zone` (the server's own), `department`, `tenants` (all tenant zones), `management`, or
-    `service:NAME` for the subnets in which that service has servers.
+    `source` is `any`, `zone` (the server's own), `department`, `tenants` (all tenant zones), `management`,
+    `hosts:` for all hosts that govcloud manages, or `service:NAME` for the subnets in which that service has servers.
     """
 
     protocol: Literal["tcp", "udp", "icmp"]

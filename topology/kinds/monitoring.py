@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import takewhile
 
 from govcloud.text import Text
-from topology.derived.service_kind import MANAGEMENT, SERVICE, TENANTS, KindIngressRule, ServiceKindSpec
+from topology.derived.service_kind import HOSTS, MANAGEMENT, SERVICE, KindIngressRule, ServiceKindSpec
 from topology.diagnostics.rules import Problem
 from topology.kinds import MANAGED_APPLICATION
 from topology.model import Cloud
@@ -51,7 +51,7 @@ KIND = ServiceKindSpec(
     ingress=(
         KindIngressRule("tcp", PROMETHEUS, MANAGEMENT, "status, queries and dashboards"),
         KindIngressRule("tcp", ALERTMANAGER, MANAGEMENT, "status and silences"),
-        KindIngressRule("tcp", LOGS, TENANTS, "logs of every host"),
+        KindIngressRule("tcp", LOGS, HOSTS, "logs of every host"),
     ),
     ingress_at=_list_scrape_ingress,
     reviews=(

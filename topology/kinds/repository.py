@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec
+from topology.derived.service_kind import HOSTS, MANAGEMENT, KindIngressRule, ServiceKindSpec
 
 KIND = ServiceKindSpec(
     ingress=(
-        KindIngressRule("tcp", 443, TENANTS, "packages for every host of the cloud"),
+        KindIngressRule("tcp", 443, HOSTS, "packages for every host of the cloud"),
         KindIngressRule("tcp", 443, MANAGEMENT, "status"),
-        KindIngressRule("udp", 123, TENANTS, "the cloud's time"),
+        KindIngressRule("udp", 123, HOSTS, "the cloud's time"),
     ),
 )

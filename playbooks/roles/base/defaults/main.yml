@@ -5,6 +5,7 @@ base_platform_ports: []
 base_platform_addresses: []
 base_log_certificates: {}
 base_clock_limit_seconds: 5
+base_floating_networks: []
 base_time_servers: []
 base_initial_time_servers: []
 base_management_here: []

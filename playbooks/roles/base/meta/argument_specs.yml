@@ -31,6 +31,7 @@ argument_specs:
           name: {type: str, required: true, description: The group.}
           duty: {type: str, required: true, choices: [operate, supervise, use], description: The group's level of access.}
           parties: {type: list, elements: str, default: [], description: The parties that belong to the group.}
+      base_floating_networks: {type: list, elements: str, default: [], description: Floating IP ranges of hosts.}
       base_networks: {type: list, elements: str, default: [], description: Networks of the cloud.}
       base_management: {type: str, default: "", description: The network operators come from.}
       base_management_here: {type: list, elements: str, default: [], description: Operator networks that apply only to this site.}
