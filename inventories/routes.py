@@ -15,8 +15,8 @@ from stacks import names
 from stacks.budget import site_timeouts
 from stacks.rollout.sites import query_sites
 from stacks.rollout.workspace import open_workspace
-from stacks.shard_inputs import department_zones
 from topology.addressing.addresses import AddressPlan
+from topology.derived.application_traffic import department_zones
 from topology.model import Cloud
 
 

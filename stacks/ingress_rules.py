@@ -5,20 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from stacks.fixed_ips import fixed_addresses
 from stacks.inputs import IngressRuleInput
 from topology.addressing.addresses import AddressPlan
+from topology.addressing.server_slots import name_address_owner
 from topology.derived.application_traffic import (
     NAMED_ZONE,
+    department_zones,
     get_service_zone,
     list_floating_host_ranges,
     list_self_managed_ingress,
 )
-from topology.derived.applications import DeclaredApplication
+from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.service_kind import (
     ANY,
+    APPLICATION,
     DEPARTMENT,
     HOSTS,
     MANAGEMENT,
+    NAMED_DEPARTMENT,
+    NETWORK,
     SERVICE,
     TENANTS,
     ZONE,
@@ -76,7 +82,7 @@ def resolve_ingress_rules(
 ) -> tuple[IngressRuleInput, ...]:
     """Return the sorted, distinct ingress rules for servers at a location, with sources resolved to prefixes."""
     found = {
-        IngressRuleInput(need.protocol, need.port, prefix)
+        IngressRuleInput(need.protocol, need.port, prefix, need.last_port)
         for need in needs
         for prefix in _source_prefixes(need.source, cloud, addresses, location)
     }
@@ -84,14 +90,16 @@ def resolve_ingress_rules(
 
 
 def _sort_rules(found: set[IngressRuleInput]) -> tuple[IngressRuleInput, ...]:
-    return tuple(sorted(found, key=lambda o: (o.protocol, o.port or 0, o.prefix or "")))
+    return tuple(sorted(found, key=lambda o: (o.protocol, o.port or 0, o.prefix or "", o.last_port or 0)))
 
 
 def _source_prefixes(
     source: str, cloud: Cloud, addresses: AddressPlan, location: ServerLocation
 ) -> tuple[str | None, ...]:
-    if source == ANY:
+    if source in {ANY, f"{NETWORK}0.0.0.0/0"}:  # Neutron refuses the two forms together as duplicates.
         return (None,)
+    if source.startswith((NETWORK, APPLICATION, NAMED_DEPARTMENT)):
+        return resolve_flow_source(source, cloud, addresses)
     if source.startswith(SERVICE):
         name = source.removeprefix(SERVICE)
         service, zone = cloud.services[name], get_service_zone(cloud, name)
@@ -103,6 +111,26 @@ def _source_prefixes(
         sites = cloud.sites_of(location.department)
         return tuple(str(addresses.subnet(location.zone, site, location.department)) for site in sites)
     return _global_prefixes(location.zone if source == ZONE else source, cloud, location.site)
+
+
+def resolve_flow_source(source: str, cloud: Cloud, addresses: AddressPlan) -> tuple[str, ...]:
+    """Return the CIDRs of a flow's source: a network, a department's subnets, or each server of an application."""
+    name = source.partition(":")[2]
+    if source.startswith(NETWORK):
+        return (name,)
+    if source.startswith(NAMED_DEPARTMENT):
+        zones = department_zones(cloud, name)
+        return tuple(str(addresses.subnet(zone, site, name)) for zone in zones for site in cloud.sites_of(name))
+    application = find_application(cloud, name)
+    assert application is not None
+    zone = cloud.templates[application.spec.template].zone
+    wanted = name if application.is_managed else name_address_owner(application.key)
+    return tuple(
+        f"{address}/32"
+        for site in cloud.sites_of(application.department)
+        for (owner, _), address in fixed_addresses(cloud, addresses, application.department, zone, site).items()
+        if owner == wanted
+    )
 
 
 def _global_prefixes(source: str, cloud: Cloud, site: str) -> tuple[str, ...]:

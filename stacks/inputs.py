@@ -77,11 +77,15 @@ class RoleAssignmentInput:
 
 @dataclass(frozen=True)
 class IngressRuleInput:
-    """One ingress rule. Without `port` it allows all ports of the protocol; without `prefix`, any source."""
+    """One ingress rule. Without `port` it allows all ports of the protocol; without `prefix`, any source.
+
+    With `last_port` it allows the range from `port` to `last_port`.
+    """
 
     protocol: str
     port: int | None
     prefix: str | None
+    last_port: int | None = None
 
 
 @dataclass(frozen=True)

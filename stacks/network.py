@@ -69,7 +69,7 @@ def build_security_group(
             ethertype="IPv4",
             protocol=opening.protocol,
             port_range_min=opening.port,
-            port_range_max=opening.port,
+            port_range_max=opening.last_port or opening.port,
             remote_ip_prefix=opening.prefix,
             opts=options,
         )
@@ -78,5 +78,6 @@ def build_security_group(
 
 def _rule_name(group: str, opening: inputs.IngressRuleInput) -> str:
     port = "all" if opening.port is None else str(opening.port)
+    port += f"..{opening.last_port}" if opening.last_port else ""
     source = "any" if opening.prefix is None else opening.prefix.replace("/", "_")
     return f"{group}-{opening.protocol}-{port}-{source}"

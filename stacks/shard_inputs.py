@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from govcloud.errors import InputInvalid
@@ -27,6 +27,7 @@ from stacks.inputs import (
 )
 from topology.addressing.addresses import AddressPlan, allocation_pool, gateway_address
 from topology.addressing.server_slots import name_address_owner
+from topology.derived.application_traffic import department_zones
 from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.hostnames import server_name
 from topology.kinds import MANAGED_APPLICATION
@@ -81,7 +82,11 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
     edge = next((name for name, zone in cloud.zones.items() if zone.kind == "edge"), None)
     zones = department_zones(cloud, department)
     services = _find_department_services(cloud, department)
-    sets = (*_application_sets(cloud, addresses, department, site), *_service_sets(cloud, addresses, services, site))
+    groups = {group.name: group for group in _security_groups(cloud, addresses, site, department)}
+    sets = (
+        *_application_sets(cloud, addresses, department, site, groups),
+        *_service_sets(cloud, addresses, services, site),
+    )
     _require_unique_names(sets, f"{site}.{department}")
     _require_edge_zone(sets, edge, f"{site}.{department}")
     return DepartmentInputs(
@@ -101,18 +106,11 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
             _build_network_input(zone, f"{department}-{zone}", addresses.subnet(zone, site, department))
             for zone in zones
         ),
-        security_groups=tuple(_security_groups(cloud, addresses, site, department)),
+        security_groups=tuple(groups.values()),
         sets=sets,
         domain=at.domain,
         volume_zone=at.volume_zone,
     )
-
-
-def department_zones(cloud: Cloud, department: str) -> tuple[str, ...]:
-    """Return the network zones that a department's applications and services use. They are the same at every site."""
-    used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
-    used |= {service_zone(cloud, service) for service in _find_department_services(cloud, department).values()}
-    return tuple(zone for zone in cloud.zones if zone in used)
 
 
 def service_zone(cloud: Cloud, service: Service) -> str:
@@ -197,13 +195,15 @@ def _list_self_managed(cloud: Cloud, department: str) -> list[DeclaredApplicatio
     return [DeclaredApplication(department, key, spec) for key, spec in applications if spec.program is None]
 
 
-def _application_sets(cloud: Cloud, addresses: AddressPlan, department: str, site: str) -> Iterator[ServerSet]:
+def _application_sets(
+    cloud: Cloud, addresses: AddressPlan, department: str, site: str, groups: Container[str]
+) -> Iterator[ServerSet]:
     applications = _list_self_managed(cloud, department)
     zones = dict.fromkeys(cloud.templates[application.spec.template].zone for application in applications)
     planned = {zone: fixed_addresses(cloud, addresses, department, zone, site) for zone in zones}
     for application in applications:
         template, owner = cloud.templates[application.spec.template], name_address_owner(application.key)
-        opened = (application.name,) if template.openings or application.is_routed else ()
+        opened = (application.name,) if application.name in groups else ()
         yield ServerSet(
             name=application.name,
             application=application.key,

@@ -12,7 +12,7 @@ from stacks.engine.urns import name_of
 from stacks.rollout.effects import AffectedServers, EffectRule, ServerEffect, ServerSize, StackChanges, StackServer
 
 RULE = "openstack:networking/secGroupRule:SecGroupRule"
-RULE_NAME_PATTERN = re.compile(r"(?P<group>.+)-(?P<protocol>tcp|udp|icmp)-(?P<port>\d+|all)-(?P<source>any|[\d._]+)")
+RULE_NAME_PATTERN = re.compile(r"(?P<group>.+)-(?P<protocol>tcp|udp|icmp)-(?P<port>[\d.]+|all)-(?P<source>any|[\d._]+)")
 """The format of a security group rule's name (see stacks/network.py). A plan has only the name of a deleted rule."""
 EFFECTS = {
     Op.CREATE: ("open", ServerEffect.OPENS, Text("opened: {} from {}", "开放 {}，来源 {}")),
@@ -46,7 +46,7 @@ def find_port_changes(
     for change, rule, members in _rule_changes(departments, foundations):
         servers, sources = found.setdefault((members.owner, members.service, change.op), ({}, {}))
         servers |= dict.fromkeys(members.servers)
-        port = rule["protocol"] if rule["port"] == "all" else f"{rule['protocol']} {rule['port']}"
+        port = rule["protocol"] if rule["port"] == "all" else f"{rule['protocol']} {rule['port'].replace('..', '-')}"
         sources.setdefault(port, {})[rule["source"].replace("_", "/")] = None
     for (owner, service, op), (servers, sources) in found.items():
         name, effect, template = EFFECTS[op]

@@ -9,6 +9,7 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import NamedTuple
 
+from topology.derived.network_flows import list_source_applications
 from topology.model import Cloud
 
 
@@ -73,17 +74,18 @@ def servers_by_subnet(
 def _list_self_managed_servers(cloud: Cloud, department: str, held: Container[str]) -> Iterator[ServerIdentity]:
     """Yield the servers of a department's self-managed applications that have a fixed IP address.
 
-    These applications declare a `port`, or did so earlier. A Neutron port keeps its address when the fixed IP is no
-    longer specified, so the address stays reserved until the server is removed.
+    These applications declare a `port` or are the source of a network flow, now or earlier. A Neutron port keeps its
+    address when the fixed IP is no longer specified, so the address stays reserved until the server is removed.
     """
     for key, application in cloud.departments[department].applications.items():
         if application.template not in cloud.templates:
             continue
         zone = cloud.templates[application.template].zone
+        is_fixed = application.port is not None or f"{department}-{key}" in list_source_applications(cloud)
         for site in cloud.sites_of(department):
             for number in range(1, cloud.servers_of(application, site) + 1):
                 server = ServerIdentity(department, zone, site, name_address_owner(key), number)
-                if application.port is not None or server.key in held:
+                if is_fixed or server.key in held:
                     yield server
 
 

@@ -6,7 +6,10 @@ from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text
 from topology.assess.failure_models import ApplicationModel, ObjectStoreModel
+from topology.assess.labels import abbreviate_titles
 from topology.assess.subjects import AssessedSubject
+from topology.derived.network_flows import list_network_flows
+from topology.model import Cloud
 
 
 def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
@@ -32,6 +35,16 @@ def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
             "objects written to a two-replica object store while one replica is down: they have only one replica",
             "两副本对象存储在一份副本失联期间确认的对象：此时仅有一份副本",
         )
+
+
+def list_external_systems(cloud: Cloud) -> Iterator[Text]:
+    """Yield a phrase for each external system, whose failures are not assessed, with the applications that use it."""
+    for name, system in cloud.external_systems.items():
+        flows = (one for one in list_network_flows(cloud) if one.target.networks and one.target.name == name)
+        users = {one.name: one.title for flow in flows for one in flow.source.applications}
+        en, zh = f"the external system {system.title.say('en', name)}", f"外部系统 {system.title.say('zh', name)}"
+        who = abbreviate_titles(list(users), users)
+        yield Text(f"{en}, needed by {who.en}", f"{zh}（{who.zh} 依赖于它）") if users else Text(en, zh)
 
 
 def _is_unrouted_application(subject: AssessedSubject) -> bool:

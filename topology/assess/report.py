@@ -43,7 +43,8 @@ class AssessmentReport:
 
     @property
     def not_assessed(self) -> tuple[Text, ...]:
-        return tuple(limitations.list_not_assessed(found.subject for found in self.assessment.findings))
+        subjects = (found.subject for found in self.assessment.findings)
+        return (*limitations.list_not_assessed(subjects), *limitations.list_external_systems(self.assessment.cloud))
 
     def find_drill(self, lost: LossScope) -> DrillEvidence | None:
         """Return the latest passed drill that simulated the loss of one active site or of all, as `lost` selects."""

@@ -11,6 +11,7 @@ from topology.addressing.server_slots import ServerIdentity, name_address_owner
 from topology.changes.change import Harm, TopologyChange, pair_entries
 from topology.changes.rules import MOVED_ADDRESSES, REFUSED_CHANGE
 from topology.derived.applications import DeclaredApplication, find_dns_service
+from topology.derived.network_flows import list_source_applications
 from topology.kinds.dns import get_write_port
 from topology.model import External
 
@@ -166,7 +167,8 @@ def _find_changed_names(change: TopologyChange, old: DeclaredApplication, new: D
 def _find_newly_fixed_addresses(
     change: TopologyChange, old: DeclaredApplication, new: DeclaredApplication
 ) -> Iterator[Harm]:
-    if old.is_managed or new.is_managed or old.is_routed or not new.is_routed:
+    is_fixed = new.is_routed or new.name in list_source_applications(change.after)
+    if old.is_managed or new.is_managed or old.is_routed or not is_fixed:
         return
     workload, held = change.base.workloads[old.path], change.base.addresses.ledger.servers
     owner = name_address_owner(old.key)
@@ -175,7 +177,7 @@ def _find_newly_fixed_addresses(
             f"the servers of {new.current_name} get fixed addresses, and are unreachable until they are restarted",
             f"{new.current_name} 的服务器将改用固定地址，重启之前无法访问",
         )
-        yield Harm(MOVED_ADDRESSES, (*new.path, "port"), message)
+        yield Harm(MOVED_ADDRESSES, (*new.path, "port") if new.is_routed else new.path, message)
 
 
 def _find_moved_proxy_ports(

@@ -15,6 +15,7 @@ from topology.changes.drills import find_fewer_drills
 from topology.changes.exposure import find_changed_exposure
 from topology.changes.guard_rails import find_weaker_guard_rails
 from topology.changes.infrastructure import find_weaker_infrastructure
+from topology.changes.network_flows import find_changed_network_flows
 from topology.changes.objectives import find_weaker_objectives
 from topology.changes.oversight import find_weaker_oversight
 from topology.changes.programs import find_disconnected_needs
@@ -36,6 +37,7 @@ _FINDERS = (
     find_weaker_objectives,
     find_weaker_infrastructure,
     find_changed_exposure,
+    find_changed_network_flows,
     find_weaker_oversight,
     find_fewer_drills,
     find_sharp_cuts,

@@ -11,6 +11,7 @@ from topology.checks.application_programs import PROGRAM_CHECKS
 from topology.checks.applications import APPLICATION_CHECKS
 from topology.checks.departments import DEPARTMENT_CHECKS
 from topology.checks.drills import DRILL_CHECKS
+from topology.checks.network_flows import NETWORK_FLOW_CHECKS
 from topology.checks.program_sources import PROGRAM_SOURCE_RULES
 from topology.checks.provider import PROVIDER_CHECKS
 from topology.checks.references import REFERENCES, find_dangling_references
@@ -38,6 +39,7 @@ CHECKS = (
     *NEED_CHECKS,
     *PROGRAM_CHECKS,
     *PROBE_CHECKS,
+    *NETWORK_FLOW_CHECKS,
     *DRILL_CHECKS,
     *(row for name in SERVICE_KIND_NAMES for row in get_kind_spec(name).checks),
 )

@@ -7,11 +7,11 @@ applications, and adding an application rarely changes the stack of the platform
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
-from functools import lru_cache
 from ipaddress import IPv4Network
 
 from topology.derived.applications import DeclaredApplication, find_application, find_dns_service, list_applications
+from topology.derived.cloud_cache import cache_per_cloud
+from topology.derived.network_flows import list_flow_ingress
 from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule
 from topology.kinds import MANAGED_APPLICATION
 from topology.model import Cloud
@@ -20,22 +20,14 @@ NAMED_ZONE = "zone:"
 """The prefix that marks an ingress rule's source as a zone name, since a zone could be named `any` or `zone`."""
 
 
-@dataclass(frozen=True)
-class _CloudIdentity:
-    """A cache key for a cloud, which is frozen but not hashable. Holding the cloud keeps its id from being reused."""
-
-    id: int
-    cloud: Cloud = field(compare=False)
-
-
-@lru_cache(maxsize=2)
-def _index_needs(key: _CloudIdentity) -> Mapping[tuple[str, str], Mapping[str, DeclaredApplication]]:
+@cache_per_cloud
+def _index_needs(cloud: Cloud) -> Mapping[tuple[str, str], Mapping[str, DeclaredApplication]]:
     """Return an index from each ("service", NAME) and ("application", NAME) to the applications that depend on it.
 
     Every managed application is a service, so a search for each service would take quadratic time.
     """
     index: dict[tuple[str, str], dict[str, DeclaredApplication]] = {}
-    for application in list_applications(key.cloud):
+    for application in list_applications(cloud):
         for need in application.list_needs():
             for kind, name in (("service", need.service), ("application", need.spec.application)):
                 if name:
@@ -44,12 +36,19 @@ def _index_needs(key: _CloudIdentity) -> Mapping[tuple[str, str], Mapping[str, D
 
 
 def _list_needing(cloud: Cloud, kind: str, name: str) -> tuple[DeclaredApplication, ...]:
-    return tuple(_index_needs(_CloudIdentity(id(cloud), cloud)).get((kind, name), {}).values())
+    return tuple(_index_needs(cloud).get((kind, name), {}).values())
 
 
 def get_service_zone(cloud: Cloud, service: str) -> str:
     """Return a service's zone, which defaults to the first tenant zone in the file."""
     return cloud.services[service].zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
+
+
+def department_zones(cloud: Cloud, department: str) -> tuple[str, ...]:
+    """Return the network zones that a department's applications and services use. They are the same at every site."""
+    used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
+    used |= {get_service_zone(cloud, name) for name, one in cloud.services.items() if one.department == department}
+    return tuple(zone for zone in cloud.zones if zone in used)
 
 
 def list_client_applications(cloud: Cloud, service: str) -> tuple[DeclaredApplication, ...]:
@@ -125,7 +124,8 @@ def list_dependent_applications(cloud: Cloud, name: str) -> tuple[DeclaredApplic
 
 
 def list_self_managed_ingress(cloud: Cloud, application: DeclaredApplication) -> Iterator[KindIngressRule]:
-    """Yield the ingress rules for a self-managed application's port, in addition to its template's `openings`."""
+    """Yield the ingress rules for a self-managed application's port and flows, without its template's `openings`."""
+    yield from list_flow_ingress(cloud, application.name)
     port = application.spec.port
     if port is None:
         return

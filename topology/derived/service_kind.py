@@ -27,6 +27,9 @@ MANAGEMENT = "management"
 ZONE = "zone"
 HOSTS = "hosts:"
 SERVICE = "service:"
+APPLICATION = "application:"
+NAMED_DEPARTMENT = "department:"
+NETWORK = "network:"
 
 
 @dataclass(frozen=True)
@@ -48,12 +51,14 @@ class KindIngressRule:
 
     `source` is `any`, `zone` (the server's own), `department`, `tenants` (all tenant zones), `management`,
     `hosts:` for all hosts that govcloud manages, or `service:NAME` for the subnets in which that service has servers.
+    Flows also use `application:NAME`, `department:NAME` and `network:CIDR`. With `last_port` the rule opens a range.
     """
 
     protocol: Literal["tcp", "udp", "icmp"]
     port: int | None
     source: str
     reason: str
+    last_port: int | None = None
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@ from topology.assess.failure_models import ApplicationModel
 from topology.assess.failure_state import ServerSlot
 from topology.assess.hosts import HostGroup
 from topology.derived.applications import HEALTH_PORT, HTTPS_PORT, list_applications
+from topology.derived.network_flows import list_flow_ingress
 from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec
 from topology.model import Cloud
 
@@ -27,6 +28,7 @@ KIND = ServiceKindSpec(
         KindIngressRule("tcp", HEALTH_PORT, MANAGEMENT, "status"),
         KindIngressRule("tcp", HEALTH_PORT, TENANTS, "health checks by the DNS servers and by monitoring"),
     ),
+    ingress_of=list_flow_ingress,
     drilled=True,
     shape=_build_failure_model,
     down=Text(

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import HTTPS_PORT, list_applications
+from topology.derived.network_flows import list_flow_ingress
 from topology.derived.protection import ProtectionCause, ProtectionState, list_data_needs
 from topology.diagnostics.rules import Problem
 from topology.model import Cloud
@@ -44,7 +45,11 @@ def _find_closed_applications(context: ReviewContext) -> Iterator[Problem]:
         name, title = application.spec.template, application.title
         template = context.cloud.templates[name]
         port = HTTPS_PORT if application.is_managed else application.spec.port
-        if application.is_routed and not any((one.port, one.protocol) == (port, "tcp") for one in template.openings):
+        is_open = any((one.port, one.protocol) == (port, "tcp") for one in template.openings) or any(
+            rule.protocol == "tcp" and rule.port and port in range(rule.port, (rule.last_port or rule.port) + 1)
+            for rule in list_flow_ingress(context.cloud, application.name)
+        )
+        if application.is_routed and not is_open:
             message = Text(
                 f"users cannot reach {title.en}: it serves on port {port}, which its template {name} does not open",
                 f"用户无法访问{title.zh}：它在端口 {port} 提供服务，而模板 {name} 未开放该端口",

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
+from topology.derived.network_flows import list_source_applications
 from topology.derived.protection import Protection, list_protection
 from topology.diagnostics.findings import Place, Severity
 from topology.diagnostics.rules import Path, Problem, ValidationRule
@@ -197,6 +198,7 @@ def _list_tiered_workloads(context: ReviewContext) -> Iterator[TieredWorkload]:
 
 
 def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
+    sources = list_source_applications(cloud)
     for name, department in cloud.departments.items():
         for site in cloud.sites_of(name):
             for title, application in department.applications.items():
@@ -212,7 +214,7 @@ def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
                     shape.floating,
                     application.tier,
                     f"{name}-{title}" if application.program else "",
-                    has_fixed_addresses=bool(application.program or application.port),
+                    has_fixed_addresses=bool(application.program or application.port or f"{name}-{title}" in sources),
                 )
     context = ReviewContext(cloud)
     for name, service in cloud.declared_services.items():

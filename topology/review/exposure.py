@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.network_flows import list_network_flows
 from topology.diagnostics.rules import Problem
 from topology.model import Cloud, Opening
 from topology.review.context import ReviewContext, warning_rule
@@ -15,12 +16,15 @@ from topology.review.ports import (
     ADMIN_PORTS,
     find_database_product,
     find_department_only_product,
+    find_non_public_port,
     find_non_public_product,
 )
 
 PUBLIC_PORTS = frozenset({("udp", 443), *(("tcp", port) for port in (25, 80, 443, 465, 587, 993, 995, 8443, 8883))})
 """The ports that may be open to the internet without a warning: web, mail, and MQTT over TLS."""
 PUBLIC_PORTS_BY_KIND = {"app": (80, 443), "dns": (53,)}
+MAX_ADMITTED_ADDRESSES = 256
+"""A flow may open a database or management port to this many addresses without a warning."""
 CLEARTEXT_PORTS = frozenset({21, 23, 512, 513})
 _DATA_KINDS = frozenset({"postgresql", "etcd", "object-store", "monitoring"})
 _INTERNET_ZONE = re.compile(r"\b(?:dmz|internet)\b|^(?:public|web)(?:-web|-facing|-zone)?$|互联网", re.IGNORECASE)
@@ -66,6 +70,23 @@ def _find_unusual_public_ports(context: ReviewContext) -> Iterator[Problem]:
                     f"请通过 443 端口对公众服务，此处改为 source: department 或 source: {template.zone}",
                 )
                 yield Problem(("templates", name, "openings", index, "source"), message, fix)
+
+
+def _find_wide_flows(context: ReviewContext) -> Iterator[Problem]:
+    for flow in list_network_flows(context.cloud):
+        count = sum(network.num_addresses for network in flow.source.networks)
+        if count > MAX_ADMITTED_ADDRESSES and (
+            found := find_non_public_port(flow.spec.protocol, flow.spec.port_ranges)
+        ):
+            port, product = found
+            message = Text(
+                f"port {port} ({product}) of {flow.spec.target} is open to {count:,} addresses",
+                f"{flow.spec.target} 的端口 {port}（{product}）对 {count:,} 个地址开放",
+            )
+            fix = Text(
+                "admit only the clients' addresses, or open fewer ports", "请只放行客户端的地址，或减少开放的端口"
+            )
+            yield Problem((*flow.path, "source"), message, fix)
 
 
 def _find_public_service_ports(context: ReviewContext) -> Iterator[Problem]:
@@ -260,5 +281,11 @@ EXPOSURE_REVIEWS = (
         "Telnet, FTP and rsh are not used even within a department, because their passwords can be intercepted.",
         "Telnet、FTP 与 rsh 的口令可被窃听，即使在部门内部也不应使用。",
         _find_cleartext_logins,
+    ),
+    warning_rule(
+        "T890",
+        "A network flow opens database and management ports to at most 256 addresses.",
+        "网络访问关系至多向 256 个地址开放数据库与管理端口。",
+        _find_wide_flows,
     ),
 )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from topology.model import Opening
 
 
@@ -55,6 +57,12 @@ def find_non_public_product(opening: Opening) -> str | None:
     return find_department_only_product(opening) or (
         CONSOLE_PORTS.get(opening.port) if opening.protocol == "tcp" else None
     )
+
+
+def find_non_public_port(protocol: str, ranges: Iterable[tuple[int, int]]) -> tuple[int, str] | None:
+    """Return the first port in these ranges that must not be open to the internet, with its product, or None."""
+    products = sorted((CONSOLE_PORTS | _INTERNAL_TCP_PORTS if protocol == "tcp" else UDP_PORTS).items())
+    return next(((port, name) for first, last in ranges for port, name in products if first <= port <= last), None)
 
 
 def find_database_product(openings: tuple[Opening, ...]) -> str | None:

@@ -151,6 +151,9 @@
 - rule: T603
   fails: {drills.monthly-city-cut.schedule: hourly, drills.monthly-city-cut.window: 60m}
   passes: {drills.monthly-city-cut.schedule: hourly, drills.monthly-city-cut.window: 59m}
+- rule: T890
+  fails: {network_flows: {sql: {source: 192.0.2.0/23, target: health, ports: [3300-3306]}}}
+  passes: {network_flows: {sql: {source: 192.0.2.0/24, target: health, ports: [3300-3306]}}}
 - {rule: T604, fails: {drills.weekly-site-loss-anxi.schedule: "Sat 03:59"}, passes: {drills.weekly-site-loss-anxi.schedule: "Sat 04:00"}}
 - {rule: T605, fails: {drills.monthly-city-cut.window: 119s}, passes: {drills.monthly-city-cut.window: 2m}}
 - {rule: T606, fails: {drills.monthly-switchover.service: quorum}, passes: {drills.monthly-switchover.service: citizen-db}}

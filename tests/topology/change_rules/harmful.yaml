@@ -116,6 +116,10 @@
 - {finding: T725 sites.a.time_servers, edit: {sites.a.time_servers: null}}
 - {finding: T725 sites.r.city, edit: {sites.r.city: home}}
 - {finding: T725 sites.r.location, edit: {sites.r.location.latitude: 25.5}}
+- finding: T726 network_flows.maps
+  edit:
+    network_flows: {maps: {source: county, target: land-maps, ports: [443]}}
+    external_systems: {county: {networks: [192.0.2.0/24]}}
 - {finding: T726 templates.inner.floating, edit: {templates.inner.floating: true}}
 - {finding: T726 templates.inner.openings, edit: {templates.inner.openings.0.source: any}}
 - {finding: T726 templates.web.openings, edit: {templates.web.openings.0.port: 8080}}

@@ -43,6 +43,8 @@ KEYS_WITHOUT_CASE = {
     "Opening": "protocol", "Need": "secret application",
     # These need another base revision, and have their cases in test_guard_rails.py.
     "Rehearsals": "*", "RehearsalWindow": "*", "Blackout": "*", "DrillConsent": "stop_if_down",
+    # These have their cases in test_network_flows.py.
+    "ExternalSystem": "*", "NetworkFlow": "*",
     # These are compared together with another key of the same object, which has a case.
     "Quota": "*", "Capacity": "*", "Location": "longitude",
 }  # fmt: skip

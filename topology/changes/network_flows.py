@@ -1,0 +1,61 @@
+"""Finds the changes to network flows that admit outsiders to existing servers, or that cut off existing clients."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from ipaddress import collapse_addresses
+
+from govcloud.text import Text
+from topology.changes.change import Harm, TopologyChange
+from topology.changes.rules import LOST_ACCESS, WIDER_EXPOSURE
+from topology.derived.applications import DeclaredApplication, find_application
+from topology.derived.network_flows import (
+    FlowEnd,
+    ResolvedFlow,
+    find_flow_ends,
+    list_network_flows,
+    subtract_port_ranges,
+)
+from topology.model import Cloud
+
+
+def find_changed_network_flows(change: TopologyChange) -> Iterator[Harm]:
+    """Yield a warning for each flow from outside that is new or wider, and for each that is removed or narrower."""
+    for flow, application in _find_uncovered(change.after, change.before):
+        if flow.source.networks:
+            source, target = flow.spec.source, application.current_name
+            message = Text(f"{source} gains access to {target}", f"{source} 将获得对 {target} 的访问权限")
+            yield Harm(WIDER_EXPOSURE, flow.path, message)
+    for flow, application in _find_uncovered(change.before, change.after):
+        if find_flow_ends(change.after, flow.source.name):
+            source, target = flow.spec.source, application.current_name
+            message = Text(f"{source} loses access to {target}", f"{source} 将失去对 {target} 的访问权限")
+            yield Harm(LOST_ACCESS, flow.path, message)
+
+
+def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedFlow, DeclaredApplication]]:
+    """Yield each flow of `cloud` that opens more than the flows of `other`, with an affected application of both."""
+    by_target: dict[str, list[ResolvedFlow]] = {}
+    for flow in list_network_flows(other):
+        for application in flow.target.applications:
+            by_target.setdefault(application.name, []).append(flow)
+    for flow in list_network_flows(cloud):
+        for application in flow.target.applications:
+            if find_application(other, application.name) and not _is_covered(flow, by_target.get(application.name, ())):
+                yield flow, application
+                break
+
+
+def _is_covered(flow: ResolvedFlow, others: Iterable[ResolvedFlow]) -> bool:
+    matching = (one for one in others if one.spec.protocol == flow.spec.protocol and _includes(one.source, flow.source))
+    ranges = [ports for one in matching for ports in one.spec.port_ranges]
+    return not any(subtract_port_ranges(ports, ranges) for ports in flow.spec.port_ranges)
+
+
+def _includes(wider: FlowEnd, end: FlowEnd) -> bool:
+    if end.networks:
+        networks = list(collapse_addresses(wider.networks))
+        return all(any(map(network.subnet_of, networks)) for network in end.networks)
+    if end.kind == "application":
+        return any(application.name == end.name for application in wider.applications)
+    return (wider.kind, wider.name) == (end.kind, end.name)

@@ -1,0 +1,115 @@
+"""Resolves the ends of network flows, and derives the ingress rules that open them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from ipaddress import IPv4Network
+from typing import Literal
+
+from topology.derived.applications import DeclaredApplication, find_application
+from topology.derived.cloud_cache import cache_per_cloud
+from topology.derived.service_kind import APPLICATION, NAMED_DEPARTMENT, NETWORK, KindIngressRule
+from topology.language.model_flows import NetworkFlow
+from topology.model import Cloud
+
+
+@dataclass(frozen=True)
+class FlowEnd:
+    """The source or target of a network flow. `name` is not affected by a rename.
+
+    An end inside the cloud has `applications`, and one outside has `networks`.
+    """
+
+    kind: Literal["application", "department", "external", "cidr"]
+    name: str
+    applications: tuple[DeclaredApplication, ...] = ()
+    networks: tuple[IPv4Network, ...] = ()
+
+    @property
+    def rule_sources(self) -> tuple[str, ...]:
+        """The sources of the ingress rules that admit this end."""
+        if self.networks:
+            return tuple(f"{NETWORK}{network}" for network in self.networks)
+        return ((APPLICATION if self.kind == "application" else NAMED_DEPARTMENT) + self.name,)
+
+
+@dataclass(frozen=True)
+class ResolvedFlow:
+    """A network flow with the meaning of its two ends."""
+
+    name: str
+    spec: NetworkFlow
+    source: FlowEnd
+    target: FlowEnd
+
+    @property
+    def path(self) -> tuple[str, ...]:
+        return ("network_flows", self.name)
+
+    def list_rules(self) -> Iterator[KindIngressRule]:
+        """Yield the ingress rules that each application at the target needs."""
+        for first, last in self.spec.port_ranges:
+            for source in self.source.rule_sources:
+                yield KindIngressRule(self.spec.protocol, first, source, self.name, last if last > first else None)
+
+
+def find_flow_ends(cloud: Cloud, text: str) -> list[FlowEnd]:
+    """Return everything that the `source` or `target` of a flow can mean. A valid topology has exactly one match."""
+    if "/" in text:
+        try:
+            return [FlowEnd("cidr", text, networks=(IPv4Network(text),))]
+        except ValueError:
+            return []
+    ends = []
+    if application := find_application(cloud, text):
+        ends.append(FlowEnd("application", application.name, (application,)))
+    if (department := cloud.current_names.reverse.translate_department(text)) in cloud.departments:
+        declared = cloud.departments[department].applications.items()
+        owned = tuple(DeclaredApplication(department, key, spec, cloud.current_names) for key, spec in declared)
+        ends.append(FlowEnd("department", department, owned))
+    if system := cloud.external_systems.get(text):
+        ends.append(FlowEnd("external", text, networks=system.networks))
+    return ends
+
+
+@cache_per_cloud
+def list_network_flows(cloud: Cloud) -> tuple[ResolvedFlow, ...]:
+    """Return the flows in file order, without those that have an unknown or ambiguous end."""
+    flows = []
+    for name, spec in cloud.network_flows.items():
+        sources, targets = find_flow_ends(cloud, spec.source), find_flow_ends(cloud, spec.target)
+        if len(sources) == len(targets) == 1:
+            flows.append(ResolvedFlow(name, spec, sources[0], targets[0]))
+    return tuple(flows)
+
+
+@cache_per_cloud
+def _index_ingress(cloud: Cloud) -> dict[str, list[KindIngressRule]]:
+    rules: dict[str, list[KindIngressRule]] = {}
+    for flow in list_network_flows(cloud):
+        for application in flow.target.applications:
+            rules.setdefault(application.name, []).extend(flow.list_rules())
+    return rules
+
+
+def list_flow_ingress(cloud: Cloud, application: str) -> tuple[KindIngressRule, ...]:
+    """Return the ingress rules that flows add to an application, given as DEPARTMENT-APPLICATION."""
+    return tuple(_index_ingress(cloud).get(application, ()))
+
+
+@cache_per_cloud
+def list_source_applications(cloud: Cloud) -> frozenset[str]:
+    """Return the applications whose servers a flow admits by address, and which therefore need fixed addresses."""
+    flows = list_network_flows(cloud)
+    return frozenset(one.source.name for one in flows if one.source.kind == "application" and not one.target.networks)
+
+
+def subtract_port_ranges(ports: tuple[int, int], others: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
+    """Return the parts of an inclusive range of ports that none of the other ranges contains."""
+    first, last = ports
+    remaining = []
+    for start, end in sorted(others):
+        remaining.append((first, min(last, start - 1)))
+        first = max(first, end + 1)
+    return [(start, end) for start, end in (*remaining, (first, last)) if start <= end]
