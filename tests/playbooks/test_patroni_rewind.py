@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import fcntl
+import os
+import subprocess
 
 import pytest
 
@@ -15,6 +17,7 @@ COPIES = "echo 'pg_rewind: need to copy 9 MB' >&2; "
 
 @pytest.fixture
 def rewind(tmp_path, monkeypatch):
+    monkeypatch.setattr(patroni_rewind, "DATA", tmp_path)
     monkeypatch.setattr(patroni_rewind, "PROGRAMS", tmp_path)
     monkeypatch.setattr(patroni_rewind, "REWIND_MARKER", tmp_path / "rewinding")
     monkeypatch.setattr(patroni_rewind, "FAILED_MARKER", tmp_path / "rewind-failed")
@@ -37,6 +40,16 @@ def test_only_a_failure_while_copying_damages_the_data(rewind, script, code, dam
     assert patroni_rewind.FAILED_MARKER.exists() is (code == 1 and not damaged)
     assert rewind("exit 0") == int(damaged)
     assert (rewind("exit 0", "--help"), was_interrupted()) == (0, damaged)
+
+
+def test_rewind_whose_data_cannot_be_flushed_counts_as_interrupted(rewind, tmp_path, monkeypatch) -> None:
+    """pg_rewind runs with --no-sync, so its success alone must not clear the marker."""
+    (tmp_path / "sync").symlink_to("/bin/false")
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+
+    with pytest.raises(subprocess.CalledProcessError):
+        rewind(COPIES + "exit 0")
+    assert was_interrupted()
 
 
 def test_running_rewind_is_recorded_but_not_interrupted(rewind) -> None:

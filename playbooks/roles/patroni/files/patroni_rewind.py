@@ -49,7 +49,7 @@ def run_rewind(argv: list[str]) -> subprocess.CompletedProcess[bytes]:
             f"include '{DATA}/postgresql.conf'\nrestore_command = '{sys.executable} {FETCH_PROGRAM} %f %p'\n"
         )
         settings.flush()
-        options = ["--progress", "--restore-target-wal", f"--config-file={settings.name}"]
+        options = ["--progress", "--no-sync", "--restore-target-wal", f"--config-file={settings.name}"]
         # To cancel a rewind, Patroni signals this process only.
         command = ["setpriv", "--pdeathsig=KILL", str(PROGRAMS / "pg_rewind"), *options, *argv]
         return subprocess.run(command, stderr=subprocess.PIPE, timeout=WEEK, check=False)
@@ -69,6 +69,15 @@ def remove_diverged_wal(output: bytes) -> None:
                 segment.unlink()
 
 
+def flush_data() -> None:
+    """Flush the file systems that hold the data. If this raises, the rewind stays marked as interrupted.
+
+    pg_rewind's own flush calls fsync on every file, which takes minutes on a cluster with many databases.
+    """
+    folders = [DATA, DATA / "pg_wal", *DATA.glob("pg_tblspc/*")]
+    subprocess.run(["sync", "--file-system", *filter(Path.exists, folders)], timeout=WEEK, check=True)
+
+
 def main(argv: list[str]) -> int:
     if argv == ["--help"]:
         return subprocess.run([PROGRAMS / "pg_rewind", *argv], timeout=60, check=False).returncode
@@ -84,6 +93,7 @@ def main(argv: list[str]) -> int:
         result = run_rewind(argv)
         if not result.returncode:
             remove_diverged_wal(result.stderr)
+            flush_data()
         elif COPYING not in result.stderr:
             FAILED_MARKER.touch()
         if not result.returncode or COPYING not in result.stderr:

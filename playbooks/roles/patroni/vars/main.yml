@@ -80,6 +80,8 @@ patroni_local_defaults:
   unix_socket_directories: /var/run/postgresql
   log_checkpoints: "on"
   log_lock_waits: "on"
+  # By default, crash recovery first calls fsync on every file, and even an empty database has 300.
+  recovery_init_sync_method: syncfs
 patroni_moving:
   - /usr/bin/python3
   - "{{ patroni_tools }}/data_disk.py"
