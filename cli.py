@@ -171,12 +171,15 @@ def deploy(
 
 
 @command(app, "status")
-def status(console: Console, path: o.Topology, watch: o.Watch = False) -> int:
+def status(console: Console, path: o.Topology, watch: o.Watch = False, isolation: o.Isolation = False) -> int:
     from commands.drills import warn_active_faults
+    from commands.isolation import show_isolation
     from commands.status import cloud_tables, collect_status
 
     def show() -> int:
         warn_active_faults(console, path)
+        if isolation:
+            return show_isolation(console, path)
         return console.print_report(collect_status(path), cloud_tables)
 
     return console.show_or_watch(show, watch=watch)

@@ -352,6 +352,14 @@ HeadFile = Annotated[
     ),
 ]
 Watch = Annotated[bool, _option("--watch", "refresh every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C")]
+Isolation = Annotated[
+    bool,
+    _option(
+        "--isolation",
+        "check which tenants reach each other, instead of the health",
+        "检查租户之间的连通情况，而非健康状态",
+    ),
+]
 RestoreAt = Annotated[
     str | None,
     _option(

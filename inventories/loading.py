@@ -23,7 +23,9 @@ from inventories.process_dirs import own_process_dir, process_dir_of
 from inventories.runtime import create_runtime_dir, write_private
 from inventories.ssh_config import require_valid_ssh_config
 from inventories.vault import SECRETS_FILE, Vault
+from stacks import names
 from stacks.encryption import open_secrets
+from stacks.engine.values import reveal_secrets
 from stacks.rollout.engines import PULUMI
 from stacks.rollout.stack_index import known_stacks
 from stacks.store.sharing import try_pull_state
@@ -250,6 +252,21 @@ def _build_ssh_targets(
         )
         for host in hosts.hosts
     }
+
+
+def build_self_managed_target(
+    inventory: LoadedInventory, outputs: ReadStackOutputs, server: tuple[str, str, str], user: str, known_hosts: Path
+) -> SshTarget:
+    """Return the SSH settings of a self-managed server, given as (site, department, address).
+
+    The login uses the department's key pair, with which the server was created.
+    """
+    site, department, address = server
+    stack = names.stack_name(inventory.cloud.name, site, names.department_shard(department))
+    key = _key_file(own_process_dir(inventory.folder), site, department)
+    write_private(key, (reveal_secrets(outputs(stack).get("private_key")) or "").rstrip("\n") + "\n")
+    jump = _build_jump_chains(inventory.cloud, inventory.folder.parent).get(site)
+    return SshTarget(key, known_hosts, user=user, route=HostRoute(address, jump) if jump else None)
 
 
 def _key_file(folder: Path, site: str, department: str) -> Path:

@@ -27,7 +27,7 @@ images:
   debian-12: {file: images/debian-12.yaml, disk_format: raw, min_disk_gb: 10, min_ram_mb: 512}
 
 # Application templates (应用模板): a department requests one and gets its server within minutes. Servers can reach
-# each other only as the template's ingress rules allow, both within a department and between departments.
+# each other only as the template's ingress rules and the flows allow, both within and between departments.
 templates:
   office:
     title: {zh: 办公系统, en: Office system}
@@ -288,6 +288,17 @@ departments:
       workflow: {template: office, tier: standard}
       website: {template: website, tier: standard}
       shelters: {template: business, tier: standard, title: {zh: 人防工程管理, en: Shelters}}
+
+# The district is linked to the clouds of its city and province. Their networks and these flows are assumed.
+external_systems:
+  city-cloud: {title: {zh: 温州市政务云, en: Wenzhou city cloud}, networks: [198.51.100.0/24]}
+  province-cloud: {title: {zh: 浙江省政务云, en: Zhejiang provincial cloud}, networks: [203.0.113.0/24]}
+
+# Each flow opens one path in addition to the templates' rules. `govcloud status --isolation` looks for any other.
+network_flows:
+  school-payments: {source: education, target: finance-treasury, ports: [8443]}
+  city-documents: {source: city-cloud, target: government-office-documents, ports: [443]}
+  project-approvals: {source: development-reform-projects, target: province-cloud, ports: [443]}
 
 duties:
   supervise:

@@ -181,9 +181,17 @@ def _list_ports(connection: Connection, _: str, projects: Mapping[str, str]) -> 
             )
             address = pair["ip_address"]
             yield SiteResource("address", f"{port.id}/{address}", f"{address} of {name}", project, port.id, remove=drop)
-        if port.is_port_security_enabled is False:
+        if is_port_unsecured(port):
             secure = partial(network.update_port, port.id, is_port_security_enabled=True)
             yield SiteResource("disabled port security", f"{port.id}/security", name, project, port.id, remove=secure)
+
+
+def is_port_unsecured(port: Any) -> bool:
+    """Return whether port security is disabled on a Neutron port, so that it accepts all traffic.
+
+    openstacksdk also reports False if Neutron lacks that extension. A port with security groups is always secured.
+    """
+    return port.is_port_security_enabled is False and not port.security_group_ids
 
 
 def _list_subnets_and_routes(connection: Connection, _: str, projects: Mapping[str, str]) -> Iterator[SiteResource]:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 CONNECT_TIMEOUT_S = 3
+PARALLEL_CONNECTIONS = 32
 
 
 def is_port_reachable(address: str, port: int) -> bool:
@@ -36,7 +37,7 @@ def try_connections(request: dict[str, Any]) -> dict[str, Any]:
     routes = [line.split() for line in Path("/proc/net/route").read_text(encoding="ascii").splitlines()[1:]]
     change_routes("replace", addresses, request["gateway"])
     try:
-        with ThreadPoolExecutor(32) as pool:
+        with ThreadPoolExecutor(PARALLEL_CONNECTIONS) as pool:
             tried = {
                 side: [pool.submit(is_port_reachable, *one) for one in request[side]] for side in ("inside", "outside")
             }
