@@ -49,6 +49,8 @@ def render_config_files(password: str) -> dict[str, str]:
     own = {
         "etc/default/openstack": CONFIG_DIR_SNIPPET,
         "etc/libvirt/qemu.conf": LIBVIRT,
+        # Sixteen services start at once, and on a busy machine they exceed systemd's default of 90 s.
+        "etc/systemd/system.conf.d/stock.conf": "[Manager]\nDefaultTimeoutStartSec=10min\n",
         "usr/local/sbin/ebtables": ebtables,
     }
     return {**texts, **own}
