@@ -95,6 +95,12 @@ def memory_mib(name: str) -> float:
         return 0.0
 
 
+def read_cpu_nanoseconds(name: str) -> int:
+    """Return the CPU time that the processes of the cgroup have used."""
+    counters = dict(line.split() for line in (UNIFIED / name / "cpu.stat").read_text().splitlines())
+    return int(counters["usage_usec"]) * 1000
+
+
 def remove(name: str, *, itself: bool = True) -> None:
     """Remove the empty descendants of the cgroup and, with `itself`, the cgroup too."""
     for top in directories(name):

@@ -155,6 +155,16 @@ class BootingHost(DeclaredCapacityDriver):
             state=power_state.PAUSED if cgroups.is_frozen(machine.group) else power_state.RUNNING
         )
 
+    def get_instance_diagnostics(self, instance: objects.Instance) -> objects.Diagnostics:
+        """Report the container's real CPU time. A server that is not booted has no CPU counters."""
+        found, machine = super().get_instance_diagnostics(instance), self._machine(instance)
+        found.cpu_details, found.num_cpus = [], 0
+        if machine.running():
+            share = cgroups.read_cpu_nanoseconds(machine.group) // instance.flavor.vcpus
+            for number in range(instance.flavor.vcpus):
+                found.add_cpu(id=number, time=share)
+        return found
+
     def pause(self, instance: objects.Instance) -> None:
         self._freeze(instance, frozen=True)
 
