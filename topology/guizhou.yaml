@@ -51,9 +51,48 @@ templates:
     flavor: {vcpus: 8, ram_gb: 16, disk_gb: 80}
     zone: extranet
 
+# The prices, owners, budgets and baselines are assumed. The baselines are chosen to match the reported saving of more
+# than 50%. Budgets and baselines are per year; `govcloud validate` refuses an owner whose resources exceed its budget.
+billing:
+  currency: CNY
+  baseline: 434000
+  prices:
+    - {since: "2026-01-01", vcpu_hour: 0.08, ram_gb_hour: 0.03, volume_gb_month: 0.4, address_month: 20}
+
+owners:
+  e-government-office:
+    title: {zh: 省政府办公厅, en: General Office}
+    budget: 35000
+    baseline: 62000
+  transport-office:
+    title: {zh: 省交通运输厅, en: Department of Transport}
+    budget: 35000
+    baseline: 62000
+  logistics-office:
+    title: {zh: 省物流主管部门, en: Logistics Authority}
+    budget: 35000
+    baseline: 62000
+  tourism-office:
+    title: {zh: 省旅游局, en: Tourism Bureau}
+    budget: 35000
+    baseline: 62000
+  industry-office:
+    title: {zh: 省经济和信息化委员会, en: Economy and IT Commission}
+    budget: 35000
+    baseline: 62000
+  e-commerce-office:
+    title: {zh: 省商务厅, en: Department of Commerce}
+    budget: 35000
+    baseline: 62000
+  food-safety-office:
+    title: {zh: 省食品药品监督管理局, en: Food and Drug Administration}
+    budget: 35000
+    baseline: 62000
+
 departments:
   e-government:
     title: {zh: 电子政务云, en: E-government cloud}
+    owner: e-government-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       portal: {template: public-site, tier: standard, title: {zh: 政府门户网站, en: Government portal}}
@@ -64,6 +103,7 @@ departments:
       follow-up: {template: office, tier: standard, title: {zh: 督查督办, en: Follow-up of decisions}}
   transport:
     title: {zh: 智能交通云, en: Transport cloud}
+    owner: transport-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       road-conditions: {template: public-site, tier: standard, title: {zh: 路况发布, en: Road conditions}}
@@ -73,6 +113,7 @@ departments:
       flows: {template: analysis, tier: standard, title: {zh: 车流分析, en: Traffic analysis}}
   logistics:
     title: {zh: 智慧物流云, en: Logistics cloud}
+    owner: logistics-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       freight: {template: public-site, tier: standard, title: {zh: 货运信息, en: Freight exchange}}
@@ -82,6 +123,7 @@ departments:
       routes: {template: analysis, tier: standard, title: {zh: 运输路线分析, en: Route analysis}}
   tourism:
     title: {zh: 智慧旅游云, en: Tourism cloud}
+    owner: tourism-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       guide: {template: public-site, tier: standard, title: {zh: 旅游信息服务, en: Travel information}}
@@ -91,6 +133,7 @@ departments:
       visitors: {template: analysis, tier: standard, title: {zh: 客流分析, en: Visitor analysis}}
   industry:
     title: {zh: 工业云, en: Industry cloud}
+    owner: industry-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       enterprises: {template: register, tier: standard, title: {zh: 企业运行监测, en: Enterprise figures}}
@@ -100,6 +143,7 @@ departments:
       trends: {template: analysis, tier: standard, title: {zh: 工业经济分析, en: Analysis of trends}}
   e-commerce:
     title: {zh: 电子商务云, en: E-commerce cloud}
+    owner: e-commerce-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       products: {template: public-site, tier: standard, title: {zh: 特色产品目录, en: Catalogue of local products}}
@@ -109,6 +153,7 @@ departments:
       sales: {template: analysis, tier: standard, title: {zh: 交易统计分析, en: Sales analysis}}
   food-safety:
     title: {zh: 食品安全云, en: Food safety cloud}
+    owner: food-safety-office
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
       alerts: {template: public-site, tier: standard, title: {zh: 食品安全预警, en: Alerts}}

@@ -52,6 +52,15 @@ templates:
     volume_gb: 500
     openings: [{port: 443, source: extranet}]
 
+# The prices and the baseline are assumed; the baseline is chosen to match the reported saving of about 30%.
+# `govcloud usage report` prints the bills, and `govcloud usage advise` finds servers that are too large.
+billing:
+  currency: CNY
+  baseline: 1020000
+  prices:
+    - {since: "2026-01-01", vcpu_hour: 0.08, ram_gb_hour: 0.03, volume_gb_month: 0.4, address_month: 20}
+    - {since: "2026-07-15", vcpu_hour: 0.07}
+
 # A quota caps the resources that a department can be billed for; nothing is paid for in advance.
 departments:
   government-office:

@@ -18,6 +18,7 @@ from pydantic import (
 
 from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
 from topology.language.model_applications import Application, sort_by_dependencies
+from topology.language.model_billing import Billing, DemandRequest, Owner
 from topology.language.model_oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.language.model_rehearsals import DrillConsent, Rehearsals
 from topology.language.model_renames import (
@@ -195,6 +196,7 @@ class Department(Strict):
 
     title: Titles = Titles()
     renamed_from: Name | None = None
+    owner: Name | None = None
     quota: Quota
     sites: tuple[Name, ...] = ()
     applications: Mapping[Name, Application] = {}
@@ -237,6 +239,9 @@ class Cloud(Strict):
     templates: Mapping[Name, Template] = {}
     services: Mapping[Name, Service] = {}
     departments: Mapping[Name, Department] = {}
+    billing: Billing | None = None
+    owners: Mapping[Name, Owner] = {}
+    demand: Mapping[Name, DemandRequest] = {}
     rules: Rules = Rules()
     duties: Duties = Duties()
     drills: Mapping[Name, Drill] = {}

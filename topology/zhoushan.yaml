@@ -650,6 +650,59 @@ departments:
       cards: {template: trade, tier: office, title: {zh: 残疾人证, en: Disability cards}}
       aids: {template: trade, tier: office, title: {zh: 辅具适配, en: Aids}}
 
+# The prices and the requests of the yearly demand plan (年度需求计划) are assumed. `govcloud usage plan --year 2027`
+# shows that the approved requests fit, and that the pending one would exceed the capacity in September.
+billing:
+  currency: CNY
+  prices:
+    - {since: "2026-01-01", vcpu_hour: 0.08, ram_gb_hour: 0.03, volume_gb_month: 0.4, address_month: 20}
+
+demand:
+  health-records:
+    title: {zh: 电子健康档案, en: Health records}
+    department: health
+    site: base
+    since: "2027-02-01"
+    vcpus: 120
+    ram_gb: 480
+    disk_gb: 20000
+    approved_by: [city-office]
+  fishing-vessels:
+    title: {zh: 渔船监管, en: Fishing vessel tracking}
+    department: ocean-fisheries
+    site: base
+    since: "2027-04-01"
+    vcpus: 160
+    ram_gb: 640
+    disk_gb: 15000
+    approved_by: [city-office]
+  port-logistics:
+    title: {zh: 港航物流, en: Port logistics}
+    department: transport
+    site: base
+    since: "2027-06-01"
+    vcpus: 200
+    ram_gb: 800
+    disk_gb: 20000
+    approved_by: [city-office]
+  video-analysis:
+    title: {zh: 视频分析, en: Video analysis}
+    department: public-security
+    site: base
+    since: "2027-09-01"
+    vcpus: 480
+    ram_gb: 1920
+    disk_gb: 30000
+  online-classes:
+    title: {zh: 在线课堂, en: Online classes}
+    department: education
+    site: base
+    since: "2027-11-01"
+    vcpus: 80
+    ram_gb: 320
+    disk_gb: 8000
+    approved_by: [city-office]
+
 duties:
   supervise:
     city-office: {title: {zh: 市信息化主管部门, en: Information office of the city}}

@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan
 from topology.changes.addresses import find_moved_addresses
 from topology.changes.artifacts import find_mismatched_artifacts
+from topology.changes.billing import find_billing_changes
 from topology.changes.change import CloudRevision, Harm, TopologyChange
 from topology.changes.deletions import find_deletions
 from topology.changes.drills import find_fewer_drills
@@ -39,6 +40,7 @@ _FINDERS = (
     find_weaker_oversight,
     find_fewer_drills,
     find_sharp_cuts,
+    find_billing_changes,
     find_mismatched_artifacts,
     find_disconnected_needs,
     find_unlimited_storage,

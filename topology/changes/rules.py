@@ -102,12 +102,20 @@ WEAKER_GUARD_RAILS = _define_rule(
     "the time windows, fault types and outage limits of drills on production are not widened.",
     "不得放宽生产环境演练的时间、故障类型与中断时长。",
 )
+CHANGED_BILLS = _define_rule(
+    "T736", "the prices, payers and baselines of past bills do not change.", "以往账单的价格、付费单位与基线不得改变。"
+)
+LOOSER_BUDGET = _define_rule("T737", "no budget is raised or removed.", "不得提高或取消预算。")
+CHANGED_REQUEST = _define_rule(
+    "T738", "an approved demand request does not grow, start earlier or move.", "已批准的资源申请不得扩大、提前或转移。"
+)
 
 CHANGE_RULES = (
     OTHER_CLOUD, ORPHANED_STACKS, DELETED_DATA, REPLACED_DATA, REFUSED_CHANGE, MOVED_ADDRESSES, LOST_ACCESS,
     NO_COMPARISON, INVALID_BASE, WEAKER_OBJECTIVE, WEAKER_REPLICATION, WEAKER_BACKUPS, WORSE_FAILURE,
     WEAKER_INFRASTRUCTURE, WIDER_EXPOSURE, WEAKER_OVERSIGHT, WEAKER_MONITORING, FEWER_DRILLS, SHARP_CUT,
     UNKNOWN_OUTCOME, MISMATCHED_ARTIFACT, DISCONNECTED_NEED, UNLIMITED_STORAGE, WEAKER_GUARD_RAILS,
+    CHANGED_BILLS, LOOSER_BUDGET, CHANGED_REQUEST,
 )  # fmt: skip
 """All rules. Of several findings, the one with the lowest number counts as the worst."""
 CHANGE_RULE_IDS = frozenset(rule.id for rule in CHANGE_RULES)

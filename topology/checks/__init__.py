@@ -9,6 +9,7 @@ from topology.checks.application_needs import NEED_CHECKS
 from topology.checks.application_probes import PROBE_CHECKS
 from topology.checks.application_programs import PROGRAM_CHECKS
 from topology.checks.applications import APPLICATION_CHECKS
+from topology.checks.billing import BILLING_CHECKS
 from topology.checks.departments import DEPARTMENT_CHECKS
 from topology.checks.drills import DRILL_CHECKS
 from topology.checks.program_sources import PROGRAM_SOURCE_RULES
@@ -32,6 +33,7 @@ CHECKS = (
     *ZONE_CHECKS,
     *SERVER_CHECKS,
     *DEPARTMENT_CHECKS,
+    *BILLING_CHECKS,
     *RENAME_CHECKS,
     *SERVICE_CHECKS,
     *APPLICATION_CHECKS,

@@ -36,6 +36,7 @@ _SINGULAR = {
     "zones": Text("zone", "网络区"),
     "images": Text("image", "镜像"),
     "templates": Text("template", "模板"),
+    "owners": Text("owner", "主管单位"),
     "tiers": Text("tier", "等级"),
     "departments": Text("department", "部门"),
     "services": Text("service", "服务"),
@@ -76,6 +77,10 @@ REFERENCES = (
     _build_reference_rule("T220", "departments.*.applications.*.needs.*.bucket", "services"),
     _build_reference_rule("T221", "departments.*.applications.*.needs.*.store", "services"),
     _build_reference_rule("T222", "departments.*.applications.*.dns", "services"),
+    _build_reference_rule("T410", "departments.*.owner", "owners"),
+    _build_reference_rule("T411", "owners.*.owner", "owners"),
+    _build_reference_rule("T412", "demand.*.department", "departments"),
+    _build_reference_rule("T413", "demand.*.site", "sites"),
 )
 
 

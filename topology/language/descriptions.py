@@ -4,6 +4,12 @@ from __future__ import annotations
 
 from govcloud.text import Text
 from topology.language.application_descriptions import APPLICATION_KEY_DESCRIPTIONS, APPLICATION_OBJECT_DESCRIPTIONS
+from topology.language.billing_descriptions import (
+    BILLING_KEY_DESCRIPTIONS,
+    BILLING_OBJECT_DESCRIPTIONS,
+    BILLING_SECTION_DESCRIPTIONS,
+    OWNER_KEY_DESCRIPTION,
+)
 from topology.language.rehearsal_descriptions import (
     CONSENT_KEY_DESCRIPTION,
     REHEARSAL_KEY_DESCRIPTIONS,
@@ -52,6 +58,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用三方职责。"),
     "Rules": Text("Safety rules that every plan is checked against.", "每个计划都须遵守的安全规则。"),
     "Drill": Text("A failure drill.", "一次故障演练。"),
+    **BILLING_OBJECT_DESCRIPTIONS,
     **REHEARSAL_OBJECT_DESCRIPTIONS,
     "Accepted": Text("A validation warning that is suppressed until a date.", "在某日之前予以接受的警告。"),
     "AcceptedDrift": Text("Manual drift that is tolerated until a date.", "在某日之前允许保留的手工添加项。"),
@@ -96,6 +103,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "rules": Text("The safety rules.", "安全规则。"),
         "duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用职责。"),
         "drills": Text("The failure drills.", "演练。"),
+        **BILLING_SECTION_DESCRIPTIONS,
         "rehearsals": Text(
             "Permits drills on production. Without it, no fault is injected outside a lab.",
             "允许在生产环境执行演练。未填写时，不会向实验环境之外注入故障。",
@@ -232,6 +240,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     },
     "Department": {
         "title": _TITLE,
+        "owner": OWNER_KEY_DESCRIPTION,
         "renamed_from": Text(
             "The name that the department was first deployed with. Its resources keep that name, so keep this key.",
             "部门首次部署时的名称。其资源沿用该名称，因此须一直保留此键。",
@@ -305,6 +314,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "演练范围：仅推演（`tabletop`）、单个服务（`functional`）或全部（`full`）。",
         ),
     },
+    **BILLING_KEY_DESCRIPTIONS,
     **REHEARSAL_KEY_DESCRIPTIONS,
     "AcceptedDrift": {
         "id": Text("The resource ID, as shown by `govcloud drift`.", "`govcloud drift` 所显示的 id。"),

@@ -6,6 +6,7 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.language import model_applications as applications
+from topology.language.model_billing import Money
 from topology.language.model_oversight import TargetName
 from topology.language.values import Argument, JumpHostAddress, Webhook
 
@@ -93,6 +94,13 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
         Text(
             "write a URL without a login or a query; a gateway that needs a token needs a relay in front of it",
             "请写不含登录信息和查询参数的 URL；需要令牌的网关须经中转服务访问",
+        ),
+    ),
+    (
+        Money,
+        Text(
+            "write an amount such as 0.08, with no sign, commas or unit, and at most 6 decimal places",
+            "请写 0.08 这样的金额，不带正负号、逗号和单位，小数至多 6 位",
         ),
     ),
     (applications.HeaderName, Text("use only letters, digits and -", "只能使用字母、数字和 -")),

@@ -21,11 +21,13 @@ from topology.model import Cloud
 from topology.review.access import ACCESS_REVIEWS
 from topology.review.applications import APPLICATION_REVIEWS
 from topology.review.artifacts import ARTIFACT_REVIEWS, read_artifact_checksums
+from topology.review.budgets import BUDGET_REVIEWS
 from topology.review.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.review.capacity import CAPACITY_REVIEWS
 from topology.review.commands import COMMAND_REVIEWS
 from topology.review.context import FileProblem, ReviewContext, ReviewRule
 from topology.review.data_deletion import DATA_DELETION_REVIEWS
+from topology.review.demand import DEMAND_REVIEWS
 from topology.review.dr_dependencies import DR_DEPENDENCY_REVIEWS
 from topology.review.drill_coverage import DRILL_COVERAGE_REVIEWS
 from topology.review.drills import DRILL_REVIEWS, format_local_time
@@ -55,6 +57,8 @@ REVIEW_RULES = (
     *REDUNDANCY_REVIEWS,
     *APPLICATION_REVIEWS,
     *CAPACITY_REVIEWS,
+    *BUDGET_REVIEWS,
+    *DEMAND_REVIEWS,
     *INGRESS_REVIEWS,
     *PARTY_REVIEWS,
     *LIMIT_REVIEWS,

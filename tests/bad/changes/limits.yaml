@@ -153,6 +153,27 @@
   passes: {drills.monthly-city-cut.schedule: hourly, drills.monthly-city-cut.window: 59m}
 - {rule: T604, fails: {drills.weekly-site-loss-anxi.schedule: "Sat 03:59"}, passes: {drills.weekly-site-loss-anxi.schedule: "Sat 04:00"}}
 - {rule: T605, fails: {drills.monthly-city-cut.window: 119s}, passes: {drills.monthly-city-cut.window: 2m}}
+- rule: T420
+  fails: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}], departments.tax.owner: city, owners.city.budget: 0}
+  passes: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}], departments.tax.owner: city, owners.city.budget: 999999}
+- rule: T421
+  fails: {departments.tax.owner: city, owners.city.budget: 1}
+  passes: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}], departments.tax.owner: city, owners.city.budget: 1}
+- rule: T422
+  fails: {demand.more: {department: tax, site: anxi, since: "2099-01-01", vcpus: 1, approved_by: []}, departments.tax.sites: [donghai]}
+  passes: {demand.more: {department: tax, site: anxi, since: "2099-01-01", vcpus: 1, approved_by: []}}
+- rule: T885
+  fails: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}], departments.tax.owner: city, owners.city.budget: 999999, demand.more: {department: tax, site: anxi, since: "2099-01-01", vcpus: 200, approved_by: [digital-office]}}
+  passes: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}], departments.tax.owner: city, owners.city.budget: 999999, demand.more: {department: tax, site: anxi, since: "2099-01-01", vcpus: 200, approved_by: []}}
+- rule: T885
+  fails: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}, {since: "2099-01-01", vcpu_hour: 999}], departments.tax.owner: city, owners.city.budget: 999999}
+  passes: {billing.prices: [{since: "2020-01-01", vcpu_hour: 1}], departments.tax.owner: city, owners.city.budget: 999999}
+- rule: T886
+  fails: {demand.more: {department: tax, site: anxi, since: "2099-01-01", vcpus: 999999, approved_by: [digital-office]}}
+  passes: {demand.more: {department: tax, site: anxi, since: "2099-01-01", vcpus: 999999, approved_by: []}}
+- rule: T887
+  fails: {owners.city.budget: 1}
+  passes: {owners.city.baseline: 1}
 - {rule: T606, fails: {drills.monthly-switchover.service: quorum}, passes: {drills.monthly-switchover.service: citizen-db}}
 - {rule: T607, fails: {drills.weekly-site-loss.site: changle}, passes: {drills.weekly-site-loss.site: donghai}}
 - {rule: T608, fails: {drills: ~}, passes: {drills: {first: {scenario: clock-step}}}}

@@ -18,6 +18,7 @@ from tests.topology.change_rules.prefecture import (
     review_files,
     write_prefecture,
 )
+from tests.topology.change_rules.test_billing import BILLING_CASES
 from topology.changes import drills
 from topology.changes.rules import CHANGE_RULE_IDS, NOT_COMPARED_IDS
 from topology.language.descriptions import KEY_DESCRIPTIONS
@@ -32,7 +33,7 @@ AFFECTING_FAILURES = {
 }  # fmt: skip
 KEYS_WITHOUT_CASE = {
     # Display text, and the entries that explain something to reviewers.
-    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone",
+    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
     "ProbeStep": "get post put patch delete sql command headers body json_body form keep contains",
@@ -43,6 +44,8 @@ KEYS_WITHOUT_CASE = {
     "Opening": "protocol", "Need": "secret application",
     # These need another base revision, and have their cases in test_guard_rails.py.
     "Rehearsals": "*", "RehearsalWindow": "*", "Blackout": "*", "DrillConsent": "stop_if_down",
+    # These have their cases in test_billing.py.
+    "Billing": "*", "PriceList": "*", "Owner": "*", "DemandRequest": "*", "Department": "owner",
     # These are compared together with another key of the same object, which has a case.
     "Quota": "*", "Capacity": "*", "Location": "longitude",
 }  # fmt: skip
@@ -83,7 +86,8 @@ def test_cases_cover_every_rule_and_key() -> None:
     }
 
     assert missing == set()
-    assert {case["finding"][:4] for case in HARMFUL} == CHANGE_RULE_IDS - NOT_COMPARED_IDS
+    billing_ids = {finding[:4] for _, _, finding in BILLING_CASES}
+    assert {case["finding"][:4] for case in HARMFUL} | billing_ids == CHANGE_RULE_IDS - NOT_COMPARED_IDS
 
 
 @pytest.mark.parametrize(
