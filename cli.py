@@ -24,6 +24,7 @@ from commands.registration import (
 from commands.secrets_group import secrets
 from commands.state_group import state
 from commands.terminal import create_terminal
+from commands.usage_group import register_usage_commands
 from govcloud.console import Console
 from govcloud.text import Text
 
@@ -31,6 +32,7 @@ app = create_app(ROOT_HELP)
 report = create_group("report")
 for _group in (applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
+register_usage_commands(app)
 
 
 def main() -> None:

@@ -6,6 +6,7 @@ from commands.app_help_texts import APP_COMMAND_HELP
 from commands.command_help import EXAMPLE_TOPOLOGY, CommandHelp
 from commands.lab_help_texts import LAB_COMMAND_HELP
 from commands.state_help_texts import STATE_BACKEND_COMMAND_HELP
+from commands.usage_help_texts import USAGE_COMMAND_HELP, USAGE_GROUP_HELP
 from govcloud.text import Text
 
 _EXAMPLE = EXAMPLE_TOPOLOGY
@@ -27,6 +28,7 @@ GROUP_HELP: dict[str, CommandHelp] = {
         ),
         (f"govcloud app list {_EXAMPLE}",),
     ),
+    "usage": USAGE_GROUP_HELP,
     "state": CommandHelp(
         Text(
             "List, export, import and verify the deployment state, and repair or move its backend.",
@@ -319,6 +321,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         (f"govcloud drill schedule {_EXAMPLE} --to timers",),
     ),
     **APP_COMMAND_HELP,
+    **USAGE_COMMAND_HELP,
     **LAB_COMMAND_HELP,
     "report show": CommandHelp(
         Text(
