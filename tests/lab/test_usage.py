@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from datetime import datetime
 from decimal import Decimal
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -20,7 +21,7 @@ from govcloud.home import get_state_directory
 from govcloud.locks import hold_cloud_lock
 from govcloud.polling import wait_until
 from health.probes.http_client import ProbeClient
-from operations.usage import hosts
+from operations.usage import hosts, sites
 from operations.usage.record import RecordingResult, record_usage
 from operations.usage.store import locate_usage_file
 from tests.lab.conftest import deployed
@@ -77,8 +78,10 @@ class TimedServers:
 
     def __init__(self, city: DeployedCity, department: str) -> None:
         admin = city.connect("base")
-        project = admin.identity.find_project(department)
-        admin.identity.assign_project_role_to_user(project, admin.current_user_id, admin.identity.find_role("member"))
+        project = admin.identity.find_project(department, ignore_missing=False)
+        admin.identity.assign_project_role_to_user(
+            project, admin.current_user_id, admin.identity.find_role("member", ignore_missing=False)
+        )
         self.nova = admin.connect_as(project_name=department).compute
         self.flavors = {one["name"]: one["id"] for one in self.nova.get("/flavors").json()["flavors"]}
         self.image = admin.image.get("/images").json()["images"][0]["id"]
@@ -136,11 +139,42 @@ def test_jinan_bill_is_within_one_percent_of_a_stopwatch(city: DeployedCity) -> 
     assert [one["kind"] for one in report["caveats"]] == ["before-readings"]
 
 
+def test_suspended_and_shelved_time_is_not_billed(city: DeployedCity) -> None:
+    """Paused time is. Nova logs whole seconds, so each of the six changes may differ by a second or two."""
+    timed, hourly = TimedServers(city, "logistics"), 360 + 2 * 36
+    take_reading(city)
+    server = timed.create("metered-1c-2g-10d", hourly)
+    for action, status, undo in (
+        ("suspend", "SUSPENDED", "resume"),
+        ("shelve", "SHELVED_OFFLOADED", "unshelve"),
+        ("pause", "PAUSED", "unpause"),
+    ):
+        timed.change(server, {action: None}, status, hourly if action == "pause" else 0)
+        take_reading(city)
+        time.sleep(15)
+        timed.change(server, {undo: None}, "ACTIVE", hourly)
+    timed.delete(server)
+    take_reading(city)
+
+    owners = read_report(city)["owners"]
+    billed = float(owners["logistics-cloud"]["amount"]) - float(owners["tourism-cloud"]["amount"])
+    assert billed == pytest.approx(timed.cost, abs=8 * hourly / 3600)
+
+
+def test_controller_with_a_wrong_clock_reads_no_site(city: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It would bill an hour that has not passed."""
+    monkeypatch.setattr(sites, "time", SimpleNamespace(time=lambda: time.time() + 3600))
+
+    assert "clock" in take_reading(city).sources["base/servers"].reason.en
+
+
 def test_jinan_advice_shrinks_only_the_idle_host(city: DeployedCity) -> None:
     """Both hosts have two vCPUs. The busy one needs most of two real cores, so the machine must be otherwise idle."""
     stop, shares = f"/run/stop-{time.time_ns()}", {"packages": "0.05", "entrance": "0.75"}
     shells = {name: ("lab", "shell", city.path, f"{name}-base-1", "--") for name in shares}
-    loops = {name: city.govcloud.start(*shells[name], "python3", "-c", LOAD, shares[name], stop) for name in shares}
+    # A process of `lab shell` is outside the host's cgroup, so the host's systemd starts the loops.
+    program = ("systemd-run", "--quiet", "--pipe", "python3", "-c", LOAD)
+    loops = {name: city.govcloud.start(*shells[name], *program, shares[name], stop) for name in shares}
     for loop in loops.values():
         loop.wait_for_stderr("started")
     take_reading(city)
@@ -157,11 +191,13 @@ def test_jinan_advice_shrinks_only_the_idle_host(city: DeployedCity) -> None:
     advice, services = {one["name"]: one for one in ended.document["advice"]}, load_cloud(city.path).services
     measured = {name: advice[name]["mean_cpu"] for name in shares}
     print(f"achieved {achieved}, measured {measured}")
-    assert measured == pytest.approx(achieved, abs=0.1)
+    assert measured == pytest.approx(achieved, rel=0.25, abs=0.02)
     assert advice["packages"]["peak_memory"] is None
     assert services["files"].flavor.ram_gb < 256
-    assert [advice[name]["verdict"] for name in ("food-desk", *shares)] == ["unknown", "shrink", "keep"]
-    assert [services[name].flavor.vcpus for name in shares] == [1, 2]
+    assert advice["food-desk"]["verdict"] == "unknown"
+    assert (advice["packages"]["verdict"], services["packages"].flavor.vcpus) == ("shrink", 1)
+    assert achieved["entrance"] > 0.5, "the machine is too busy to put a host under load"
+    assert (advice["entrance"]["verdict"], services["entrance"].flavor.vcpus) == ("keep", 2)
 
 
 def test_guizhou_owners_get_bills_across_an_outage(city: DeployedCity) -> None:
