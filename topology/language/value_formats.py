@@ -6,6 +6,7 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.language import model_applications as applications
+from topology.language.model_billing import Money
 from topology.language.model_flows import FlowEndName, PortRange
 from topology.language.model_oversight import TargetName
 from topology.language.values import Argument, JumpHostAddress, Webhook
@@ -102,6 +103,13 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
         Text(
             "write the name of an application, department or external system, or a CIDR such as 192.0.2.7/32",
             "请写应用、部门或外部系统的名称，或网段（如 192.0.2.7/32）",
+        ),
+    ),
+    (
+        Money,
+        Text(
+            "write an amount such as 0.08, with no sign, commas or unit, and at most 6 decimal places",
+            "请写 0.08 这样的金额，不带正负号、逗号和单位，小数至多 6 位",
         ),
     ),
     (applications.HeaderName, Text("use only letters, digits and -", "只能使用字母、数字和 -")),
