@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 from pathlib import Path
 
+from commands import handbook
 from commands import maintenance_options as m
 from commands import options as o
 from commands.app_group import applications
@@ -29,7 +30,7 @@ from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
 report = create_group("report")
-for _group in (applications, state, secrets, drill, lab, report):
+for _group in (handbook.commands, applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
 
 

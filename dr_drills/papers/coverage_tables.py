@@ -47,7 +47,7 @@ def list_coverage_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
     groups: dict[tuple[int, StyledText, Text], list[Text]] = {}
     for one in plan.coverage:
         unplanned = capitalize(join_names(FAILURE_LABELS[kind] for kind in plan.list_unplanned_failures(one.subject)))
-        groups.setdefault((one.interval_s, _describe_overdue(one), unplanned), []).append(_name_subject(one, plan))
+        groups.setdefault((one.interval_s, _describe_overdue(one), unplanned), []).append(name_subject(one, plan))
     if not groups:
         yield Text("The topology has no database or application.", "拓扑文件中没有数据库或应用。")
         return
@@ -58,7 +58,7 @@ def list_coverage_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
     yield GridTable(_GAP_COLUMNS, gaps, frozenset({1}))
     yield StyledText(_RULE, "note")
     latest: list[list[PaperCell]] = [
-        [_name_subject(one, plan), *(_describe_latest(plan.cloud, one.failures[kind]) for kind in FAILURE_KINDS)]
+        [name_subject(one, plan), *(_describe_latest(plan.cloud, one.failures[kind]) for kind in FAILURE_KINDS)]
         for one in plan.coverage
         if any(failure.production or failure.elsewhere for failure in one.failures.values())
     ]
@@ -68,7 +68,7 @@ def list_coverage_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
         yield GridTable(columns, latest, frozenset(range(1, len(columns))))
 
 
-def _name_subject(one: SubjectCoverage, plan: YearPlan) -> Text:
+def name_subject(one: SubjectCoverage, plan: YearPlan) -> Text:
     """Return the title of a database or application, adding its name if another has the same title."""
     is_unique = sum(other.title.en == one.title.en or other.title.zh == one.title.zh for other in plan.coverage) == 1
     return (

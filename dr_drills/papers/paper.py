@@ -69,7 +69,14 @@ class SignatureLines:
     roles: tuple[Text, ...]
 
 
-PaperBlock = Text | StyledText | FieldTable | GridTable | NumberedList | SignatureLines
+@dataclass(frozen=True)
+class Subheading:
+    """A heading inside a section of a printed document."""
+
+    text: Text
+
+
+PaperBlock = Text | StyledText | Subheading | FieldTable | GridTable | NumberedList | SignatureLines
 
 
 @dataclass(frozen=True)

@@ -15,10 +15,10 @@ def list_owning_departments(cloud: Cloud, names: Collection[str]) -> list[Text]:
     """Return the titles of the departments that own the named services and applications, in file order."""
     owners = {service.department for name, service in cloud.services.items() if name in names}
     owners |= {one.department for one in list_applications(cloud) if one.name in names}
-    return [_name_department(cloud, name) for name in cloud.departments if name in owners]
+    return [name_department(cloud, name) for name in cloud.departments if name in owners]
 
 
-def _name_department(cloud: Cloud, name: str) -> Text:
+def name_department(cloud: Cloud, name: str) -> Text:
     current_name = str(cloud.current_names.translate_path(("departments", name))[1])
     return get_title(cloud.departments[name].title, current_name)
 

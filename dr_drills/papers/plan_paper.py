@@ -90,11 +90,11 @@ def build_plan_paper(plan: YearPlan) -> Paper:
         ]
     )
     sections = [
-        PaperSection(Text("Basic information", "基本情况"), [_build_basics_table(plan)]),
+        PaperSection(Text("Basic information", "基本情况"), [build_basics_table(plan)]),
         PaperSection(Text("Drills", "演练安排"), list(_list_item_blocks(plan))),
-        PaperSection(Text("Calendar", "演练日程"), list(_list_calendar_blocks(plan))),
+        PaperSection(Text("Calendar", "演练日程"), list(list_calendar_blocks(plan))),
         PaperSection(Text("Overdue and not covered", "逾期及未覆盖事项"), list(list_coverage_blocks(plan))),
-        PaperSection(Text("Runs in the year", "本年度执行情况"), list(_list_run_blocks(plan))),
+        PaperSection(Text("Runs in the year", "本年度执行情况"), list(list_run_blocks(plan))),
         PaperSection(Text("Approval", "审批"), [approval, STANDARD_NOTE, SignatureLines(roles)]),
     ]
     return Paper(
@@ -126,7 +126,7 @@ def _list_notices(plan: YearPlan) -> Iterator[StyledText]:
         )
 
 
-def _build_basics_table(plan: YearPlan) -> FieldTable:
+def build_basics_table(plan: YearPlan) -> FieldTable:
     cloud = plan.cloud
     users = list_party_titles(cloud.duties.use)
     rows: list[list[tuple[Text, PaperCell]]] = [
@@ -227,7 +227,7 @@ def _describe_procedure(item: PlanItem) -> Text:
     return _PROCEDURES["faults" if item.scenario.faults else "switchover"]
 
 
-def _list_calendar_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
+def list_calendar_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
     months = [(Text(name, f"{number}月"), 7) for number, name in enumerate(MONTHS, 1)]
     rows: list[list[PaperCell]] = [
         [_name_item(number, item), *(_describe_days(item, month) for month in range(1, 13))]
@@ -298,7 +298,7 @@ def _list_restrictions(plan: YearPlan) -> Iterator[tuple[Text, PaperCell]]:
         )
 
 
-def _list_run_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
+def list_run_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
     yield _build_run_table(plan) if plan.runs else Text("No run is recorded in this year.", "本年度尚无执行记录。")
     rows: list[list[PaperCell]] = [
         [

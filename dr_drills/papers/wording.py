@@ -13,6 +13,7 @@ from topology.language.values import Titles
 from topology.model import Cloud
 
 NONE = Text("None", "无")
+NOT_DECLARED = Text("Not declared", "未声明")
 NOT_MEASURED = Text("Not measured", "未测量")
 NOT_RECORDED = Text("Not recorded", "未记录")
 SERIAL_NUMBER = Text("No.", "序号")

@@ -27,6 +27,7 @@ from stacks.store.sharing import try_pull_state
 from topology.addressing.ledger import load_address_plan
 from topology.language.time_zones import to_local_time
 from topology.load import load_cloud
+from topology.model import Cloud
 
 PAPER_MODE = 0o644
 
@@ -76,22 +77,18 @@ class WrittenPapers:
 
 def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callable[[Text], None]) -> WrittenPapers:
     """Write the requested drill documents for the topology at `path`. Raises WrongUsage for an unknown run."""
-    cloud, targets = load_cloud(path), ReplicationTargets()
+    cloud = load_cloud(path)
     home = get_state_directory(cloud.name, os.environ)
-    if not request.is_offline:
-        try_pull_state(home, note)
-    if not request.is_offline and home.folder.is_dir():
-        targets = load_journal_replicas(path, build_host_registry(cloud, load_address_plan(cloud, path)), note)
-    stored = list_stored_runs(cloud, home, OffSiteHeads(targets, note))
+    stored = load_stored_runs(cloud, path, note, is_offline=request.is_offline)
     if request.runs:
         plan, plan_files, runs = None, {}, select_runs(stored, request.runs, home.folder)
     else:
         year = request.year or to_local_time(cloud, now).year
         plan = build_year_plan(cloud, year, stored, read_scheduled_runs(home), now)
-        plan_files, runs = _write_paper(build_plan_paper(plan), request.folder, f"plan-{plan.year}"), list(plan.runs)
+        plan_files, runs = write_paper(build_plan_paper(plan), request.folder, f"plan-{plan.year}"), list(plan.runs)
     run_files = {
         run.name: {
-            name: _write_paper(one, request.folder / run.name, name) for name, one in build_run_papers(run).items()
+            name: write_paper(one, request.folder / run.name, name) for name, one in build_run_papers(run).items()
         }
         for run in runs
         if not request.is_plan_only
@@ -99,7 +96,17 @@ def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callabl
     return WrittenPapers(plan, plan_files, runs, run_files)
 
 
-def _write_paper(paper: Paper, folder: Path, name: str) -> dict[str, str]:
+def load_stored_runs(cloud: Cloud, path: Path, note: Callable[[Text], None], *, is_offline: bool) -> list[StoredRun]:
+    """Return a cloud's runs, oldest first. With `is_offline`, no state backend or off-site archive is read."""
+    home, targets = get_state_directory(cloud.name, os.environ), ReplicationTargets()
+    if not is_offline:
+        try_pull_state(home, note)
+    if not is_offline and home.folder.is_dir():
+        targets = load_journal_replicas(path, build_host_registry(cloud, load_address_plan(cloud, path)), note)
+    return list_stored_runs(cloud, home, OffSiteHeads(targets, note))
+
+
+def write_paper(paper: Paper, folder: Path, name: str) -> dict[str, str]:
     folder.mkdir(parents=True, exist_ok=True)
     files = {lang: folder / f"{name}.{lang}.html" for lang in LANGUAGES}
     for lang, file in files.items():

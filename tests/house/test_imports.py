@@ -45,7 +45,18 @@ def test_imports_of_the_product_form_no_circle() -> None:
 def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
     """Each subpackage imports only those before it in the list."""
     sources = [source for source in modules() if source.path.startswith("dr_drills/")]
-    order = ("time_source", "workloads", "evidence", "failover", "faults", "drills", "coverage", "papers", "repair")
+    order = (
+        "time_source",
+        "workloads",
+        "evidence",
+        "failover",
+        "faults",
+        "drills",
+        "coverage",
+        "papers",
+        "handbook",
+        "repair",
+    )
     upward = [
         (module, target)
         for module, targets in imports_among(sources).items()

@@ -1,0 +1,76 @@
+"""The handbook's chapter on security measures: networks, open ports and the backup requirements of GB/T 22239."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText, Subheading
+from dr_drills.papers.verification import RESULT_LABELS
+from dr_drills.papers.wording import NOT_DECLARED, RESULT, capitalize, get_title, join_names, label_value, name_site
+from govcloud.text import Text
+from topology.assess.report import AssessmentReport
+from topology.model import Cloud, Service, Template
+from topology.standards import gbt22239
+
+_TENANCY = Text(
+    "Each department has its own OpenStack project, subnets and security groups.",
+    "每个部门拥有独立的 OpenStack 项目、子网和安全组。",
+)
+_OTHER_PORTS = Text(
+    "Note: these are the ports listed under openings in the topology. govcloud also opens the ports for "
+    "administration, and those that the declared services, applications and their connections need.",
+    "注：上表为拓扑文件 openings 中列出的端口。govcloud 还会开放运维管理以及已声明的服务、应用及其连接所需的端口。",
+)
+_SCOPE = Text(
+    "Note: these results are predicted from the topology and are not a classified protection evaluation. Not measured: "
+    "physical security, staff vetting, vulnerabilities, intrusion detection and all other requirements.",
+    "注：以上结果根据拓扑文件推算，不能代替等级保护测评。未测量：物理安全、人员审查、漏洞、入侵检测及其他各项要求。",
+)
+_RESULTS = {
+    "yes": StyledText(Text("Met by the design", "设计满足"), "plain"),
+    "no": StyledText(Text("Not met", "不满足"), "fail"),
+    "unknown": RESULT_LABELS["unknown"],
+}
+
+
+def list_security_blocks(report: AssessmentReport) -> Iterator[PaperBlock]:
+    yield _TENANCY
+    yield _build_network_table(report.assessment.cloud)
+    yield Subheading(Text("Declared ingress rules", "已声明的入站规则"))
+    yield _build_ingress_table(report.assessment.cloud)
+    yield StyledText(_OTHER_PORTS, "note")
+    standard = f"{gbt22239.STANDARD}-{gbt22239.EDITION}"
+    yield Subheading(Text(f"Backup and recovery requirements of {standard}", f"{standard} 的备份恢复要求"))
+    rows: list[list[PaperCell]] = [
+        [capitalize(one.requirement.text), str(one.requirement.level), _RESULTS[one.met]] for _, one in report.items
+    ]
+    columns = [(Text("Requirement", "要求"), 66), (Text("Level", "级别"), 12), (RESULT, 22)]
+    yield GridTable(columns, rows, frozenset({1, 2}))
+    yield StyledText(_SCOPE, "note")
+
+
+def _build_network_table(cloud: Cloud) -> GridTable:
+    access = Text("Operators' source addresses", "运维接入源地址")
+    networks = [(get_title(zone.title, name), cloud.ranges_of(name)) for name, zone in cloud.zones.items()]
+    networks += [(label_value(access, name_site(cloud, site)), cloud.management_at(site)) for site in cloud.sites]
+    rows: list[list[PaperCell]] = [
+        [title, join_names(map(str, ranges)) if ranges else NOT_DECLARED] for title, ranges in networks
+    ]
+    return GridTable([(Text("Network", "网络"), 66), (Text("Addresses", "地址范围"), 34)], rows)
+
+
+def _build_ingress_table(cloud: Cloud) -> GridTable:
+    sources = {name: get_title(zone.title, name) for name, zone in cloud.zones.items()}
+    sources |= {"any": Text("Any address", "任意地址"), "department": Text("The same department", "本部门")}
+    servers: list[tuple[str, Template | Service]] = [*cloud.templates.items(), *cloud.declared_services.items()]
+    rows: list[list[PaperCell]] = [
+        [get_title(one.title, name), f"{rule.port}/{rule.protocol}", sources.get(rule.source, rule.source)]
+        for name, one in servers
+        for rule in one.openings
+    ]
+    columns = [
+        (Text("Template or service", "模板或服务"), 48),
+        (Text("Port", "端口"), 18),
+        (Text("Source", "来源"), 34),
+    ]
+    return GridTable(columns, rows or [[NOT_DECLARED]])
