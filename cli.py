@@ -100,6 +100,7 @@ def plan(
     console: Console,
     path: o.Topology,
     site: o.Sites = [],
+    department: o.Departments = [],
     engine: o.EngineChoice = o.Engine.AUTO,
     refresh: o.Refresh = False,
     replace: o.Replace = [],
@@ -115,7 +116,9 @@ def plan(
     from stacks.rollout.options import RunOptions
 
     warn_active_faults(console, path)
-    options = RunOptions(tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel)
+    options = RunOptions(
+        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, departments=tuple(department)
+    )
     stacks = preview(path, options, create_terminal(console))
     planned = Maintenance(path, create_play_terminal(console)).build_plan(stacks, options, frozenset(retire_data))
     return console.print_report(planned, deployment_plan_tables)
@@ -140,6 +143,7 @@ def deploy(
     console: Console,
     path: o.Topology,
     site: o.Sites = [],
+    department: o.Departments = [],
     until: o.LastPhase = o.Until.VERIFY,
     limit: o.Limit = [],
     engine: o.EngineChoice = o.Engine.AUTO,
@@ -165,7 +169,7 @@ def deploy(
         cloud_of(read(path, with_programs=True))
     warn_active_faults(console, path)
     options = RunOptions(
-        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes=yes, until=until
+        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
     )
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
     return console.print_report(run(path, options, hosts, create_play_terminal(console)), deploy_tables)

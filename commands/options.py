@@ -72,6 +72,9 @@ StackName = Annotated[
 ]
 StateFile = Annotated[Path, _argument("FILE", "a Pulumi deployment file, or - for stdin", "部署文件，- 表示标准输入")]
 Sites = Annotated[list[str], _option("--site", "only this site (repeatable)", "仅此数据中心（可重复）", "S")]
+Departments = Annotated[
+    list[str], _option("--department", "only this department (repeatable)", "仅此部门（可重复）", "D")
+]
 TryServer = Annotated[
     bool,
     _option(

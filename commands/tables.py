@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.durations import add_write_outage, format_duration
 from govcloud.console import Cell, Table
-from govcloud.text import Text
+from govcloud.text import NOTHING, Text
 
 if TYPE_CHECKING:
     from stacks.rollout.drift import DriftReport
@@ -44,6 +44,7 @@ def plan_tables(report: PlanReport) -> Iterator[Table]:
     yield Table(
         (_SITE, *_OP_COLUMNS, Text("stacks to change", "待变更堆栈"), Text("unchanged", "未变更")),
         tuple(_plan_site_rows(report)),
+        title=_name_scope(report) if report.departments else NOTHING,
     )
     changing = [stack for stack in report.stacks if stack.needs_run or stack.has_changes]
     yield Table(
@@ -144,12 +145,22 @@ def run_tables(report: RunReport) -> Iterator[Table]:
     yield Table(columns, tuple(rows), title=_headline(report))
 
 
+def _name_scope(report: PlanReport | RunReport) -> Text:
+    """Return the cloud's name, with the departments that the report is limited to."""
+    if not report.departments:
+        return Text(report.cloud, report.cloud)
+    return Text(
+        f"{report.cloud}, only {', '.join(report.departments)} (other departments were not checked)",
+        f"{report.cloud}，仅 {'、'.join(report.departments)}（未检查其他部门）",
+    )
+
+
 def _headline(report: RunReport) -> Text:
-    took = format_duration(report.seconds)
+    scope, took = _name_scope(report), format_duration(report.seconds)
     if not report.ended:
-        return Text(f"{report.cloud}: nothing to change ({took})", f"{report.cloud}：没有需要变更的内容（{took}）")
+        return Text(f"{scope.en}: nothing to change ({took})", f"{scope.zh}：没有需要变更的内容（{took}）")
     outcome = Text("done", "完成") if report.exit_code == 0 else Text("incomplete", "未全部完成")
-    return Text(f"{report.cloud}: {outcome.en} ({took})", f"{report.cloud}：{outcome.zh}（{took}）")
+    return Text(f"{scope.en}: {outcome.en} ({took})", f"{scope.zh}：{outcome.zh}（{took}）")
 
 
 def status_tables(report: StatusReport) -> Iterator[Table]:

@@ -104,7 +104,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     """Run the deployment phases up to `build.until`.
 
     Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
-    configuration succeeded completely.
+    configuration succeeded completely. With `build.departments`, `hosts.limit` defaults to their services.
     """
     from playbooks.controller.configure import configure
     from playbooks.controller.selection import ConfigureOptions
@@ -113,16 +113,17 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     maintenance = Maintenance(path, terminal, yes=build.yes)
     removed = maintenance.prune(build, retire_data=hosts.retire_data)
     gate = partial(maintenance.require_deployable, hosts.retire_data)
-    built = build_cloud(
-        path, build, terminal, gate=gate, turn=maintenance.select_next_server, prepare=maintenance.prepare
-    )
+    services = _list_selected_services(path, build)
+    prepare = partial(maintenance.prepare, services=services)
+    built = build_cloud(path, build, terminal, gate=gate, turn=maintenance.select_next_server, prepare=prepare)
     report = DeployReport(built, removed=removed)
-    if build.until == "build" or built.exit_code == Interrupted.exit_code:
+    limit = hosts.limit or services or ()
+    if build.until == "build" or built.exit_code == Interrupted.exit_code or (build.departments and not limit):
         return report
     if built.ended:
         terminal.show_build_result(built)
     yes = build.yes or bool(built.ended)
-    options = ConfigureOptions(hosts.limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
+    options = ConfigureOptions(limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
     try:
         maintenance.reclaim_etcd_space(built.cloud)
         skip = maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset()
@@ -143,6 +144,20 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     if build.until == "configure" or any(phase and phase.exit_code for phase in (report.reimage, report.patch)):
         return report
     return replace(report, verify=run_smoke_tests(path, terminal))
+
+
+def _list_selected_services(path: Path, options: RunOptions) -> tuple[str, ...] | None:
+    """Return the selected departments' services that have hosts, or None if all departments are selected."""
+    if not options.departments:
+        return None
+    from stacks.rollout.workspace import select_departments
+    from topology.load import load_cloud
+
+    cloud = load_cloud(path)
+    owners = select_departments(cloud, options.departments)
+    return tuple(
+        name for name, one in cloud.services.items() if one.department in owners and any(one.placement.values())
+    )
 
 
 def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None:
@@ -199,15 +214,15 @@ class Maintenance:
         """Wait until a rolling change can safely stop another server of the service, and return that server's name."""
         return self._restart_coordinator(service, servers, stop)
 
-    def prepare(self, cloud: str) -> None:
+    def prepare(self, cloud: str, services: tuple[str, ...] | None = None) -> None:
         """Reclaim etcd space and switch over primaries that were removed from the topology, before any server stops."""
-        if _has_hosts(cloud):
+        if services != () and _has_hosts(cloud):
             from operations.maintenance.etcd_space import reclaim_all_etcd_space
             from operations.maintenance.switchover import switch_over_removed_primaries
 
             running = self._open_cloud()
             reclaim_all_etcd_space(running)
-            switch_over_removed_primaries(running)
+            switch_over_removed_primaries(running, services)
 
     def reclaim_etcd_space(self, cloud: str) -> None:
         if _has_hosts(cloud):
@@ -241,9 +256,10 @@ class Maintenance:
     ) -> list[dict[str, str]]:
         """With --refresh, delete the resources that the topology does not declare, and return them.
 
-        With `dry_run`, only return them. Without --refresh, do nothing.
+        With `dry_run`, only return them. Do nothing without --refresh, or with --department: the search covers
+        whole sites.
         """
-        if not options.refresh:
+        if not options.refresh or options.departments:
             return []
         from stacks.rollout.prune import prune
 
@@ -257,16 +273,17 @@ class Maintenance:
         self, stacks: PlanReport, options: RunOptions, retire_data: frozenset[str] = frozenset()
     ) -> DeploymentPlan:
         """Return the full deployment plan: changes to stacks, hosts and data, and undeclared resources to delete."""
-        data, hosts = self.plan_data(retire_data), self._plan_host_changes(stacks.cloud, options.sites)
+        data, hosts = self.plan_data(retire_data), self._plan_host_changes(stacks.cloud, options)
         return DeploymentPlan(stacks, hosts, self.prune(options, dry_run=True), data.changes, data.refusal)
 
-    def _plan_host_changes(self, cloud: str, sites: tuple[str, ...]) -> list[dict[str, Any]] | None:
-        if not _has_hosts(cloud):
+    def _plan_host_changes(self, cloud: str, options: RunOptions) -> list[dict[str, Any]] | None:
+        if not _has_hosts(cloud) or (services := _list_selected_services(self.path, options)) == ():
             return []
         from operations.maintenance.host_impact import predict_host_impacts
 
         try:
-            return [impact.document() for impact in predict_host_impacts(self._open_cloud(), sites)]
+            impacts = predict_host_impacts(self._open_cloud(), options.sites)
+            return [impact.document() for impact in impacts if services is None or impact.service in services]
         except GovcloudError as error:
             self.terminal.note(
                 Text(f"could not plan host changes: {error.what.en}", f"未能规划主机变更：{error.what.zh}")

@@ -6,7 +6,7 @@ Each site has one shard for its shared resources (the foundation) and one for ea
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from functools import cached_property
 from hashlib import sha256
@@ -54,23 +54,28 @@ class Shard:
         return names.FOUNDATION if self.department is None else names.department_shard(self.department)
 
 
-def plan_shards(cloud: Cloud, addresses: AddressPlan, contents: Mapping[str, str]) -> tuple[Shard, ...]:
+def plan_shards(
+    cloud: Cloud, addresses: AddressPlan, contents: Mapping[str, str], departments: Collection[str] = ()
+) -> tuple[Shard, ...]:
     """Return the definitions of all stacks, each site's shared foundation stack first.
 
     Raises InputInvalid if a stack would have too many resources.
 
-    `contents` maps each image name to the SHA-256 of its file.
+    `contents` maps each image name to the SHA-256 of its file. With `departments`, the other departments are left out.
     """
-    shards = tuple(shard for site in cloud.sites for shard in _site_shards(cloud, addresses, site, contents))
+    selected = sorted(departments or cloud.departments)
+    shards = tuple(shard for site in cloud.sites for shard in _site_shards(cloud, addresses, site, contents, selected))
     for shard in shards:
         _refuse_oversize(shard)
     return shards
 
 
-def _site_shards(cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapping[str, str]) -> Iterator[Shard]:
+def _site_shards(
+    cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapping[str, str], departments: list[str]
+) -> Iterator[Shard]:
     base = names.stack_name(cloud.name, site, names.FOUNDATION)
     yield Shard(base, site, "foundation", None, (), foundation_inputs(cloud, addresses, site, contents))
-    for department in sorted(cloud.departments):
+    for department in departments:
         if site in cloud.sites_of(department):
             stack = names.stack_name(cloud.name, site, names.department_shard(department))
             typed = department_inputs(cloud, addresses, site, department)

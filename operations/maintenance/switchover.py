@@ -54,13 +54,17 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
     return True
 
 
-def switch_over_removed_primaries(cloud: DeployedCloud) -> None:
-    """Switch over from any primary that was removed from the topology, before its server is deleted."""
+def switch_over_removed_primaries(cloud: DeployedCloud, services: tuple[str, ...] | None = None) -> None:
+    """Switch over from any primary that was removed from the topology, before its server is deleted.
+
+    If `services` is given, the primaries of other services stay where they are.
+    """
     if cloud.credentials is None:
         return
     removed = cloud.configured.read().keys() - cloud.variables.keys()
     for scope, hosts in cloud.fleet.patroni_clusters().items():
-        if not any(name.startswith(f"{scope}-") for name in removed):
+        is_selected = services is None or hosts[0].service in services
+        if not is_selected or not any(name.startswith(f"{scope}-") for name in removed):
             continue
         try:
             members = _read_members(cloud, hosts[0])

@@ -48,7 +48,7 @@ def preview(
     source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
 ) -> PlanReport:
     """Return the plan of the changes that `deploy` would make, without changing anything at any site."""
-    workspace = open_workspace(source, os.environ, options.sites)
+    workspace = open_workspace(source, os.environ, options.sites, options.departments)
     with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as stop:
         _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
@@ -77,7 +77,7 @@ def deploy(
             after planning. Nothing was changed.
     """
     started_at = time.monotonic()
-    workspace = open_workspace(source, os.environ, options.sites)
+    workspace = open_workspace(source, os.environ, options.sites, options.departments)
     with lock_workspace(workspace, "govcloud deploy", terminal.note) as stop:
         _warn_if_ledger_missing(workspace, terminal)
         backends = make(workspace, options, terminal)
@@ -213,6 +213,7 @@ def build_run_report(
         seconds=time.monotonic() - started_at,
         interrupted=stop.is_set(),
         requests=backends.requests(),
+        departments=plan.departments,
     )
 
 

@@ -9,7 +9,8 @@ from dataclasses import dataclass
 class RunOptions:
     """The user's options for a plan, deploy or destroy.
 
-    Empty `sites` means all sites. `replace` and `delete` hold the URNs and stack names that may be destroyed.
+    Empty `sites` or `departments` means all of them. `replace` and `delete` hold the URNs and stack names that may be
+    destroyed.
     """
 
     sites: tuple[str, ...] = ()
@@ -20,3 +21,4 @@ class RunOptions:
     parallel: int = 4
     yes: bool = False
     until: str = "build"
+    departments: tuple[str, ...] = ()

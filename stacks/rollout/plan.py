@@ -78,7 +78,7 @@ class StackPlan:
 
 @dataclass(frozen=True)
 class PlanReport:
-    """The plan of a whole cloud.
+    """The plan of a whole cloud, or only of `departments` if there are any.
 
     `digest` is the hash of the topology files at planning time. `affected_servers` lists effects on existing servers.
     `missing_names` are the deployed departments and applications that the topology lacks, perhaps after a rename.
@@ -91,6 +91,13 @@ class PlanReport:
     losses: tuple[PlannedLoss, ...]
     affected_servers: tuple[AffectedServers, ...] = ()
     missing_names: tuple[str, ...] = ()
+    departments: tuple[str, ...] = ()
+
+    @property
+    def out_of_scope_stacks(self) -> tuple[str, ...]:
+        """The foundation stacks in which a plan for some departments would alter resources that all of them use."""
+        shared = (stack for stack in self.stacks if self.departments and stack.kind == "foundation")
+        return tuple(one.stack for one in shared if any(one.counts[op] for op in (Op.UPDATE, Op.REPLACE, Op.DELETE)))
 
     @property
     def impossible_changes(self) -> tuple[AffectedServers, ...]:
@@ -122,11 +129,11 @@ class PlanReport:
 
     @property
     def exit_code(self) -> int:
-        """The exit code: 4 for an impossible change, unapproved data loss or missing state.
+        """The exit code: 4 for an impossible or out-of-scope change, unapproved data loss or missing state.
 
         Otherwise it is the highest exit code of the errors.
         """
-        if self.impossible_changes or self.unapproved_losses or self.missing_state_error:
+        if self.impossible_changes or self.unapproved_losses or self.missing_state_error or self.out_of_scope_stacks:
             return GateRefused.exit_code
         return max((stack.error.exit_code for stack in self.stacks if stack.error), default=0)
 
@@ -140,6 +147,7 @@ class PlanReport:
             "exit_code": self.exit_code,
             "cloud": self.cloud,
             "topology": self.digest,
+            **({"departments": list(self.departments)} if self.departments else {}),
             "sites": {site: {str(op): n for op, n in self.counts(site).items()} for site in self.sites},
             "stacks": [_stack_document(stack) for stack in self.stacks],
             "destroys": [_loss_document(loss) for loss in self.losses],
@@ -238,6 +246,16 @@ def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:
                 " and migrate the data to it",
                 f"请写 {field}: {current} 或更大；如需更小，请用新服务部署服务器并迁移数据",
             ),
+        )
+    if report.out_of_scope_stacks:
+        yield GateRefused(
+            Text(
+                "the plan would change or delete resources that all departments share; nothing was changed",
+                "计划将修改或删除各部门共用的资源；未做任何修改",
+            ),
+            code="shared-resources-changed",
+            where=", ".join(report.out_of_scope_stacks),
+            fix=Text("run the command without --department", "请去掉 --department 后重新执行"),
         )
     if report.unapproved_losses:
         yield _data_loss_error(report)

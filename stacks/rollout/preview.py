@@ -94,7 +94,16 @@ def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackend
 
     effects = tuple(_affected_servers(final, workspace, read_resources))
     missing = list_missing_names(workspace.cloud, losses, read_resources)
-    return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, final, tuple(losses), effects, missing)
+    return PlanReport(
+        workspace.cloud.name,
+        workspace.digest,
+        workspace.sites,
+        final,
+        tuple(losses),
+        effects,
+        missing,
+        options.departments,
+    )
 
 
 def job_stage(stack: StackPlan) -> JobStage:

@@ -48,6 +48,8 @@ class RunReport:
     interrupted: bool = False
     requests: Mapping[str, int] = field(default_factory=dict)
     waiting: frozenset[str] = frozenset()
+    departments: tuple[str, ...] = ()
+    """The departments that the run was limited to. Empty means all departments."""
 
     @property
     def exit_code(self) -> int:
@@ -97,6 +99,7 @@ class RunReport:
             "exit_code": self.exit_code,
             "command": self.command,
             "cloud": self.cloud,
+            **({"departments": list(self.departments)} if self.departments else {}),
             "seconds": round(self.seconds, 2),
             "interrupted": self.interrupted,
             "sites": {site: _site_document(self.site(site)) for site in self.all_sites},

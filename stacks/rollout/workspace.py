@@ -12,12 +12,14 @@ from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
 from stacks.access import read_generations
 from stacks.image_files import image_hashes
+from stacks.names import parse_department
 from stacks.program_version import PROGRAM_VERSION
 from stacks.rollout.records import BuildRecord, BuildRecordStore
 from stacks.shards import Shard, plan_shards
 from topology.addressing.addresses import AddressPlan
 from topology.addressing.ledger import load_address_plan
 from topology.diagnostics.findings import Severity
+from topology.language.suggestions import suggest_value
 from topology.load import read
 from topology.model import Cloud
 
@@ -42,6 +44,8 @@ class Workspace:
     sites: tuple[str, ...]
     home: StateDirectory
     program: str = PROGRAM_VERSION
+    departments: tuple[str, ...] = ()
+    """The permanent names of the departments that `shards` is limited to. Empty means all departments."""
 
     @property
     def records(self) -> BuildRecordStore:
@@ -73,24 +77,25 @@ class Workspace:
         return {site: self.cloud.sites[site].openstack for site in sites if site in self.cloud.sites}
 
 
-def open_workspace(source: Path, environ: Mapping[str, str], sites: tuple[str, ...] = ()) -> Workspace:
+def open_workspace(
+    source: Path, environ: Mapping[str, str], sites: tuple[str, ...] = (), departments: tuple[str, ...] = ()
+) -> Workspace:
     """Load a topology and locate its local state. Writes nothing.
 
     Raises:
         TopologyInvalid: carries every error of the topology.
-        WrongUsage: a selected site is not in the topology.
+        WrongUsage: a selected site or department is not in the topology.
     """
     reading = read(source)
     if reading.cloud is None:
         raise TopologyInvalid([f for f in reading.findings if f.severity is Severity.ERROR])
     cloud = reading.cloud
-    selected = _select_sites(cloud, sites)
+    selected, owners = _select_sites(cloud, sites), select_departments(cloud, departments)
     addresses = load_address_plan(cloud, source)
     images = image_hashes(cloud, topology_folder(source))
-    shards = tuple(shard for shard in plan_shards(cloud, addresses, images) if shard.site in selected)
-    return Workspace(
-        cloud, source, reading.digest, images, addresses, shards, selected, get_state_directory(cloud.name, environ)
-    )
+    shards = tuple(shard for shard in plan_shards(cloud, addresses, images, owners) if shard.site in selected)
+    home = get_state_directory(cloud.name, environ)
+    return Workspace(cloud, source, reading.digest, images, addresses, shards, selected, home, departments=owners)
 
 
 def topology_folder(source: Path) -> Path:
@@ -107,10 +112,24 @@ def _select_sites(cloud: Cloud, sites: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(site for site in cloud.sites if not sites or site in sites)
 
 
+def select_departments(cloud: Cloud, names: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the permanent names of the departments that the user named. Raises WrongUsage for an unknown one."""
+    permanent = {cloud.current_names.translate_department(name): name for name in cloud.departments}
+    for name in names:
+        if name not in permanent:
+            what = Text(
+                f"the topology has no department '{name}'; a removed department is deleted only without --department",
+                f"拓扑中没有部门“{name}”；删除已移除的部门时不能使用 --department",
+            )
+            raise WrongUsage(what, code="department-unknown", where="--department", fix=suggest_value(name, permanent))
+    return tuple(dict.fromkeys(permanent[name] for name in names))
+
+
 def removed_stacks(records: Mapping[str, BuildRecord], workspace: Workspace) -> tuple[BuildRecord, ...]:
     """Return the records of stacks that are no longer in the topology.
 
-    This covers the selected sites and, if all sites are selected, sites that were removed from the topology.
+    This covers the selected sites and, if all sites are selected, sites that were removed from the topology. If
+    departments are selected, it covers only their stacks.
     """
     live = {shard.stack for shard in workspace.shards}
     all_selected = len(workspace.sites) == len(workspace.cloud.sites)
@@ -118,4 +137,5 @@ def removed_stacks(records: Mapping[str, BuildRecord], workspace: Workspace) -> 
         r
         for r in records.values()
         if r.stack not in live and (r.site in workspace.sites or (all_selected and r.site not in workspace.cloud.sites))
+        if not workspace.departments or parse_department(r.stack) in workspace.departments
     )

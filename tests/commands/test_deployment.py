@@ -132,3 +132,24 @@ def test_deploy_with_failed_patch_lists_pending_hosts(phases: dict[str, Any]) ->
 
     report = run_deploy().document()
     assert (report["exit_code"], report["patch"]["waiting"], phases["called"][-1]) == (5, ["a"], "patch")
+
+
+@pytest.mark.usefixtures("phases")
+@pytest.mark.parametrize(("department", "expected"), [("finance", [("treasury", "budget")]), ("archives", [])])
+def test_department_deploy_configures_only_its_own_hosts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, department: str, expected: list[tuple[str, ...]]
+) -> None:
+    """An empty limit would select every host, and pruning would cover every department."""
+    path, limits = tmp_path / "city.yaml", []
+    hangzhou = (Path(__file__).parents[2] / "topology" / "hangzhou.yaml").read_text(encoding="utf-8")
+    added = "\ndepartments:\n  archives: {quota: {vcpus: 1, ram_gb: 1, disk_gb: 1}}\n"
+    path.write_text(hangzhou.replace("\ndepartments:\n", added), encoding="utf-8")
+    monkeypatch.setattr(
+        "playbooks.controller.configure.configure", lambda *given: limits.append(given[1].limit) or DONE
+    )
+    monkeypatch.setattr("stacks.rollout.prune.prune", lambda *_: pytest.fail("pruned the whole site"))
+    options = RunOptions(refresh=True, until="verify", departments=(department,))
+
+    deploy(path, options, HostOptions(), PlayTerminal(Console("en")))
+
+    assert limits == expected

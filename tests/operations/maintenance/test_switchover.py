@@ -120,6 +120,8 @@ def test_removed_primary_hands_over_to_the_synchronous_standby(patroni):
     """An asynchronous replica is not chosen, even with less lag."""
     patroni.members = [member(REMOVED, "leader"), member(PRIMARY, "replica"), member(STANDBY, "sync_standby", lag=9)]
 
+    switchover.switch_over_removed_primaries(build_cloud(), services=("of-another-department",))
+    patroni.request.assert_not_called()
     switchover.switch_over_removed_primaries(build_cloud())
 
     assert [call.args[4] for call in patroni.request.call_args_list] == [{"leader": REMOVED, "candidate": STANDBY}]
