@@ -53,7 +53,7 @@ class BuildRecordStore:
         """Return the records by stack. An unreadable record is omitted, so that its stack is planned again."""
         if not self._folder.is_dir():
             return {}
-        found = (_read_record(path) for path in sorted(self._folder.glob("*.json")))
+        found = (_read_record(path) for path in sorted(self._folder.glob("*.json"), key=str))
         return {record.stack: record for record in found if record}
 
     def begin(self, record: BuildRecord) -> None:

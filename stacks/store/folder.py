@@ -89,18 +89,17 @@ class SharedFolder:
         self._known = known
         return {path: name for path, (stamp, name) in sorted(known.items()) if stamp}
 
-    def _paths(self) -> Iterator[str]:
-        for folder, folders, names in os.walk(self.root):
-            folders[:] = [name for name in folders if name not in LOCAL_ONLY_NAMES]
-            for name in names:
-                path = Path(folder, name)
-                if (
-                    name not in LOCAL_ONLY_NAMES
-                    and not name.endswith(TEMPORARY_SUFFIXES)
-                    and path.is_file()
-                    and not path.is_symlink()
-                ):
-                    yield str(path.relative_to(self.root))
+    def _paths(self, prefix: str = "") -> Iterator[str]:
+        # A large cloud has 20,000 files, which are scanned every few seconds. pathlib is too slow for that.
+        try:
+            entries = [entry for entry in os.scandir(self.root / prefix) if entry.name not in LOCAL_ONLY_NAMES]
+        except (FileNotFoundError, NotADirectoryError, PermissionError):
+            return
+        for entry in entries:
+            if entry.is_dir(follow_symlinks=False):
+                yield from self._paths(f"{prefix}{entry.name}/")
+            elif entry.is_file(follow_symlinks=False) and not entry.name.endswith(TEMPORARY_SUFFIXES):
+                yield prefix + entry.name
 
     def _read(
         self, group: tuple[str, ...], store_content: Callable[[bytes], str]
@@ -116,7 +115,7 @@ class SharedFolder:
 
     def _stamp(self, path: str) -> FileStamp | None:
         try:
-            found = (self.root / path).stat()
+            found = os.stat(f"{self.root}/{path}")  # noqa: PTH116 - see _paths
         except FileNotFoundError:
             return None
         return found.st_ino, found.st_size, found.st_mtime_ns
