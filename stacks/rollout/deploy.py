@@ -6,6 +6,7 @@ import os
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from threading import Event
@@ -16,6 +17,7 @@ from stacks.engine.events import Op
 from stacks.image_files import image_hashes
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
+from stacks.rollout.build_lock import lock_for_build
 from stacks.rollout.joining import share_topology
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
@@ -68,7 +70,7 @@ def deploy(
     """Build every stack that changed and return the run report.
 
     Servers that must restart do so one at a time, in the order that `turn` selects. `prepare` is called with the
-    cloud's name after the plan is confirmed and before anything is built.
+    cloud's name after the plan is confirmed and before anything is built, if the whole cloud is locked.
 
     Raises:
         TopologyInvalid: the topology has errors.
@@ -78,7 +80,7 @@ def deploy(
     """
     started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites, options.departments)
-    with lock_workspace(workspace, "govcloud deploy", terminal.note) as stop:
+    with lock_for_build(workspace, options, terminal.note) as (stop, site_lease):
         _warn_if_ledger_missing(workspace, terminal)
         backends = make(workspace, options, terminal)
         plan = make_plan(workspace, options, backends, stop)
@@ -92,11 +94,16 @@ def deploy(
         if not (jobs := select_jobs(plan, options)):
             _upgrade_ledger(workspace)
             return build_run_report(workspace, plan, [], stop, started_at, backends)
+        if site_lease and plan.is_disruptive:  # two machines must not stop replicas of one service at the same time
+            site_lease.extend_to_cloud()
+            raise_if_interrupted(stop)
         _confirm(plan, options, terminal)
         _refuse_changed_inputs(workspace)
         ledger.write_ledger(ledger.ledger_path(source), workspace.addresses.ledger)
-        share_topology(workspace)
-        prepare(plan.cloud)
+        with site_lease.pause_sync() if site_lease else nullcontext():
+            share_topology(workspace)
+        if plan.is_disruptive or not site_lease:
+            prepare(plan.cloud)
         started_at = time.monotonic()
         board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
         applier = StackApplier(workspace, plan, options, backends, board, rolling.held)

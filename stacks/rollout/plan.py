@@ -105,6 +105,11 @@ class PlanReport:
         return tuple(affected for affected in self.affected_servers if affected.rule.effect is ServerEffect.REFUSED)
 
     @property
+    def is_disruptive(self) -> bool:
+        """Whether the plan affects an existing server, or deletes or replaces any resource."""
+        return bool(self.affected_servers or self.losses)
+
+    @property
     def unapproved_losses(self) -> tuple[PlannedLoss, ...]:
         return tuple(loss for loss in self.losses if loss.required_option)
 

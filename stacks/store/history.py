@@ -44,6 +44,12 @@ class StateHistory:
             same = [one for one in found.values() if (one.turn, one.number) == (head.turn, head.number)]
             self.heads[address] = head.inherit_ancestry(same) if is_format_1(head) else head
 
+    def refresh_heads(self) -> None:
+        """Read the newest state versions again, from at least a majority of the replicas."""
+        self.heads.clear()
+        self.read_heads(self.backend.list_writable(), self.backend.quorum)
+        self.require_replicas(self.backend.quorum)
+
     def exclude(self, address: str, error: GovcloudError) -> None:
         """Stop using a replica of the state backend, and record `error` as the reason."""
         self.heads.pop(address, None)
@@ -77,7 +83,10 @@ class StateHistory:
         return max((head.number for head in self.heads.values()), default=0)
 
     def find_leases(self, own_seat: str) -> list[tuple[StateVersion, float]]:
-        """Return the unreleased leases (locks) of other machines, each with the seconds since its last renewal."""
+        """Return the unreleased leases (locks) of other machines, each with the seconds since its last renewal.
+
+        Each claim on sites is returned as a version of its own, which has only that claim.
+        """
         held = [
             address
             for address, head in self.heads.items()
@@ -86,7 +95,19 @@ class StateHistory:
         ages = self.backend.query(lambda address: self.replica(address).measure_head_age(), held)
         if held and not ages:
             raise self.backend.build_quorum_error(0)
-        return [(self.heads[address], age) for address, age in ages.items()]
+        heads = [(self.heads[address], age) for address, age in ages.items()]
+        leases = [(head, age) for head, age in heads if not head.claims]
+        claims = sorted((one for head, _ in heads for one in head.claims), key=lambda one: one.renewed_in)
+        for claim in {one.turn: one for one in claims if one.seat != own_seat}.values():
+            # The version that renewed the claim may be deleted, but it is never younger than the newest version.
+            age = self.measure_age(claim.renewed_in) or min(ages.values())
+            leases.append((StateVersion(holder=claim.holder, seat=claim.seat, claims=(claim,)), age))
+        return leases
+
+    def measure_age(self, number: int) -> float | None:
+        """Return the seconds since a state version was written, or None if no usable replica has it."""
+        ages = self.backend.query(lambda address: self.replica(address).measure_age(number), self.heads)
+        return min((age for age in ages.values() if age is not None), default=None)
 
     def append_first(self, version: StateVersion, load: LoadContent) -> bool:
         """Write a command's first state version to a majority of the replicas.

@@ -23,7 +23,7 @@ PUSH_INTERVAL_S = 2.0
 """Seconds between checks of the state directory for changes."""
 RETAINED_VERSIONS = 20
 """How many versions of the shared state the backend keeps. Each command that takes the lease adds one version."""
-_PRUNE_BATCH = 20
+PRUNE_BATCH = 20
 
 Note = Callable[[Text], None]
 
@@ -34,7 +34,7 @@ def require_free_lease(copy: WorkingCopy) -> None:
         version, age = min(leases, key=lambda lease: lease[1])
         if age < LEASE_TTL_S:
             raise lease_held_error(version, LEASE_TTL_S - age)
-        copy.note(_takeover_warning(version, age))
+        copy.note(takeover_warning(version, age))
 
 
 class StateLease:
@@ -62,7 +62,9 @@ class StateLease:
         # Save the machine id first, to recognize our own lease after a crash.
         copy.save_sync_record(copy.sync_record)
         turn, seat, started_at = secrets.token_hex(8), copy.sync_record.machine_id, time.monotonic()
-        version = replace(latest, number=history.highest_number + 1, holder=self._holder, turn=turn, seat=seat)
+        version = replace(
+            latest, number=history.highest_number + 1, holder=self._holder, turn=turn, seat=seat, claims=()
+        )
         if not history.append_first(version, copy.load_content):
             raise lease_held_error(history.find_competing_version(turn), LEASE_TTL_S)
         self._attempted, self._confirmed, self._renewed_at = version, version, started_at
@@ -87,7 +89,7 @@ class StateLease:
                 is_current = self._attempted is self._confirmed and files == self._confirmed.files
                 if not is_current or time.monotonic() - self._renewed_at > LEASE_TTL_S / 4:
                     self._publish(files, self._holder)
-                if len(self._own_versions) > _PRUNE_BATCH:
+                if len(self._own_versions) > PRUNE_BATCH:
                     self._prune(files)
             except (GovcloudError, OSError) as error:
                 self._handle_push_error(error)
@@ -104,7 +106,7 @@ class StateLease:
                 self._prune(files)
                 self._publish(files, "")
             except (GovcloudError, OSError) as error:
-                self._copy.note(_unpushed_changes_warning(error))
+                self._copy.note(unpushed_changes_warning(error))
                 return
             if self._own_versions:
                 self._copy.history.delete_versions(self._own_versions[:-1], replaced_by=self._confirmed)
@@ -132,7 +134,7 @@ class StateLease:
         if not copy.history.append_next(version, copy.load_content, self._confirmed.number):
             self._own_versions.clear()
             self._stop.set()
-            copy.note(_lease_lost_warning(copy.history.find_competing_version(version.turn)))
+            copy.note(lease_lost_warning(copy.history.find_competing_version(version.turn)))
             return
         self._confirmed, self._renewed_at, self._warned = version, started_at, False
         self._own_versions.append(version.number)
@@ -165,7 +167,7 @@ def lease_held_error(latest: StateVersion, remaining_s: float) -> GateRefused:
     )
 
 
-def _takeover_warning(latest: StateVersion, age: float) -> Text:
+def takeover_warning(latest: StateVersion, age: float) -> Text:
     return Text(
         f"taking over the expired lease of {latest.holder}, last renewed {age:.0f} s ago. Its final changes may be"
         " missing from the state; run `govcloud drift` to find them",
@@ -173,7 +175,7 @@ def _takeover_warning(latest: StateVersion, age: float) -> Text:
     )
 
 
-def _lease_lost_warning(latest: StateVersion) -> Text:
+def lease_lost_warning(latest: StateVersion) -> Text:
     return Text(
         "another machine took over the lease on the cloud's state, so no new operations will start here:"
         f" {latest.holder or latest.seat}",
@@ -186,7 +188,7 @@ def _push_failed_warning(error: GovcloudError | OSError) -> Text:
     return Text(f"{reason.en}; continuing, changes are saved locally", f"{reason.zh}；继续执行，改动保存在本机")
 
 
-def _unpushed_changes_warning(error: GovcloudError | OSError) -> Text:
+def unpushed_changes_warning(error: GovcloudError | OSError) -> Text:
     reason = _reason(error)
     return Text(
         f"{reason.en}; the latest changes are only on this machine, and its next command will upload them",

@@ -141,7 +141,11 @@ class ReplicaHistory:
 
     def measure_head_age(self) -> float:
         """Return the seconds since the newest state version was written, or 0 if that version has just been deleted."""
-        return self._backend.age(self._name(self.head.number)) or 0.0
+        return self.measure_age(self.head.number) or 0.0
+
+    def measure_age(self, number: int) -> float | None:
+        """Return the seconds since a state version was written, or None if this replica does not have it."""
+        return self._backend.age(self._name(number))
 
     def delete_versions(self, numbers: Iterable[int]) -> None:
         with ThreadPoolExecutor(MAX_PARALLEL_TRANSFERS) as pool:

@@ -16,11 +16,13 @@ from govcloud.home import StateDirectory
 from govcloud.locks import BACKEND_READ_COMMAND, describe_this_process, hold_cloud_lock
 from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
+from stacks.encryption import open_secrets
 from stacks.store.address import LOCAL_ONLY, STORE_VARIABLE, open_state_backend
 from stacks.store.backend import RequestRejected, StoreSilent, backend_unavailable
 from stacks.store.identity import open_history, probe_replicas
 from stacks.store.lease import Note, StateLease
 from stacks.store.mismatches import BackendMismatch
+from stacks.store.site_lease import SiteLease
 from stacks.store.sync_record import read_sync_record
 from stacks.store.working_copy import WorkingCopy
 
@@ -88,6 +90,27 @@ def hold_shared_state_for_recovery(
         lease = None
     with _release_afterwards(lease) as push_state:
         yield push_state
+
+
+@contextmanager
+def hold_sites(
+    state_dir: StateDirectory, sites: tuple[str, ...], inputs: str, note: Note, stop: Event
+) -> Iterator[SiteLease]:
+    """Hold the lease on some sites during the block, in which only the files of their stacks may be changed.
+
+    Raises GateRefused as `hold_shared_state` does, but not for a holder of other sites that has the same `inputs`.
+    """
+    holder = str(describe_this_process(f"govcloud deploy --site {' --site '.join(sites)}"))
+    try:
+        copy = open_working_copy(state_dir, backend_url(state_dir), note, for_writing=True)
+        # If each machine created its own salt, only one of the salts would be kept.
+        lease = SiteLease(copy, holder, stop, sites, inputs, partial(open_secrets, state_dir, os.environ, note))
+        lease.acquire(copy.history.choose_latest())
+    except StoreSilent as error:
+        raise _lock_unavailable_error(error) from error
+    with _release_afterwards(lease):
+        warn_of_failed_replicas(copy)
+        yield lease
 
 
 def _acquire_lease(

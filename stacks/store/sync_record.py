@@ -6,7 +6,7 @@ import json
 import secrets
 import socket
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
@@ -41,7 +41,9 @@ class SyncRecord:
         return f"{self.seat}@{socket.gethostname()}"
 
     def save(self, folder: Path) -> None:
-        write_atomically(folder / FILE, json.dumps(asdict(self)).encode())
+        stored = {**vars(self), "shared": dict(vars(self.shared)), "next": dict(vars(self.next))}
+        del stored["shared"]["claims"], stored["next"]["claims"]  # older releases reject unknown fields
+        write_atomically(folder / FILE, json.dumps(stored).encode())
 
     def synced_to(self, shared: StateVersion) -> SyncRecord:
         return replace(self, shared=shared, next=shared)

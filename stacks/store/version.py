@@ -12,6 +12,21 @@ _ANCESTRY_FIELDS = ("ancestry", "horizon", "unverified_until")
 
 
 @dataclass(frozen=True)
+class SiteClaim:
+    """One command's lease on some sites, or on all if `sites` is empty. `inputs` is a hash of what it deploys.
+
+    `renewed_in` is the number of the state version that last renewed it. The other fields are as in StateVersion.
+    """
+
+    sites: tuple[str, ...]
+    inputs: str
+    holder: str
+    turn: str
+    seat: str
+    renewed_in: int = 0
+
+
+@dataclass(frozen=True)
 class StateVersion:
     """One version of a cloud's shared state. `files` maps paths in the state directory to content ids.
 
@@ -33,6 +48,8 @@ class StateVersion:
 
     The ancestry up to that version is only inferred from the order of the versions.
     """
+    claims: tuple[SiteClaim, ...] = ()
+    """The commands that share the lease, each for its own sites."""
 
     @property
     def last_change(self) -> tuple[str, int]:
@@ -69,18 +86,20 @@ class StateVersion:
 NO_VERSION = StateVersion()
 
 
-def encode_version(version: StateVersion) -> tuple[bytes, bytes]:
-    """Serialize a state version as two JSON parts: the fields of the old format 1, and the added ancestry fields."""
-    fields = asdict(version)
+def encode_version(version: StateVersion) -> tuple[bytes, ...]:
+    """Serialize a state version as JSON parts: the fields of the old format 1, the ancestry, and any claims."""
+    fields = dict(vars(version))
     added = {name: fields.pop(name) for name in _ANCESTRY_FIELDS}
-    return json.dumps(fields).encode(), json.dumps(added).encode()
+    claims = [asdict(claim) for claim in fields.pop("claims")]
+    return tuple(json.dumps(part).encode() for part in (fields, added, claims) if part)
 
 
 def decode_version(parts: Sequence[bytes]) -> StateVersion:
     """Parse a stored state version. In the old format 1 it has no ancestry part, and is its own only ancestor."""
     if len(parts) == 1:
         return upgrade_format_1(StateVersion(**json.loads(parts[0])))
-    return StateVersion(**json.loads(parts[0]), **json.loads(parts[1]))
+    claims = (SiteClaim(**{**one, "sites": tuple(one["sites"])}) for part in parts[2:3] for one in json.loads(part))
+    return StateVersion(**json.loads(parts[0]), **json.loads(parts[1]), claims=tuple(claims))
 
 
 def upgrade_format_1(version: StateVersion) -> StateVersion:

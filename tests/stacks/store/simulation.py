@@ -1,7 +1,7 @@
 """A seeded simulation of three operators and three replicas, with outages, remounts, restores and kills.
 
 The commands are the product's own, on real folders. Each command writes a file of its own and appends to a shared log.
-A write is acknowledged once it was pushed without a warning.
+A write is acknowledged once it was pushed without a warning. A command that holds only one site has that site's log.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from random import Random
-from threading import Event, RLock
+from threading import Event, RLock, current_thread, main_thread
 from typing import Any
 from unittest.mock import patch
 
 from govcloud.errors import GovcloudError
 from govcloud.home import get_state_directory
-from stacks.store import lease, replicated
+from stacks.store import lease, replicated, site_lease
 from stacks.store.backend import backend_unavailable
 from stacks.store.directory import DirectoryBackend
 from stacks.store.replica import ReplicaHistory
-from stacks.store.sharing import hold_shared_state, pull_state
+from stacks.store.sharing import hold_shared_state, hold_sites, pull_state
 from tests.stacks.store.operators import CLOUD, Operator
 
 STEPS = 40
@@ -31,11 +31,16 @@ MOUNTS = ("disk", "disk", "disk", "unreachable", "mount-point", "other-backend")
 REFUSALS = frozenset(
     f"backend-{name}"
     for name in ("lock-unavailable", "lease-held", "state-missing", "identity-changed", "rolled-back", "diverged")
-)
+) | {"site-build-conflict"}
+SITES = ("east", "west")
 
 
 class StateLost(AssertionError):
     """An acknowledged write is missing where it has to be."""
+
+
+def read_logs(states: Mapping[str, str]) -> set[str]:
+    return {entry for name in ("log", *SITES) for entry in states.get(name, "").split()}
 
 
 class SerialCalls:
@@ -150,7 +155,7 @@ class Simulation:
                 self._sync(operator)
         self._countdown = 0
 
-    def _run_killed_command(self, operator: Operator) -> None:
+    def _run_killed_command(self, operator: Operator, site: str = "") -> None:
         """Cut a command off before one of its requests, and put its state directory back to what it was then."""
         frozen = self.root / "frozen"
 
@@ -159,31 +164,39 @@ class Simulation:
             self._is_dead = True
             self.events["kill"] += 1
 
-        self._countdown, self._interruption = self.random.randrange(1, 110), kill
-        self._run_command(operator)
+        self._countdown, self._interruption = self.random.randrange(1, 300 if site else 110), kill
+        self._run_command(operator, site=site)
+        self._countdown = 0
         if self._is_dead:
             shutil.rmtree(operator.home)
             frozen.rename(operator.home)
             self._is_dead = False
 
-    def _run_command(self, operator: Operator, while_stalled: Callable[[], object] = lambda: None) -> str:
+    def _run_command(
+        self, operator: Operator, while_stalled: Callable[[], object] = lambda: None, site: str = ""
+    ) -> str:
         """Run a command that writes once, and return the code with which it was refused, if it was."""
         self.events["command"] += 1
         entry, notes = f"entry{self.events['command']}", list[object]()
         try:
-            with patch.dict(os.environ, operator.settings):
-                home = get_state_directory(CLOUD, os.environ)
-                with hold_shared_state(home, "govcloud deploy", notes.append, Event()) as push:
-                    if not self.with_forks:
-                        self._require(operator, self.acknowledged)
-                    while_stalled()
-                    notes.clear()
-                    operator.path(entry).write_text(entry)
-                    operator.path("log").write_text(f"{operator.state('log')} {entry}")
-                    push()
-                    if not notes and not self._is_dead:
-                        self.acknowledged.add(entry)
-                        self.events["acknowledged"] += 1
+            with patch.dict(os.environ, operator.settings), ExitStack() as held:
+                home, log = get_state_directory(CLOUD, os.environ), f"{site}.log" if site else "log"
+                if site:
+                    push = held.enter_context(hold_sites(home, (site,), "", notes.append, Event())).push
+                else:
+                    push = held.enter_context(hold_shared_state(home, "govcloud deploy", notes.append, Event()))
+                if not self.with_forks:
+                    self._require(operator, self.acknowledged)
+                before = self.events["acknowledged"]
+                while_stalled()
+                notes.clear()
+                operator.path(entry).write_text(entry)
+                operator.path(log).write_text(f"{operator.states().get(site or 'log', '')} {entry}")
+                push()
+                if not notes and not self._is_dead:
+                    self.acknowledged.add(entry)
+                    self.events["side-by-side"] += self.events["acknowledged"] > before
+                    self.events["acknowledged"] += 1
         except GovcloudError as error:
             code = error.code
         else:
@@ -199,13 +212,13 @@ class Simulation:
             before = set((operator.folder / "replaced").rglob("*.log.json"))
             output = operator.sync(self.random.choice(["local", "backend"]))
             for saved in set((operator.folder / "replaced").rglob("*.log.json")) - before:
-                self.set_aside |= set(saved.read_text().split()) - set(operator.state("log").split())
+                self.set_aside |= set(saved.read_text().split()) - read_logs(operator.states())
         assert "backend-" not in output, output
         self.events["sync"] += 1
 
     def _require(self, operator: Operator, entries: set[str]) -> None:
         states = operator.states()
-        if missing := (entries - states.keys()) | (entries - self.set_aside - set(states["log"].split())):
+        if missing := (entries - states.keys()) | (entries - self.set_aside - read_logs(states)):
             raise StateLost(f"{operator.home.name} lacks {sorted(missing)}")
 
     def _check_that_nobody_forgets(self) -> None:
@@ -224,3 +237,47 @@ class Simulation:
         for operator in (*self.operators, *newcomers):
             assert operator.work() == ""
             self._require(operator, self.acknowledged)
+
+
+class SiteSimulation(Simulation):
+    """A run in which half of the steps are two commands that each hold one site."""
+
+    def run(self) -> Counter[str]:
+        self._age_s = 3600.0
+        ages = patch.object(ReplicaHistory, "measure_age", lambda *_: self._age_s)
+        with ages, patch.object(site_lease, "RETRY_INTERVAL_S", 0), patch.object(lease, "PRUNE_BATCH", 2):
+            return super().run()
+
+    def _take_step(self) -> None:
+        if self.random.random() < 0.5:
+            super()._take_step()
+            return
+        self._mount(self.random.choice(self.replicas), "disk")
+        first, second = self.random.sample(self.operators, 2)
+        site, other = self.random.sample([*SITES, *SITES], 2)
+        code = self._run_command(first, lambda: self._start_rival(second, other), site)
+        self._countdown, self._age_s = 0, 3600.0
+        if code in {"backend-rolled-back", "backend-diverged"}:
+            for replica in self.replicas:
+                self._mount(replica, "disk")
+            self._sync(first)
+
+    def _start_rival(self, rival: Operator, site: str) -> None:
+        """Run a second command that is killed, meets an outage, or falls between two requests of the first."""
+
+        def interleave() -> None:
+            if current_thread() is not main_thread():
+                self._countdown = 1
+                return
+            with patch.object(self, "_lock", RLock()):
+                self._run_command(rival, site=site)
+
+        # After 20 s a reservation has expired and a claim has not.
+        self._age_s, draw = self.random.choice([20.0, 20.0, 20.0, 3600.0]), self.random.random()
+        if draw < 0.3:
+            self._run_killed_command(rival, site)
+        elif draw < 0.6:
+            self._countdown, self._interruption = self.random.randrange(1, 450), self._remount
+            self._run_command(rival, site=site)
+        else:
+            self._countdown, self._interruption = self.random.randrange(1, 150), interleave
