@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 from pathlib import Path
 
+from commands import handbook
 from commands import maintenance_options as m
 from commands import options as o
 from commands.app_group import applications
@@ -30,7 +31,7 @@ from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
 report = create_group("report")
-for _group in (applications, state, secrets, drill, lab, report):
+for _group in (handbook.commands, applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
 register_usage_commands(app)
 
@@ -101,6 +102,7 @@ def plan(
     console: Console,
     path: o.Topology,
     site: o.Sites = [],
+    department: o.Departments = [],
     engine: o.EngineChoice = o.Engine.AUTO,
     refresh: o.Refresh = False,
     replace: o.Replace = [],
@@ -116,7 +118,9 @@ def plan(
     from stacks.rollout.options import RunOptions
 
     warn_active_faults(console, path)
-    options = RunOptions(tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel)
+    options = RunOptions(
+        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, departments=tuple(department)
+    )
     stacks = preview(path, options, create_terminal(console))
     planned = Maintenance(path, create_play_terminal(console)).build_plan(stacks, options, frozenset(retire_data))
     return console.print_report(planned, deployment_plan_tables)
@@ -141,6 +145,7 @@ def deploy(
     console: Console,
     path: o.Topology,
     site: o.Sites = [],
+    department: o.Departments = [],
     until: o.LastPhase = o.Until.VERIFY,
     limit: o.Limit = [],
     engine: o.EngineChoice = o.Engine.AUTO,
@@ -166,7 +171,7 @@ def deploy(
         cloud_of(read(path, with_programs=True))
     warn_active_faults(console, path)
     options = RunOptions(
-        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes=yes, until=until
+        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
     )
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
     return console.print_report(run(path, options, hosts, create_play_terminal(console)), deploy_tables)
