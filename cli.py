@@ -9,6 +9,7 @@ from commands import maintenance_options as m
 from commands import options as o
 from commands.app_group import applications
 from commands.drill_group import drill
+from commands.flow_group import register_flow_commands
 from commands.help_texts import ROOT_HELP
 from commands.lab_group import lab
 from commands.registration import (
@@ -31,6 +32,7 @@ app = create_app(ROOT_HELP)
 report = create_group("report")
 for _group in (applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
+register_flow_commands(app)
 
 
 def main() -> None:

@@ -70,7 +70,7 @@ def change_secret(console: Console, path: Path, name: str, need: str, value: str
     if declared and declared.secret == "generated" and not yes:  # noqa: S105 - the kind of the secret, not its value
         _confirm_replacement(console, name, need)
     hosts = set_application_secret(loaded, name, need, value, console.note)
-    _print_stored(console, path, hosts)
+    print_stored(console, path, hosts)
     if application and not application.is_managed:
         line = f"govcloud app credentials {path} {name}"
         console.say(Text(f"The department must update its servers: {line}", f"部门须更新其服务器上的配置：{line}"))
@@ -98,10 +98,10 @@ def change_certificate(console: Console, path: Path, name: str, chain_file: Path
 
     chain, key = _read_text(chain_file), _read_text(key_file)
     loaded = open_inventory(path, os.environ, console.note)
-    _print_stored(console, path, set_application_certificate(loaded, name, chain, key, console.note))
+    print_stored(console, path, set_application_certificate(loaded, name, chain, key, console.note))
 
 
-def _print_stored(console: Console, path: Path, hosts: Sequence[str]) -> None:
+def print_stored(console: Console, path: Path, hosts: Sequence[str]) -> None:
     console.print_document({"ok": True, "exit_code": 0, "hosts": list(hosts)})
     stored = Text("Stored the new value; no host needs to be reconfigured.", "已保存新值；没有主机需要重新配置。")
     pending = Text(

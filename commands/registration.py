@@ -98,9 +98,9 @@ def _format_examples(examples: tuple[str, ...]) -> str:
     return "\n".join(["\b", head, *(f"  {line}" for line in examples)])
 
 
-def create_group(name: str) -> typer.Typer:
+def create_group(name: str, about: CommandHelp | None = None) -> typer.Typer:
     """Return a Typer command group, such as `govcloud drill`, for the caller to add to the root application."""
-    command_help = GROUP_HELP[name]
+    command_help = about or GROUP_HELP[name]
     return typer.Typer(
         name=name,
         help=command_help.text.say(LANG),

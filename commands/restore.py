@@ -112,7 +112,7 @@ def restore_to_time(console: Console, service: RestoreService, request: RestoreR
                 f"临时实例保留 4 小时：{report.scratch}",
             )
         )
-    return _finish_report(console, report)
+    return finish_report(console, report)
 
 
 def rebuild_cluster(
@@ -130,7 +130,7 @@ def rebuild_cluster(
         console.say(
             Text(f"to configure new hosts and verify the services: {finish}", f"配置新主机并验证服务：{finish}")
         )
-    return _finish_report(console, report)
+    return finish_report(console, report)
 
 
 def run_restore_test(console: Console, service: RestoreService) -> int:
@@ -143,7 +143,7 @@ def run_restore_test(console: Console, service: RestoreService) -> int:
         if report.exit_code
         else Text("restore test: passed", "恢复测试：通过")
     )
-    return _finish_report(console, report)
+    return finish_report(console, report)
 
 
 def schedule_restore_test(
@@ -209,7 +209,7 @@ def _format_count(rows: int | None) -> str:
     return "-" if rows is None else f"{rows:,}"
 
 
-def _finish_report(console: Console, report: RestoreReport) -> int:
+def finish_report(console: Console, report: RestoreReport) -> int:
     console.say(Text(f"report: {report.page}", f"报告：{report.page}"))
     for error in report.errors:
         console.note(Text(**error))

@@ -90,7 +90,7 @@ def set_application_secret(
     resolved = _require_secret_need(application, need)
     _require_usable_value(resolved, value)
     services = {application.name, resolved.service or application.name}
-    return _store_secret(loaded, resolved.secret_name, value or generate_secret(resolved), services, note)
+    return store_secret(loaded, resolved.secret_name, value or generate_secret(resolved), services, note)
 
 
 def set_application_certificate(
@@ -115,10 +115,10 @@ def set_application_certificate(
             ),
         )
     bundle = build_certificate_bundle(application.spec.domain, chain, key, datetime.now(UTC))
-    return _store_secret(loaded, application.certificate_secret_name, bundle, {application.name}, note)
+    return store_secret(loaded, application.certificate_secret_name, bundle, {application.name}, note)
 
 
-def _store_secret(
+def store_secret(
     loaded: LoadedInventory, secret_name: str, value: str, services: Collection[str], note: Note
 ) -> tuple[str, ...]:
     """Store a secret, and mark the hosts of `services` for reconfiguration by reissuing their certificates."""

@@ -30,6 +30,7 @@ class Component(Enum):
     DNS = "dns_domain"
     ETCD = "etcd_cluster"
     FAILOVER_AGENT = "failover_clusters"
+    FLOW_AGENT = "patroni_flows"
     MONITORING = "monitoring_address"
     OBJECT_STORE = "object_store_port"
     PACKAGE_REPOSITORY = "repository_address"
@@ -148,6 +149,11 @@ class PatroniView(ComponentView):
     """The replication slot that a DR standby cluster streams from; empty for other clusters."""
     archive_command = _Variable("patroni_archive_command", _parse_optional_text, optional=True)
     """PostgreSQL's archive_command; empty if the cluster has no backups."""
+
+    @property
+    def flow_lag_limits(self) -> dict[str, int]:
+        """The lag limit in seconds of each data flow that this server runs while it is the primary."""
+        return {flow["name"]: flow["max_lag_s"] for flow in self._variables.get("patroni_flows", ())}
 
     @property
     def databases(self) -> tuple[AppDatabase, ...]:

@@ -29,6 +29,7 @@ from inventories.certificates import (
 from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings.data_flows import derive_flow_passwords
 from inventories.settings.object_store import app_account_name, secret_name, secret_names_by_account
 from stacks.passwords import generate_password
 from topology.derived.application_traffic import list_naming_services
@@ -212,6 +213,9 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
             },
             "database_passwords": {
                 name: _database_passwords(registry, credentials, name) for name in cloud.of_kind("postgresql")
+            },
+            "flow_passwords": {
+                name: derive_flow_passwords(cloud, name, credentials.passwords) for name in cloud.of_kind("postgresql")
             },
             "app_passwords": {name: credentials.passwords[sql_identifier(name)] for name in cloud.of_kind("app")},
             "object_store_passwords": {

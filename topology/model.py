@@ -18,6 +18,7 @@ from pydantic import (
 
 from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
 from topology.language.model_applications import Application, sort_by_dependencies
+from topology.language.model_data_flows import DataFlow, Wave
 from topology.language.model_flows import ExternalSystem, NetworkFlow
 from topology.language.model_oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.language.model_rehearsals import DrillConsent, Rehearsals
@@ -240,6 +241,8 @@ class Cloud(Strict):
     departments: Mapping[Name, Department] = {}
     external_systems: Mapping[Name, ExternalSystem] = {}
     network_flows: Mapping[Name, NetworkFlow] = {}
+    data_flows: Mapping[Name, DataFlow] = {}
+    waves: Mapping[Name, Wave] = {}
     rules: Rules = Rules()
     duties: Duties = Duties()
     drills: Mapping[Name, Drill] = {}

@@ -137,12 +137,20 @@ services:
     sync: city
     flavor: {vcpus: 8, ram_gb: 32, disk_gb: 40}
     volume_gb: 1000
-  # Services that the data stores depend on: etcd for leader election, backup storage and the package repository.
+  # Services that the data stores depend on: etcd, the proxies, backup storage and the package repository.
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
     kind: etcd
     tier: relied-on
     department: aggregation
+    zone: government
+    placement: {donghai: 1, anxi: 1, changle: 1}
+    flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
+  entrance:
+    title: {zh: 数据库代理与域名解析, en: Database proxies and DNS}
+    kind: dns
+    tier: relied-on
+    department: sharing
     zone: government
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
@@ -168,12 +176,32 @@ departments:
     title: {zh: 数据汇聚, en: Data aggregation}
     quota: {vcpus: 128, ram_gb: 256, disk_gb: 20000}
     applications:
-      exchange: {template: platform, tier: relied-on, title: {zh: 数据共享交换平台, en: Exchange platform}}
-      processing: {template: platform, tier: derived, title: {zh: 数据处理平台, en: Processing platform}}
-      governance: {template: platform, tier: derived, title: {zh: 数据治理平台, en: Governance platform}}
+      exchange:
+        template: platform
+        tier: relied-on
+        title: {zh: 数据共享交换平台, en: Exchange platform}
+        needs:
+          db: {database: shared, name: shared, size_gb: 300}
+      processing:
+        template: platform
+        tier: derived
+        title: {zh: 数据处理平台, en: Processing platform}
+        needs:
+          db: {database: integrated, name: integrated, size_gb: 1000}
+      governance:
+        template: platform
+        tier: derived
+        title: {zh: 数据治理平台, en: Governance platform}
+        needs:
+          db: {database: basic, name: basic, size_gb: 500}
       big-data: {template: platform, tier: derived, count: 3, title: {zh: 大数据支撑平台, en: Big data platform}}
       access-control: {template: platform, tier: relied-on, title: {zh: 数据访问控制平台, en: Access control platform}}
-      handed-down: {template: platform, tier: copied, title: {zh: 省级数据下发接收, en: Data handed down by the province}}
+      handed-down:
+        template: platform
+        tier: copied
+        title: {zh: 省级数据下发接收, en: Data handed down by the province}
+        needs:
+          db: {database: source-aligned, name: source_aligned, size_gb: 1000}
       reports: {template: platform, tier: derived, title: {zh: 数据上报省级, en: Reports to the province}}
   # The two application groups (两大应用体系): one for government users and one for all other users.
   sharing:
@@ -181,7 +209,12 @@ departments:
     quota: {vcpus: 128, ram_gb: 256, disk_gb: 8000}
     applications:
       catalogue: {template: government-site, tier: derived, title: {zh: 政务信息共享网站, en: Catalogue for departments}}
-      decisions: {template: government-site, tier: derived, title: {zh: 决策分析, en: Analysis for decisions}}
+      decisions:
+        template: government-site
+        tier: derived
+        title: {zh: 决策分析, en: Analysis for decisions}
+        needs:
+          db: {database: topic, name: topic, size_gb: 500}
       industry-data: {template: industry-site, tier: copied, title: {zh: 行业数据服务, en: Data for industries}}
       research-data: {template: research-site, tier: copied, title: {zh: 科研数据服务, en: Data for research}}
       open-data: {template: public-site, tier: copied, title: {zh: 公共数据开放网站, en: Open data}}
@@ -190,57 +223,139 @@ departments:
     title: {zh: 鲤城区虚拟数据中心, en: "Licheng, virtual centre"}
     quota: &county {vcpus: 8, ram_gb: 16, disk_gb: 500}
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: licheng_data, connections: 10, size_gb: 25}
   fengze:
     title: {zh: 丰泽区虚拟数据中心, en: "Fengze, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: fengze_data, connections: 10, size_gb: 25}
   luojiang:
     title: {zh: 洛江区虚拟数据中心, en: "Luojiang, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: luojiang_data, connections: 10, size_gb: 25}
   quangang:
     title: {zh: 泉港区虚拟数据中心, en: "Quangang, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: quangang_data, connections: 10, size_gb: 25}
   shishi:
     title: {zh: 石狮市虚拟数据中心, en: "Shishi, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: shishi_data, connections: 10, size_gb: 25}
   jinjiang:
     title: {zh: 晋江市虚拟数据中心, en: "Jinjiang, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: jinjiang_data, connections: 10, size_gb: 25}
   nanan:
     title: {zh: 南安市虚拟数据中心, en: "Nan'an, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: nanan_data, connections: 10, size_gb: 25}
   huian:
     title: {zh: 惠安县虚拟数据中心, en: "Hui'an, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: huian_data, connections: 10, size_gb: 25}
   anxi-county:
     title: {zh: 安溪县虚拟数据中心, en: "Anxi, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: anxi_data, connections: 10, size_gb: 25}
   yongchun:
     title: {zh: 永春县虚拟数据中心, en: "Yongchun, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: yongchun_data, connections: 10, size_gb: 25}
   dehua:
     title: {zh: 德化县虚拟数据中心, en: "Dehua, virtual centre"}
     quota: *county
     applications:
-      returned-data: {template: government-site, tier: derived, title: {zh: 数据回流, en: Data that flows back}}
+      returned-data:
+        template: government-site
+        tier: derived
+        title: {zh: 数据回流, en: Data that flows back}
+        needs:
+          db: {database: shared, name: dehua_data, connections: 10, size_gb: 25}
+
+# The addresses and the table names are examples.
+external_systems:
+  province:
+    title: {zh: 省级数据汇聚共享平台, en: Provincial data platform}
+    networks: [10.200.0.0/24]
+    postgresql: {hosts: [10.200.0.11, 10.200.0.12], user: quanzhou_flows}
+
+# From the province through the five stores, and from there to the province and to each county.
+data_flows:
+  handed-down: {source: province/exchange, target: source_aligned, tables: &registers [residents, legal_persons]}
+  to-integrated: {source: source_aligned, target: integrated, tables: *registers}
+  to-basic: {source: integrated, target: basic, tables: *registers}
+  to-topic: {source: basic, target: topic, tables: *registers}
+  to-shared: {source: topic, target: shared, tables: *registers}
+  reports: {source: shared, target: province/exchange, tables: [quanzhou_reports], max_lag: 1h}
+  to-licheng: {source: shared, target: licheng_data, tables: *registers, where: {county: [licheng]}}
+  to-fengze: {source: shared, target: fengze_data, tables: *registers, where: {county: [fengze]}}
+  to-luojiang: {source: shared, target: luojiang_data, tables: *registers, where: {county: [luojiang]}}
+  to-quangang: {source: shared, target: quangang_data, tables: *registers, where: {county: [quangang]}}
+  to-shishi: {source: shared, target: shishi_data, tables: *registers, where: {county: [shishi]}}
+  to-jinjiang: {source: shared, target: jinjiang_data, tables: *registers, where: {county: [jinjiang]}}
+  to-nanan: {source: shared, target: nanan_data, tables: *registers, where: {county: [nanan]}}
+  to-huian: {source: shared, target: huian_data, tables: *registers, where: {county: [huian]}}
+  to-anxi: {source: shared, target: anxi_data, tables: *registers, where: {county: [anxi]}}
+  to-yongchun: {source: shared, target: yongchun_data, tables: *registers, where: {county: [yongchun]}}
+  to-dehua: {source: shared, target: dehua_data, tables: *registers, where: {county: [dehua]}}
 
 # There are four user groups. The party under `operate` is responsible for security and operations.
 duties:

@@ -9,6 +9,7 @@ from functools import partial
 
 from dr_drills.drills.application_selection import ApplicationSelection, select_applications
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
+from dr_drills.drills.flow_watch import FlowWatch
 from dr_drills.drills.healing import OutOfBand
 from dr_drills.drills.lab_access import LabFaultInjector, OutOfBandAccess
 from dr_drills.drills.monitor import CloudMonitor, ProbingMonitor
@@ -49,6 +50,7 @@ class RunEnvironment:
     clock: TimeSource
     applications: ApplicationSelection | None = None
     supervisor: DrillSupervisor = field(default_factory=DrillSupervisor)
+    flows: FlowWatch | None = None
 
 
 def build_run_environment(
@@ -69,6 +71,7 @@ def build_run_environment(
         listener=listener,
         clock=time,
         applications=applications,
+        flows=FlowWatch(connection, services) if connection.cloud.data_flows else None,
     )
 
 

@@ -34,7 +34,8 @@ class LossCounter:
     ) -> None:
         self._resolved, self._log, self._applications, self._folder = resolved, log, applications, folder
         self._workload, self._clock, self._note = environment.workload, environment.clock, environment.listener.note
-        # A real recovery skips the test uploads.
+        # A real recovery skips the test uploads and the comparison of data flows.
+        self.flows = None if resolved.scenario.is_recovery else environment.flows
         self.objects = None if resolved.scenario.is_recovery else self._workload.objects
         self._markers_before: frozenset[str] | None = None
         self._markers_read_s = 0.0
@@ -53,7 +54,8 @@ class LossCounter:
             measurements = self._measure_outcome(self._read_markers(), rejoin_s)
             objects = self.objects.measure() if self.objects else {}
             applications = self._applications.measure(measurements["outages"])
-            self._log.write(EventKind.MEASURED, "count", **measurements, **objects, **applications)
+            flows = self.flows.measure() if self.flows else {}
+            self._log.write(EventKind.MEASURED, "count", **measurements, **objects, **applications, **flows)
             # This can take minutes. A run that resumes meanwhile counts the rows again, so they are deleted last.
             self._applications.delete_test_records(is_abort=False)
             self.delete_test_data()

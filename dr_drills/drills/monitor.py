@@ -11,6 +11,7 @@ from dr_drills.failover.detection.probes import CONNECT_TIMEOUT_S, build_site_ob
 from dr_drills.failover.detection.site_loss import ObserverReport
 from dr_drills.failover.detection.watch import SiteMonitor
 from health.probes.http_client import ProbeClient
+from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import check_health
 from health.verdicts import CheckResult
 from inventories.components import Component
@@ -21,7 +22,7 @@ from topology.model import Cloud
 
 HEALTH_CHECK_TIMEOUT_S = 5.0
 APPLICATION_PREFIX = "application "
-"""The prefix of health findings about a department's application or its servers. They never block a run."""
+"""The prefix of health findings about an application, its servers or a data flow. They never block a run."""
 
 
 class SiteObservers(Protocol):
@@ -46,7 +47,7 @@ def describe_findings(findings: Iterable[CheckResult], cloud: Cloud, fleet: Flee
     names = {name for one in list_applications(cloud) for name in (one.name, one.build_dns_name(cloud))}
     names |= {host.name for host in fleet.running(Component.APPLICATION)}
     return tuple(
-        f"{APPLICATION_PREFIX if names & {one.subject, one.where} else ''}"
+        f"{APPLICATION_PREFIX if names & {one.subject, one.where} or one.rule in FLOW_RULE_IDS else ''}"
         f"{one.rule} {one.subject} {one.where}: {one.message.en}"
         for one in findings
     )

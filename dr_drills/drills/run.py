@@ -112,7 +112,8 @@ class RunController:
         self._prepare_markers()
         uploads = self._counter.objects.run_uploads() if self._counter.objects else nullcontext()
         attempt_log = self._folder / ATTEMPTS_FILE
-        with uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
+        lag = self._counter.flows.sample_lag() if self._counter.flows else nullcontext()
+        with lag, uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
             self._run_observed_phases(
                 ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.is_recovery)
             )

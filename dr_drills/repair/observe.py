@@ -22,6 +22,7 @@ from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.postgresql import DatabaseView
+from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import check_health
 from inventories.components import Component
 from inventories.fleet import Host
@@ -83,7 +84,9 @@ class CloudInspector:
         fenced = list_fenced_sites(self.opened)
         readings = (item for one in report.applications for item in one.view.readings.items())
         instances = {name: reading for name, reading in readings if not isinstance(reading, Unknown)}
-        return CloudState(hosts, states, report.findings, fenced, api_errors.result(), clients, lag, instances)
+        # A data flow resumes by itself or needs its owner, and its far end may be away for days.
+        findings = tuple(finding for finding in report.findings if finding.rule not in FLOW_RULE_IDS)
+        return CloudState(hosts, states, findings, fenced, api_errors.result(), clients, lag, instances)
 
     def _probe_apis(self) -> dict[str, Text]:
         """Log in to each site's OpenStack API and return the errors by site.

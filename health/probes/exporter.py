@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
+from health.probes.data_flows import FlowReading, parse_flow_metrics
 from health.probes.failover import AgentReading, parse_agent_metrics
 from health.probes.http_client import ProbeClient
 
@@ -104,6 +105,7 @@ class HostReading:
     failover: AgentReading = field(default_factory=AgentReading)
     database_sizes: Mapping[str, DatabaseSize] = field(default_factory=dict)
     etcd_filter_up: bool | None = None
+    flows: Mapping[str, FlowReading] = field(default_factory=dict)
 
     def free_bytes_at(self, path: str) -> float | None:
         """Return the free bytes of the file system that contains `path`, or None if the host does not report it."""
@@ -157,6 +159,7 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
         lost_wal=lost,
         failover=parse_agent_metrics(samples, clock),
         database_sizes=_parse_database_sizes(samples),
+        flows=parse_flow_metrics(samples, clock),
         etcd_filter_up=next((bool(value) for name, _, value in samples if name == "govcloud_etcd_filter_up"), None),
     )
 

@@ -18,6 +18,7 @@ from health.status.applications import (
     list_application_status,
     list_certificate_probes,
 )
+from health.status.data_flows import FLOW_RULES, list_flow_views
 from health.status.failover import FAILOVER_RULES, list_failover_views
 from health.status.links import HOSTS_RULES, LINK_RULES, list_hosts_views, list_link_views
 from health.status.readings import Readings, probe_fleet
@@ -43,6 +44,7 @@ RULES: tuple[HealthRule, ...] = (
     *HOSTS_RULES,
     *UPKEEP_RULES,
     *FAILOVER_RULES,
+    *FLOW_RULES,
 )
 
 
@@ -142,6 +144,7 @@ def _list_views_with_rules(
     for views, rules in RULE_GROUPS:
         yield from ((view, rules) for view in views(fleet, readings))
     yield from ((view, FAILOVER_RULES) for view in list_failover_views(fleet, readings))
+    yield from ((view, FLOW_RULES) for view in list_flow_views(fleet, readings))
     yield from ((view, LINK_RULES) for view in list_link_views(fleet, readings, links))
     yield from ((view, HOSTS_RULES) for view in list_hosts_views(readings))
     if (upkeep := build_host_maintenance_view(fleet, readings)).systems:

@@ -16,6 +16,7 @@ from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
 from inventories.settings.disk import DataDirectory
 from inventories.settings.named_applications import list_dns_records
 from topology.derived import applications
+from topology.derived.data_flows import list_data_flows
 from topology.derived.hostnames import service_domain
 from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.dns import list_proxied_databases
@@ -34,7 +35,9 @@ DnsNames = list[dict[str, Any]]
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     names = {service: list(_list_dns_names(registry, service)) for service in registry.cloud.of_kind("dns")}
+    flows = {flow.name: flow.max_lag_s for flow in list_data_flows(registry.cloud)}
     return {
+        **({"monitoring_flows": flows} if flows else {}),
         "monitoring_address": host.address,
         "monitoring_cloud": registry.cloud.name,
         "monitoring_peers": [peer.peer for peer in registry.of_service(host.service)],

@@ -13,7 +13,7 @@ from inventories.clusters import etcd_members, patroni_scope, sql_identifier, st
 from inventories.dependencies import list_dependents
 from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
-from inventories.settings import backup, etcd
+from inventories.settings import backup, data_flows, etcd
 from inventories.settings.disk import DataDirectory
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed, list_needs_of_service
 from topology.derived.timings import compute_patroni_timings
@@ -51,6 +51,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "patroni_databases": list_databases(registry, host.service),
         **_probe_variables(registry, host.service),
         **_derive_capacity(registry, host),
+        **data_flows.variables(registry, host.service),
         **backup.client_variables(registry, host),
     }
 
@@ -125,12 +126,13 @@ def _derive_capacity(registry: HostRegistry, host: PlannedHost) -> dict[str, Any
     apps = list_dependents(registry.cloud, host.service, "app")
     least = min(service.connections, MIN_APP_CONNECTIONS if apps else MIN_PROBE_CONNECTIONS)
     spare = max(service.connections - allotted, least)
+    reserved = RESERVED_CONNECTIONS + data_flows.count_flow_connections(registry.cloud, host.service)
     return {
         "patroni_memory_mb": service.flavor.ram_gb * MIB_PER_GIB,
         "patroni_disk_mb": (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB,
         "patroni_vcpus": service.flavor.vcpus,
         "patroni_connections": spare,
-        "patroni_max_connections": service.connections + RESERVED_CONNECTIONS,
+        "patroni_max_connections": service.connections + reserved,
         "patroni_parameters": {name: value for name, value in parameters if name not in CLUSTER_WIDE},
         "patroni_cluster_parameters": {name: int(value) for name, value in parameters if name in CLUSTER_WIDE},
         "patroni_pooler": _size_pooler(service, spare, len(apps)),

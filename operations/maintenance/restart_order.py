@@ -14,6 +14,7 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from health.kinds.etcd import EtcdView
 from health.kinds.postgresql import DatabaseView
+from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import HealthReport
 from health.verdicts import CheckResult
 from inventories.components import Component
@@ -67,7 +68,7 @@ def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> S
     hosts = {host.name for host in members.hosts} | {
         peer.name for host in members.running(Component.PATRONI) for peer in host.patroni.etcd_members
     }
-    blocking = (finding for finding in report.findings if finding.rule not in NON_BLOCKING_RULES)
+    blocking = (finding for finding in report.findings if finding.rule not in {*NON_BLOCKING_RULES, *FLOW_RULE_IDS})
     problems = tuple(finding for finding in blocking if finding.subject in names or finding.where in hosts)
     weight, primary, has_standby = dict[str, int](), "", False
     for view in (entry.view for entry in report.views if entry.view.name in names):

@@ -85,10 +85,10 @@ class RestoreReport:
         self.exit_code = error.exit_code
         self.errors.append({lang: error.say(lang) for lang in ("en", "zh")})
 
-    def read_used_approvals(self) -> set[str]:
+    def read_used_approvals(self, kind: str = "restore") -> set[str]:
         """Return the approvals that cannot be reused: an earlier restore used them and may have changed data."""
         folder = self.journal.folder.parent
-        journals = folder.glob(f"{self.service}-restore-*/{JOURNAL}")
+        journals = folder.glob(f"{self.service}-{kind}-*/{JOURNAL}")
         earlier = [get_restore_state(read_intact_prefix(file.read_bytes())) for file in journals]
         # Older versions wrote one JSON file per restore instead of a journal.
         earlier += (json.loads(file.read_bytes()) for file in (folder / self.service).glob("*-restore.json"))

@@ -235,3 +235,12 @@ RestoreRehearsalFailed:
 RestoreRehearsalOverdue:
   govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="was-away"}: -4000000
   govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="a"}: [-3000000, -3100000]
+DataFlowStopped:
+  govcloud_flow_problem{flow="copying",code="busy"}: 1
+  govcloud_flow_problem{flow="a",code="columns-differ"}: [_, 1]
+DataFlowRowsDiffer:
+  govcloud_flow_differing_rows{flow="a"}: [0, 3]
+DataFlowBehind:
+  govcloud_flow_max_lag_seconds{flow="a"}: 60
+  govcloud_flow_current_timestamp_seconds{flow="a",instance="former-primary"}: 1
+  govcloud_flow_current_timestamp_seconds{flow="a",instance="primary"}: [0+30, 0]

@@ -19,12 +19,14 @@ ROLE = PLAYBOOKS_DIR / "roles/monitoring"
 needs_promtool = pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool: make tools")
 
 
-def render_rules() -> dict[str, Any]:
+def render_rules(**variables: Any) -> dict[str, Any]:
     """Return the alert rules as the role installs them."""
     environment = jinja2.Environment(undefined=jinja2.StrictUndefined, trim_blocks=True)
     environment.filters |= {"to_json": json.dumps, "from_yaml": yaml.safe_load}
     template = environment.from_string((ROLE / "templates/alerts.yml.j2").read_text(encoding="utf-8"))
-    text = template.render(ansible_managed="", lookup=lambda _, name: (ROLE / "files" / name).read_text("utf-8"))
+    text = template.render(
+        variables, ansible_managed="", lookup=lambda _, name: (ROLE / "files" / name).read_text("utf-8")
+    )
     return dict(yaml.safe_load(text))
 
 
@@ -44,10 +46,11 @@ def build_case(name: str, series: Mapping[str, str], checks: Iterable[Mapping[st
     return {"name": name, "interval": "10s", "input_series": inputs, "promql_expr_test": list(checks)}
 
 
-def run_promtool(folder: Path, groups: Iterable[str], cases: Iterable[Mapping[str, Any]]) -> None:
+def run_promtool(folder: Path, groups: Iterable[str], cases: Iterable[Mapping[str, Any]], **variables: Any) -> None:
     """Fail unless every case passes with the named groups of the installed rules, evaluated every 10 s."""
     rules, tests = folder / "rules.yml", folder / "tests.yml"
-    rules.write_text(json.dumps({"groups": [one for one in render_rules()["groups"] if one["name"] in groups]}))
+    installed = render_rules(**variables)["groups"]
+    rules.write_text(json.dumps({"groups": [one for one in installed if one["name"] in groups]}))
     tests.write_text(json.dumps({"rule_files": [str(rules)], "evaluation_interval": "10s", "tests": list(cases)}))
     argv = ["promtool", "test", "rules", str(tests)]
     ended = subprocess.run(argv, capture_output=True, text=True, timeout=120, check=False)

@@ -13,6 +13,7 @@ import yaml
 
 from health.status.report import RULES
 from playbooks.controller.plays import PLAYBOOKS_DIR
+from tests.playbooks.promtool import build_case, expect_samples, render_rules, run_promtool
 
 FILE = PLAYBOOKS_DIR / "roles/monitoring/files/alerts.yml"
 ALERTS = [rule for group in yaml.safe_load(FILE.read_text(encoding="utf-8"))["groups"] for rule in group["rules"]]
@@ -108,3 +109,14 @@ def test_each_query_of_the_dashboard_is_valid_promql(tmp_path: Path) -> None:
     )
 
     assert f"SUCCESS: {len(panels)} rules" in ended.stdout, ended.stdout + ended.stderr
+
+
+@needs_promtool
+def test_flow_that_no_host_reports_raises_an_alert(tmp_path: Path) -> None:
+    """A cloud without data flows does not get these rules."""
+    firing = expect_samples('group by (flow) (ALERTS{alertstate="firing"})', "2m", ['{flow="absent"}'])
+    series = {'govcloud_flow_current_timestamp_seconds{flow="current"}': "0+10x20"}
+    limits = {"absent": 30, "current": 30}
+
+    run_promtool(tmp_path, ["data-flows"], [build_case("no agent", series, [firing])], monitoring_flows=limits)
+    assert "data-flows" not in [group["name"] for group in render_rules()["groups"]]

@@ -55,7 +55,7 @@ def test_only_alerts_that_begin_during_a_live_mark_are_labelled(tmp_path: Path) 
 
 def test_installed_rules_differ_only_by_the_label() -> None:
     """The heartbeat and the alerts about drills themselves are never part of a drill."""
-    installed, unlabelled = render_rules(), set()
+    installed, unlabelled = render_rules(monitoring_flows={}), set()
     for group in installed["groups"]:
         for rule in group["rules"]:
             if rule["labels"].pop("drill", None) is None:

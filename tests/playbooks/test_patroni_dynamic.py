@@ -89,3 +89,11 @@ def test_parameter_removed_from_the_topology_leaves_the_cluster() -> None:
         "declared_parameters": [],
         "postgresql": {"parameters": {"max_worker_processes": None}},
     }
+
+
+def test_wal_level_outlasts_the_last_data_flow() -> None:
+    """PostgreSQL would refuse to start while a logical slot is left."""
+    current, wanted = ({"postgresql": {"parameters": {"wal_level": level}}} for level in ("logical", "replica"))
+
+    assert build_config_patch(current | {"has_data_flows": True}, wanted, {}) == {}
+    assert build_config_patch(current, wanted, {}) == wanted

@@ -10,6 +10,7 @@ from topology.addressing.addresses import AddressPlan
 from topology.changes.addresses import find_moved_addresses
 from topology.changes.artifacts import find_mismatched_artifacts
 from topology.changes.change import CloudRevision, Harm, TopologyChange
+from topology.changes.data_flows import find_changed_data_flows
 from topology.changes.deletions import find_deletions
 from topology.changes.drills import find_fewer_drills
 from topology.changes.exposure import find_changed_exposure
@@ -33,6 +34,7 @@ StackPlanner = Callable[[Cloud, AddressPlan], object]
 _FINDERS = (
     find_deletions,
     find_replacements,
+    find_changed_data_flows,
     find_moved_addresses,
     find_weaker_objectives,
     find_weaker_infrastructure,

@@ -9,6 +9,7 @@ from topology.checks.application_needs import NEED_CHECKS
 from topology.checks.application_probes import PROBE_CHECKS
 from topology.checks.application_programs import PROGRAM_CHECKS
 from topology.checks.applications import APPLICATION_CHECKS
+from topology.checks.data_flows import DATA_FLOW_CHECKS
 from topology.checks.departments import DEPARTMENT_CHECKS
 from topology.checks.drills import DRILL_CHECKS
 from topology.checks.network_flows import NETWORK_FLOW_CHECKS
@@ -37,6 +38,7 @@ CHECKS = (
     *SERVICE_CHECKS,
     *APPLICATION_CHECKS,
     *NEED_CHECKS,
+    *DATA_FLOW_CHECKS,
     *PROGRAM_CHECKS,
     *PROBE_CHECKS,
     *NETWORK_FLOW_CHECKS,

@@ -10,6 +10,7 @@ from topology.assess.databases import DatabaseModel, count_etcd_voters
 from topology.assess.failure_state import EtcdModel, ServerSlot
 from topology.assess.hosts import HostGroup, get_full_placement, get_placement, group_hosts
 from topology.derived import application_traffic as traffic
+from topology.derived.data_flows import list_service_flows
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import MIN_RTO, MIN_TTL, SAFE_RTO, compute_patroni_timings
@@ -186,6 +187,8 @@ def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
     yield from traffic.admit_other_zones(cloud, name, proxies, proxied_ports, "the proxies of its applications")
     stores = (store for store in cloud.of_kind("object-store") if name in traffic.list_store_databases(cloud, store))
     yield from traffic.admit_other_zones(cloud, name, stores, (8008,), "object stores watch for a DR takeover")
+    runners = dict.fromkeys(flow.runner for flow in list_service_flows(cloud, name) if flow.runner in cloud.services)
+    yield from traffic.admit_other_zones(cloud, name, runners, (5432,), "data flows from other databases")
 
 
 KIND = ServiceKindSpec(

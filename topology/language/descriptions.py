@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from govcloud.text import Text
 from topology.language.application_descriptions import APPLICATION_KEY_DESCRIPTIONS, APPLICATION_OBJECT_DESCRIPTIONS
+from topology.language.data_flow_descriptions import DATA_FLOW_KEY_DESCRIPTIONS, DATA_FLOW_OBJECT_DESCRIPTIONS
 from topology.language.flow_descriptions import FLOW_KEY_DESCRIPTIONS, FLOW_OBJECT_DESCRIPTIONS
 from topology.language.rehearsal_descriptions import (
     CONSENT_KEY_DESCRIPTION,
@@ -52,6 +53,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Supervisor": Text("An organisation that supervises the cloud.", "承担监督职责的单位。"),
     "Duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用三方职责。"),
     **FLOW_OBJECT_DESCRIPTIONS,
+    **DATA_FLOW_OBJECT_DESCRIPTIONS,
     "Rules": Text("Safety rules that every plan is checked against.", "每个计划都须遵守的安全规则。"),
     "Drill": Text("A failure drill.", "一次故障演练。"),
     **REHEARSAL_OBJECT_DESCRIPTIONS,
@@ -100,6 +102,8 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The permitted connections between tenants, and with external systems.",
             "租户之间以及与外部系统之间允许的网络访问。",
         ),
+        "data_flows": Text("The tables that are replicated between databases.", "在数据库之间复制的表。"),
+        "waves": Text("The groups of databases that migrate into the cloud together.", "一同迁移上云的各批次数据库。"),
         "rules": Text("The safety rules.", "安全规则。"),
         "duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用职责。"),
         "drills": Text("The failure drills.", "演练。"),
@@ -281,6 +285,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "use": Text("Organisations that use the cloud.", "用：提出需求并使用。"),
     },
     **FLOW_KEY_DESCRIPTIONS,
+    **DATA_FLOW_KEY_DESCRIPTIONS,
     "Rules": {
         "min_active_sites": Text("How many active sites must always remain.", "始终须保有的生产中心数。"),
         "max_primaries": Text("How many writable primaries a service may have.", "一个服务最多可有的可写主库数。"),

@@ -17,6 +17,9 @@ FLOW_OBJECT_DESCRIPTIONS: dict[str, Text] = {
 FLOW_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     "ExternalSystem": {
         "networks": Text("Its address ranges, as the cloud's servers see them.", "本云服务器所见的该系统的网段。"),
+        "postgresql": Text(
+            "Its database server, for data flows and waves.", "其数据库服务器，供数据流与迁移批次使用。"
+        ),
         "title": _TITLE,
     },
     "NetworkFlow": {

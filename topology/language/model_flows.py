@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, StringConstraints, WithJsonSchema
 
+from topology.language.model_data_flows import ExternalPostgresql
 from topology.language.values import Network, Strict, Titles
 
 PORT_RANGE_PATTERN = r"^[1-9][0-9]{0,4}(-[1-9][0-9]{0,4})?$"
@@ -28,6 +29,7 @@ class ExternalSystem(Strict):
     """A system that the cloud is connected to but does not build, such as a provincial platform."""
 
     networks: Annotated[tuple[Network, ...], Field(min_length=1, max_length=64)]
+    postgresql: ExternalPostgresql | None = None
     title: Titles = Titles()
 
 

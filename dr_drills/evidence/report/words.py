@@ -93,6 +93,14 @@ RESTORES = {
     "rehearsal": Text("Restore rehearsal", "恢复演练"),
     "rebuild": Text("Rebuild from backups", "从备份重建"),
 }
+FLOW_RUNS = {
+    "resync": Text("Resynchronisation", "重新同步"),
+}
+FLOW_FIGURES = {
+    "rows": Text("; {:,} rows compared", "；已比对 {:,} 行"),
+    "missing": Text(", {:,} added", "，新增 {:,} 行"),
+    "extra": Text(", {:,} removed", "，删除 {:,} 行"),
+}
 CHANGE_STATES = {
     "done": Text("done", "已完成"),
     "not-done": Text("not done", "未执行"),
@@ -110,6 +118,7 @@ CHANGES = {
     "replace-rows": Text("replace the rows of {table} in {database}", "替换 {database} 中 {table} 的数据"),
     "create-database": Text("create database {database}", "创建数据库 {database}"),
     "replace-database": Text("replace database {database}, ending its sessions", "替换数据库 {database} 并断开其会话"),
+    "resync": Text("make the target of {flow} equal to its source", "使 {flow} 的目标与源一致"),
     "rebuild-cluster": Text(
         "rebuild all members of {database} from {repository}; writes after {until} are lost",
         "从 {repository} 重建 {database} 的所有节点；{until} 之后写入的数据将丢失",
@@ -118,8 +127,10 @@ CHANGES = {
 
 
 def change(entry: Mapping[str, Any]) -> Text:
-    """Describe one change that a restore makes to the live data."""
-    return Text(*(text.format_map(entry) for text in CHANGES[entry["action"]]))
+    """Describe one change that a restore or an action on a data flow makes to the live data."""
+    parts = [[text.format_map(entry) for text in CHANGES[entry["action"]]]]
+    parts += [[text.format(entry[key]) for text in figure] for key, figure in FLOW_FIGURES.items() if key in entry]
+    return Text(*map("".join, zip(*parts, strict=True)))
 
 
 def list_application_notes(entry: Mapping[str, Any]) -> list[Text]:

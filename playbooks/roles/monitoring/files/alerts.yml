@@ -596,3 +596,29 @@ groups:
         annotations:
           summary: "A monitoring server has had no logs from {{ $labels.instance }} for 15 minutes"
           summary_zh: "某台监控服务器已 15 分钟未收到 {{ $labels.instance }} 的日志"
+  - name: data-flows
+    rules:
+      - alert: DataFlowStopped
+        expr: max by (flow, code) (govcloud_flow_problem{code!~"busy|unreachable"})
+        for: 1m
+        labels: {rule: S95, severity: warning}
+        annotations:
+          summary: "The data flow {{ $labels.flow }} is not replicating ({{ $labels.code }})"
+          summary_zh: "数据流 {{ $labels.flow }} 未在复制（{{ $labels.code }}）"
+      - alert: DataFlowRowsDiffer
+        expr: max by (flow) (govcloud_flow_differing_rows) > 0
+        labels: {rule: S95, severity: critical}
+        annotations:
+          summary: "{{ $value }} rows differ between the ends of the data flow {{ $labels.flow }}"
+          summary_zh: "数据流 {{ $labels.flow }} 两端有 {{ $value }} 行不一致"
+      # The limit is recorded from the topology, so this also fires for a flow that no host reports.
+      - alert: DataFlowBehind
+        expr: >-
+          govcloud_flow_max_lag_seconds unless on (flow)
+          (time() - max by (flow) (max_over_time(govcloud_flow_current_timestamp_seconds[1h]))
+          <= on (flow) govcloud_flow_max_lag_seconds)
+        for: 1m
+        labels: {rule: S96, severity: warning}
+        annotations:
+          summary: "The lag of the data flow {{ $labels.flow }} is unknown or above its limit"
+          summary_zh: "数据流 {{ $labels.flow }} 的延迟未知或已超限"

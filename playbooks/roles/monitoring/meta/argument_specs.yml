@@ -13,3 +13,4 @@ argument_specs:
       monitoring_drills: {type: list, elements: dict, default: [], description: The scheduled drills with their calendars and windows.}
       monitoring_log_days: {type: int, default: 186, description: How long logs are kept.}
       monitoring_metric_days: {type: int, default: 30, description: How long metrics are kept.}
+      monitoring_flows: {type: dict, description: The lag limit of each data flow in seconds.}

@@ -25,3 +25,5 @@ patroni_archive_timeout: 60
 # The timeout without progress; a base backup, a rewind or WAL replay may take any time in total.
 patroni_wait_seconds: 180
 patroni_end_sessions: ""
+patroni_flows: []
+patroni_flow_accounts: []

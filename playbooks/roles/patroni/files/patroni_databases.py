@@ -87,7 +87,7 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
     for name, role_limits in limits.items():
         yield from _ensure_application_role(connection, name, roles.get(name), role_limits)
     for owner, password in wanted["passwords"].items():
-        yield from _ensure_owner(connection, owner, password)
+        yield from ensure_login_role(connection, owner, password)
     yield from _ensure_databases(connection, {database["name"]: database["owner"] for database in wanted["databases"]})
     yield from reserve_connections(connection, wanted)
     for role in roles.values():
@@ -171,7 +171,7 @@ def _retire_role(connection: Connection, role: DatabaseRole) -> Iterator[str]:
     end_sessions(connection, role.name)
 
 
-def _ensure_owner(connection: Connection, owner: str, password: str) -> list[str]:
+def ensure_login_role(connection: Connection, owner: str, password: str) -> list[str]:
     row = connection.execute("select rolpassword from pg_authid where rolname = %s", [owner]).fetchone()
     if row and matches_verifier(row[0], password):
         return []

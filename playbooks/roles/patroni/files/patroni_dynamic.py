@@ -17,6 +17,10 @@ def build_config_patch(current: dict[str, Any], wanted: dict[str, Any], standby:
     if standby and not current.get("standby_cluster"):
         # A promoted DR cluster has a replication slot for the active sites, which the failback removes.
         wanted = {key: value for key, value in wanted.items() if key != "slots"}
+    if current.get("has_data_flows"):
+        # This outlasts the last flow, because a server that still has a logical slot cannot start with a lower level.
+        parameters = wanted["postgresql"]["parameters"] | {"wal_level": "logical"}
+        wanted = wanted | {"postgresql": wanted["postgresql"] | {"parameters": parameters}}
     patch = _diff(current, wanted)
     # The cluster records which parameters came from the topology, so that those an operator added stay.
     for name in sorted(set(current.get("declared_parameters", ())) - set(wanted.get("declared_parameters", ()))):

@@ -65,6 +65,7 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
         "patroni": version.split()[-1] if version else "0",
         "debian": debian.split()[-1] if debian.startswith("install ok installed") else None,
         "archiver": ARCHIVER.exists(),
+        "flows": Path("/etc/patroni/flows.json").exists(),
         "leads": SETTINGS.exists() and get_role(PatroniNode.read().status()) in LEADER_ROLES,
         "sizing": size_parameters(declared.cap(actual), max_connections),
     }

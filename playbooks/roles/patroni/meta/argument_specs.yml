@@ -40,3 +40,5 @@ argument_specs:
       patroni_archive_timeout: {type: int, description: Seconds after which a partly filled WAL segment is archived}
       patroni_wait_seconds: {type: int, description: Seconds to wait for a node that makes no progress}
       patroni_end_sessions: {type: str, description: Sessions from the network that began before this time are ended}
+      patroni_flows: {type: list, elements: dict, description: Data flows that the primary runs}
+      patroni_flow_accounts: {type: list, elements: dict, description: "Logins of data flows: user, database and clients"}

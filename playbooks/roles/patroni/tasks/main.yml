@@ -140,6 +140,13 @@
   changed_when: "'changed' in patroni_turned_again.stdout"
   when: ansible_play_hosts | map('extract', hostvars, 'patroni_turned') | selectattr('changed') | length > 0
 
+# After the last flow is removed, the agent still has to drop its slots.
+- name: Run the data flow agent
+  govcloud_host:
+    files: "{{ patroni_flow_files }}"
+    serve: {govcloud-flows: "{{ patroni_flow_files | map(attribute='path') }}"}
+  when: patroni_flow_accounts | length > 0 or patroni_look.flows | default(false)
+
 - name: End the sessions that may have logged in with a retired password
   govcloud_run:
     argv:

@@ -17,7 +17,12 @@ patroni_turn:
   - "--wait={{ patroni_wait_seconds }}"
 patroni_dynamic: >-
   {{ patroni_managed | combine({'postgresql': {'parameters': patroni_cluster_parameters},
-  'declared_parameters': patroni_cluster_parameters.keys() | sort}, recursive=true) }}
+  'declared_parameters': patroni_cluster_parameters.keys() | sort}, patroni_flow_dynamic if patroni_flow_accounts else {}, recursive=true) }}
+patroni_flow_dynamic:
+  has_data_flows: true
+  # Only the flow agent creates and drops its slots. Patroni would re-create a lost slot, without the changes in between.
+  ignore_slots: [{type: logical, plugin: pgoutput}]
+  postgresql: {parameters: {wal_level: logical, max_replication_slots: 256}}
 patroni_managed:
   ttl: "{{ patroni_ttl }}"
   loop_wait: "{{ patroni_loop_wait }}"
@@ -190,3 +195,19 @@ patroni_pooler_files:
   - path: /etc/pgbouncer/pgbouncer.ini
     content: "{{ lookup('ansible.builtin.template', 'pgbouncer.ini.j2') }}"
     run: *reload_pooler
+patroni_flow_settings:
+  flows: "{{ patroni_flows }}"
+  accounts: "{{ patroni_flow_accounts }}"
+  passwords: "{{ flow_passwords[govcloud_service] if patroni_flow_accounts else {} }}"
+patroni_flow_files:
+  - {path: "{{ patroni_tools }}/flow_settings.py", content: "{{ lookup('ansible.builtin.file', 'flow_settings.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_tables.py", content: "{{ lookup('ansible.builtin.file', 'flow_tables.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_rows.py", content: "{{ lookup('ansible.builtin.file', 'flow_rows.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_changes.py", content: "{{ lookup('ansible.builtin.file', 'flow_changes.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_slots.py", content: "{{ lookup('ansible.builtin.file', 'flow_slots.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_records.py", content: "{{ lookup('ansible.builtin.file', 'flow_records.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_replicator.py", content: "{{ lookup('ansible.builtin.file', 'flow_replicator.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_agent.py", content: "{{ lookup('ansible.builtin.file', 'flow_agent.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_tool.py", content: "{{ lookup('ansible.builtin.file', 'flow_tool.py', rstrip=false) }}"}
+  - {path: /etc/patroni/flows.json, owner: postgres, group: postgres, mode: "0600", content: "{{ patroni_flow_settings | to_json }}\n"}
+  - {path: /etc/systemd/system/govcloud-flows.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-flows.service', rstrip=false) }}"}

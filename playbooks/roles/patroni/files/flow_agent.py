@@ -1,0 +1,133 @@
+"""Runs this cluster's data flows while this host is the primary, and exports their state as metrics."""
+
+from __future__ import annotations
+
+import logging
+import re
+import time
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from threading import Event, Thread
+
+import psycopg
+from psycopg import sql
+
+from flow_replicator import open_replicator
+from flow_settings import FlowEndpoint, FlowProblem, FlowSpec, convert_error, fetch_value, load_settings
+from patroni_databases import ensure_login_role
+from patroni_limits import CONNINFO, Connection, end_sessions
+
+METRICS = Path("/run/govcloud-flows/flows.prom")
+STEP_PAUSE_S, RETRY_PAUSE_S, MAX_PAUSE_S, UPKEEP_INTERVAL_S = 1.0, 2.0, 30.0, 30.0
+SLOTS = """SELECT slot_name, database, wal_status = 'lost' FROM pg_replication_slots
+WHERE slot_type = 'logical' AND slot_name ~ '^govcloud_[0-9a-f]{24}(_back)?$' AND NOT active"""
+ACCOUNTS = "SELECT rolname FROM pg_roles WHERE rolname ~ '^govcloud-flow-' AND rolcanlogin"
+
+
+@dataclass
+class FlowWorker:
+    """The thread of one flow. The target has every commit from before the time `current_at`, which is 0 if unknown."""
+
+    flow: FlowSpec
+    current_at: float = 0.0
+    problem: FlowProblem | None = field(default_factory=lambda: FlowProblem("busy"))
+
+    def run_flow(self, is_primary: Event) -> None:
+        while is_primary.wait():
+            began = time.time()
+            try:
+                with open_replicator(self.flow) as replicator:
+                    while is_primary.is_set():
+                        began = time.time()
+                        replicator.catch_up()
+                        self.current_at, self.problem = began, None
+                        time.sleep(STEP_PAUSE_S)
+            except Exception as error:  # noqa: BLE001 - every failure is reported and retried
+                problem = convert_error(error)
+                if str(problem) != str(self.problem):
+                    print(f"{self.flow.name}: {problem}")
+                self.problem = problem
+                time.sleep(min(MAX_PAUSE_S, max(RETRY_PAUSE_S, (time.time() - began) / 4)))
+
+    def format_metrics(self) -> str:
+        label, problem = f'flow="{self.flow.name}"', self.problem
+        lines = [
+            f"govcloud_flow_current_timestamp_seconds{{{label}}} {self.current_at:.3f}",
+            f"govcloud_flow_differing_rows{{{label}}} {problem.rows if problem else 0}",
+        ]
+        if problem:
+            detail = re.sub(r"[^\w .,:()=>*/-]", "", problem.detail)[:300]
+            code = re.sub(r"[^a-z-]", "", problem.code)
+            lines.append(f'govcloud_flow_problem{{{label},code="{code}",detail="{detail}"}} 1')
+        return "".join(f"{line}\n" for line in lines)
+
+
+def ensure_accounts(connection: Connection, accounts: Sequence[Mapping[str, str]]) -> None:
+    """Give each database of a flow a login with its owner's rights, and disable the logins of removed flows."""
+    grant = sql.SQL("GRANT {1} TO {0}; ALTER ROLE {0} LOGIN; ALTER ROLE {0} SET session_replication_role = replica")
+    enabled = {name for (name,) in connection.execute(ACCOUNTS)}
+    for account in accounts:
+        user = account["user"]
+        try:
+            with connection.transaction():
+                if ensure_login_role(connection, user, account["password"]) or user not in enabled:
+                    connection.execute(grant.format(sql.Identifier(user), sql.Identifier(account["database"])))
+        except psycopg.Error as error:  # one database must not hold up the flows of the others
+            print(f"cannot create the account for {account['database']}: {convert_error(error)}")
+    for user in enabled - {account["user"] for account in accounts}:
+        connection.execute(sql.SQL("ALTER ROLE {} NOLOGIN").format(sql.Identifier(user)))
+        end_sessions(connection, user)
+
+
+def drop_unused_slots(connection: Connection, declared: Collection[str], *, is_primary: bool) -> None:
+    """Drop the slots that are invalid or belong to removed flows, and all slots of a former primary."""
+    for slot, database, is_lost in connection.execute(SLOTS).fetchall():
+        is_removed = slot.removesuffix("_back") not in declared
+        if is_removed or is_lost or not is_primary:
+            connection.execute("SELECT pg_drop_replication_slot(%s)", [slot])
+        if is_removed and is_primary:
+            conninfo = FlowEndpoint(connection.info.dsn, "").build_conninfo()
+            with psycopg.connect(conninfo, dbname=database) as source:
+                source.execute(f"DROP PUBLICATION IF EXISTS {slot}")
+
+
+def maintain_cluster(slots: Collection[str], accounts: Sequence[Mapping[str, str]], is_primary: Event) -> None:
+    """Keep `is_primary` up to date, and maintain the accounts and slots."""
+    while True:
+        # PostgreSQL is stopped on purpose at times, and has its own health checks.
+        with suppress(psycopg.Error), psycopg.connect(CONNINFO, autocommit=True) as connection:
+            connection.execute("SET lock_timeout = '2s'")
+            upkeep_at = 0.0
+            while True:
+                is_writable = not fetch_value(connection, "SELECT pg_is_in_recovery()")
+                if is_writable != is_primary.is_set() or time.monotonic() > upkeep_at:
+                    upkeep_at = time.monotonic() + UPKEEP_INTERVAL_S
+                    if is_writable:
+                        ensure_accounts(connection, accounts)
+                        is_primary.set()
+                    drop_unused_slots(connection, slots, is_primary=is_writable)
+                time.sleep(STEP_PAUSE_S)
+        is_primary.clear()
+        time.sleep(RETRY_PAUSE_S)
+
+
+def main() -> None:
+    logging.disable()  # psycopg logs whole errors, which quote rows
+    flows, accounts = load_settings()
+    workers, is_primary = [FlowWorker(flow) for flow in flows], Event()
+    threads = [Thread(target=worker.run_flow, args=[is_primary], daemon=True) for worker in workers]
+    slots = {flow.slot for flow in flows}
+    threads.append(Thread(target=maintain_cluster, args=[slots, accounts, is_primary], daemon=True))
+    for thread in threads:
+        thread.start()
+    while all(thread.is_alive() for thread in threads):
+        draft = METRICS.with_suffix(".new")
+        draft.write_text("".join(one.format_metrics() for one in workers if is_primary.is_set()), encoding="utf-8")
+        draft.replace(METRICS)
+        time.sleep(STEP_PAUSE_S)
+
+
+if __name__ == "__main__":
+    main()

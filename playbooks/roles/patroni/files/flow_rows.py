@@ -1,0 +1,91 @@
+"""Compares a table's rows at both ends of a flow, and copies those that differ.
+
+Rows are grouped into 65,536 buckets by their hash, so memory does not grow with the table, and no key is needed.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Generator, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import dataclass
+from itertools import groupby
+
+from psycopg import sql
+
+from flow_tables import FlowTable, quote_names
+from patroni_limits import Connection
+
+CHECKSUMS = """
+SELECT left(hash, 4), count(*), sum(('x' || right(hash, 16))::bit(64)::bigint)::text
+FROM (SELECT {} AS hash FROM ONLY {} WHERE {} OFFSET 0) hashes GROUP BY 1
+"""
+
+
+@dataclass(frozen=True)
+class TableDifference:
+    """The number of rows at the source, only at the source, and only at the target. A changed row is both."""
+
+    rows: int
+    missing: int
+    extra: int
+    buckets: frozenset[str]
+
+
+@dataclass(frozen=True)
+class TablePair:
+    """One table at both ends. The filter applies only to the source, so a row outside it counts as extra."""
+
+    source: Connection
+    target: Connection
+    table: FlowTable
+    row_filter: str
+
+    def compare_rows(self) -> TableDifference:
+        with ThreadPoolExecutor(1) as pool:
+            pending = pool.submit(self._read_checksums, self.target, "true")
+            wanted, found = self._read_checksums(self.source, self.row_filter), pending.result()
+        buckets = frozenset(bucket for bucket, _ in wanted.items() ^ found.items())
+        rows, target_rows = (sum(count for count, _ in side.values()) for side in (wanted, found))
+        extra = self._count_extra_rows(shared) if (shared := buckets.intersection(found)) else 0
+        return TableDifference(rows, rows - (target_rows - extra), extra, buckets)
+
+    def replace_buckets(self, buckets: Iterable[str]) -> None:
+        name, columns, chosen = self.table.quoted_name, quote_names(self.table.columns), self._match_buckets(buckets)
+        self.target.execute(f"DELETE FROM ONLY {name} WHERE {chosen}")
+        query = f"COPY (SELECT {columns} FROM ONLY {name} WHERE {self.row_filter} AND {chosen}) TO STDOUT"
+        with (
+            self.source.cursor().copy(query) as reader,
+            self.target.cursor().copy(f"COPY {name} ({columns}) FROM STDIN") as writer,
+        ):
+            self.target.pgconn.nonblocking = 0  # otherwise libpq buffers without limit for a slower target
+            for block in reader:
+                writer.write(block)
+            self.target.pgconn.nonblocking = 1
+
+    @property
+    def _row_hash(self) -> str:
+        return f"md5(convert_to(ROW({quote_names(self.table.columns)})::text, 'UTF8')) COLLATE \"C\""
+
+    def _match_buckets(self, buckets: Iterable[str]) -> str:
+        return f"left({self._row_hash}, 4) IN (SELECT unnest({sql.quote(list(buckets))}::text[]))"
+
+    def _read_checksums(self, connection: Connection, where: str) -> dict[str, tuple[int, str]]:
+        rows = connection.execute(CHECKSUMS.format(self._row_hash, self.table.quoted_name, where)).fetchall()
+        return {bucket: (count, checksum) for bucket, count, checksum in rows}
+
+    def _count_extra_rows(self, buckets: Iterable[str]) -> int:
+        chosen = self._match_buckets(buckets)
+        with (
+            closing(self._stream_hashes(self.source, f"{self.row_filter} AND {chosen}", -1)) as wanted,
+            closing(self._stream_hashes(self.target, chosen, 1)) as found,
+        ):
+            groups = groupby(heapq.merge(wanted, found), key=lambda row: row[0])
+            return sum(max(0, sum(weight for _, weight in group)) for _, group in groups)
+
+    def _stream_hashes(self, connection: Connection, where: str, weight: int) -> Generator[tuple[str, int]]:
+        with connection.transaction(), connection.cursor("hashes") as cursor:
+            cursor.itersize = 10_000
+            cursor.execute(f"SELECT {self._row_hash} FROM ONLY {self.table.quoted_name} WHERE {where} ORDER BY 1")
+            yield from ((digest, weight) for (digest,) in cursor)

@@ -1,0 +1,35 @@
+"""Runs one action on a data flow for the controller, and prints the result or the problem as JSON."""
+
+from __future__ import annotations
+
+import json
+import logging
+import sys
+from typing import Any
+
+import psycopg
+
+from flow_replicator import open_replicator
+from flow_settings import FlowProblem, convert_error, fetch_value, load_settings
+from patroni_limits import CONNINFO
+
+
+def run_action(action: str, name: str = "") -> dict[str, Any]:
+    if action == "role":
+        with psycopg.connect(CONNINFO) as connection:
+            return {"is_primary": not fetch_value(connection, "SELECT pg_is_in_recovery()")}
+    flow = next((flow for flow in load_settings()[0] if flow.name == name), None)
+    if flow is None:
+        raise FlowProblem("not-running")
+    with open_replicator(flow) as replicator:
+        found = replicator.resynchronise(overwrite=True) if action == "resync" else replicator.compare_tables()
+    return {key: sum(getattr(table, key) for table in found.values()) for key in ("rows", "missing", "extra")}
+
+
+if __name__ == "__main__":
+    logging.disable()  # psycopg logs whole errors, which quote rows
+    try:
+        print(json.dumps(run_action(*sys.argv[1:])))
+    except (FlowProblem, psycopg.Error) as error:
+        problem = convert_error(error)
+        print(json.dumps({"problem": problem.code, "detail": problem.detail, "differing_rows": problem.rows}))

@@ -1,0 +1,41 @@
+"""Validation of data flows, and the review of changes to them."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from tests.topology.flow_town import build_flow_topology
+from topology.changes.data_flows import find_changed_data_flows
+from topology.checks.data_flows import DATA_FLOW_CHECKS
+from topology.model import Cloud
+
+
+def list_violated_rules(data):
+    return [check.rule.id for check in DATA_FLOW_CHECKS for _ in check.run(Cloud.model_validate(data))]
+
+
+@pytest.mark.parametrize(
+    ("third", "rules"),
+    [
+        ({"source": "three", "target": "province/db"}, []),
+        ({"source": "three", "target": "one", "tables": ["reports"]}, []),
+        ({"target": "four"}, ["T440"]),
+        ({"target": "nation/db"}, ["T440"]),
+        ({"source": "three", "target": "one"}, ["T441"]),
+        ({"target": "three", "tables": ["public.people"]}, ["T441"]),
+    ],
+)
+def test_each_table_has_one_declared_writer(third, rules):
+    """A flow is added to the chain one, two, three."""
+    assert list_violated_rules(build_flow_topology(a={}, b={"source": "two", "target": "three"}, c=third)) == rules
+
+
+@pytest.mark.parametrize(
+    ("change", "rules"),
+    [({}, []), ({"where": {}}, ["T726"]), ({"where": {"county": ["a"]}}, ["T722"]), ({"max_lag": "1h"}, ["T721"])],
+)
+def test_changed_rows_or_lag_need_review(change, rules):
+    """Removing a filter would send one county the rows of all others."""
+    old = {"where": {"county": ["a", "b"]}}
+    before, after = (Cloud.model_validate(build_flow_topology(a=flow)) for flow in (old, old | change))
+    assert [harm.rule.id for harm in find_changed_data_flows(SimpleNamespace(before=before, after=after))] == rules

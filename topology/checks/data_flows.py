@@ -1,0 +1,100 @@
+"""Checks of data flows: their databases exist, and each table has one writer."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from govcloud.text import Text
+from topology.derived.data_flows import map_database_services
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
+from topology.language.suggestions import suggest_value
+from topology.model import Cloud
+
+
+def _check_reference(cloud: Cloud, path: Path, reference: str, databases: Collection[str]) -> Iterator[Problem]:
+    system, _, name = reference.rpartition("/")
+    if not system and name not in databases:
+        message = Text(f"no application has a database named {name}", f"没有应用拥有名为 {name} 的数据库")
+        yield Problem(path, message, suggest_value(name, list(databases)))
+    elif system and not (system in cloud.external_systems and cloud.external_systems[system].postgresql):
+        message = Text(f"{system} is not an external PostgreSQL server", f"{system} 不是外部 PostgreSQL 服务器")
+        key = f"external_systems.{system}.postgresql"
+        yield Problem(path, message, Text(f"declare {key}", f"请声明 {key}"))
+
+
+def _find_invalid_ends(cloud: Cloud) -> Iterator[Problem]:
+    databases = map_database_services(cloud) if cloud.data_flows else {}
+    for name, flow in cloud.data_flows.items():
+        yield from _check_reference(cloud, ("data_flows", name, "source"), flow.source, databases)
+        yield from _check_reference(cloud, ("data_flows", name, "target"), flow.target, databases)
+        if "/" in flow.source and "/" in flow.target:
+            message = Text("both databases are outside the cloud", "两个数据库都在云外")
+            fix = Text("pass the tables through a database in the cloud", "请经由云内的数据库中转")
+            yield Problem(("data_flows", name), message, fix)
+
+
+def _find_second_writers(cloud: Cloud) -> Iterator[Problem]:
+    sources: dict[tuple[str, str], str] = {}
+    for name, flow in cloud.data_flows.items():
+        for table in flow.qualified_tables:
+            origin = flow.source
+            while (origin, table) in sources:
+                origin = sources[origin, table]
+            if (flow.target, table) in sources:
+                message = Text(
+                    f"another flow already writes {table} in {flow.target}",
+                    f"已有其他数据流写入 {flow.target} 的 {table}",
+                )
+            elif origin == flow.target:
+                message = Text(f"{table} would flow back to its origin {origin}", f"{table} 将流回其来源 {origin}")
+            else:
+                sources[flow.target, table] = flow.source
+                continue
+            fix = Text("use a separate table for each source", "请为每个来源使用单独的表")
+            yield Problem(("data_flows", name, "tables"), message, fix)
+
+
+def _find_hosts_outside_networks(cloud: Cloud) -> Iterator[Problem]:
+    for name, system in cloud.external_systems.items():
+        for host in system.postgresql.hosts if system.postgresql else ():
+            if not any(host in network for network in system.networks):
+                message = Text(f"{host} is outside the networks of {name}", f"{host} 不在 {name} 的网段内")
+                fix = Text(
+                    "correct the address, or add its range to `networks`", "请更正地址，或将其网段加入 `networks`"
+                )
+                yield Problem(("external_systems", name, "postgresql", "hosts"), message, fix)
+
+
+DATA_FLOW_CHECKS = (
+    TopologyCheck(
+        ValidationRule(
+            "T440",
+            Text(
+                "A data flow connects declared databases, at least one of them in the cloud.",
+                "数据流须连接已声明的数据库，且至少一端在云内。",
+            ),
+        ),
+        _find_invalid_ends,
+        needs_all=True,
+    ),
+    TopologyCheck(
+        ValidationRule(
+            "T441",
+            Text(
+                "At most one data flow writes a table, and no table flows in a cycle.",
+                "一张表至多由一个数据流写入，且数据流不得成环。",
+            ),
+        ),
+        _find_second_writers,
+    ),
+    TopologyCheck(
+        ValidationRule(
+            "T442",
+            Text(
+                "An external PostgreSQL server is in the networks of its system.",
+                "外部 PostgreSQL 服务器须位于所属系统的网段内。",
+            ),
+        ),
+        _find_hosts_outside_networks,
+    ),
+)

@@ -1,0 +1,61 @@
+"""Resolves the ends of the data flows, and the database service that runs each flow."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from topology.derived.applications import list_applications
+from topology.model import Cloud
+
+
+@dataclass(frozen=True)
+class FlowDatabase:
+    """One end of a data flow: a database of an external `system` or of a `service`. An unknown one has neither."""
+
+    name: str
+    system: str
+    service: str
+
+
+@dataclass(frozen=True)
+class ResolvedFlow:
+    """A data flow with its two databases."""
+
+    name: str
+    source: FlowDatabase
+    target: FlowDatabase
+    max_lag_s: int
+
+    @property
+    def ends(self) -> tuple[FlowDatabase, FlowDatabase]:
+        return self.source, self.target
+
+    @property
+    def runner(self) -> str:
+        """The database service whose primary runs the flow."""
+        return self.source.service or self.target.service
+
+
+def map_database_services(cloud: Cloud) -> dict[str, str]:
+    """Return the service of each application's database."""
+    needs = (need for application in list_applications(cloud) for need in application.list_needs("database"))
+    return {need.storage_name: need.service or "" for need in needs}
+
+
+def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
+    services = map_database_services(cloud) if cloud.data_flows else {}
+    return [
+        ResolvedFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
+        for name, flow in cloud.data_flows.items()
+    ]
+
+
+def list_service_flows(cloud: Cloud, service: str) -> list[ResolvedFlow]:
+    """Return the flows that have at least one end in a database service."""
+    return [flow for flow in list_data_flows(cloud) if service in {end.service for end in flow.ends}]
+
+
+def _resolve_end(reference: str, services: Mapping[str, str]) -> FlowDatabase:
+    system, _, name = reference.rpartition("/")
+    return FlowDatabase(name, system, "" if system else services.get(name, ""))
