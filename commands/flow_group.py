@@ -10,6 +10,7 @@ import typer
 from commands import options as o
 from commands.command_help import CommandHelp
 from commands.registration import LANG, command, create_group
+from commands.wave_group import waves
 from govcloud.console import Console
 from govcloud.text import Text
 
@@ -43,6 +44,7 @@ flows = create_group("flow", CommandHelp(Text("Operate the data flows.", "管理
 
 def register_flow_commands(app: typer.Typer) -> None:
     app.add_typer(flows)
+    app.add_typer(waves)
 
 
 @command(flows, "compare", about=_COMPARE)

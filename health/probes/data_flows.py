@@ -70,6 +70,55 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
         _RESYNC,
     ),
     "rows-differ": (Text("stopped, because rows differ between the two ends", "已停止：两端的行不一致"), _RESYNC),
+    "not-started": (
+        Text("the wave has not started", "该批次尚未开始"),
+        Text("run `govcloud wave start`", "请执行 `govcloud wave start`"),
+    ),
+    "target-in-use": (
+        Text("the new database is in use or has rows", "新数据库已在使用或已有数据"),
+        Text("start a wave only before its cut-over, and with an empty database", "只能在割接前、向空数据库开始迁移"),
+    ),
+    "schema-not-copied": (
+        Text("the schema could not be copied", "无法复制数据库结构"),
+        Text("fix the cause, then run `govcloud wave start` again", "请排除原因后重新执行 `govcloud wave start`"),
+    ),
+    "objects-differ": (
+        Text("an object differs between the two databases", "两个数据库的对象不一致"),
+        Text("make the same change at the other end", "请在另一端做相同的修改"),
+    ),
+    "privileged-client": (
+        Text("a role cannot be kept out of the database", "无法阻止某角色访问数据库"),
+        Text(
+            "end its sessions; clients must use neither a superuser nor govcloud's account",
+            "请结束其会话；客户端不得使用超级用户或 govcloud 的账号",
+        ),
+    ),
+    "prepared-transaction": (
+        Text("a prepared transaction is pending", "存在未结束的预备事务"),
+        Text("commit it or roll it back, then try again", "请提交或回滚该事务后重试"),
+    ),
+    "window-closed": (
+        Text("the window closed during the comparison", "比对期间割接窗口已结束"),
+        Text("try again in the next window", "请在下一个窗口重试"),
+    ),
+    "downtime-exceeded": (
+        Text("the switch took too long and was undone", "切换耗时过长，已撤销"),
+        Text(
+            "try again at a quieter time, or raise `max_downtime` and deploy",
+            "请在低峰时重试，或调大 `max_downtime` 后部署",
+        ),
+    ),
+    "both-open": (
+        Text("both databases accept clients, so nothing is replicated", "两个数据库均对客户端开放，复制已停止"),
+        Text(
+            "stop the clients of one database and save its new rows; see docs/migration.md",
+            "请停止其中一个数据库的客户端并保存其新增的行，见 docs/migration.md",
+        ),
+    ),
+    "both-closed": (
+        Text("both databases are closed to clients", "两个数据库均已对客户端关闭"),
+        Text("run `govcloud wave cut-over` or `roll-back`", "请执行 `govcloud wave cut-over` 或 `roll-back`"),
+    ),
 }
 """What each problem code of the agent means, and what to do about it."""
 
@@ -82,6 +131,8 @@ class FlowReading:
     problem: str = ""
     detail: str = ""
     differing_rows: int = 0
+    phase: str = ""
+    """For a database of a wave: `not-started`, `following` or `cut-over`."""
 
 
 def parse_flow_metrics(samples: Sequence[tuple[str, dict[str, str], float]], clock: float) -> dict[str, FlowReading]:
@@ -92,8 +143,14 @@ def parse_flow_metrics(samples: Sequence[tuple[str, dict[str, str], float]], clo
     problems = {
         one["flow"]: (one["code"], one["detail"]) for name, one, _ in samples if name == "govcloud_flow_problem"
     }
+    phases = {labels["flow"]: labels["phase"] for name, labels, _ in samples if name == "govcloud_flow_phase"}
     return {
-        flow: FlowReading(round(clock - at, 1) if at else None, *problems.get(flow, ("", "")), int(rows.get(flow, 0)))
+        flow: FlowReading(
+            round(clock - at, 1) if at else None,
+            *problems.get(flow, ("", "")),
+            int(rows.get(flow, 0)),
+            phases.get(flow, ""),
+        )
         for flow, at in times.items()
     }
 

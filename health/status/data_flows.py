@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 from math import inf
 from typing import Any
 
-from govcloud.text import Text
+from govcloud.text import NOTHING, Text
 from health.probes.data_flows import FlowReading, explain_problem
 from health.probes.exporter import HostReading, read_host
 from health.service_checks import HealthRule
@@ -16,6 +16,11 @@ from health.status.view import HealthFinding, failed
 from health.verdicts import Verdict
 from inventories.components import Component
 from inventories.fleet import Fleet
+
+WAVE_PHASES = {
+    "following": Text("following the old server; ", "正在从原服务器同步；"),
+    "cut-over": Text("cut over, replicating back; ", "已割接，正在反向复制；"),
+}
 
 
 @dataclass(frozen=True)
@@ -34,7 +39,12 @@ class DataFlowView:
             return Text(f"stopped; rows that differ: {rows}", f"已停止；{rows} 行不一致")
         if (lag := self.reading.lag_s) is None:
             return Text("the lag is unknown", "延迟未知")
-        return Text(f"lag {lag:.1f} s, limit {self.max_lag_s} s", f"延迟 {lag:.1f} 秒，上限 {self.max_lag_s} 秒")
+        if self.reading.phase == "not-started":
+            return explain_problem(self.reading.phase, "")[0]
+        en, zh = WAVE_PHASES.get(self.reading.phase, NOTHING)
+        return Text(
+            f"{en}lag {lag:.1f} s, limit {self.max_lag_s} s", f"{zh}延迟 {lag:.1f} 秒，上限 {self.max_lag_s} 秒"
+        )
 
     def document(self) -> dict[str, Any]:
         return {**asdict(self.reading), "max_lag_s": self.max_lag_s}

@@ -63,7 +63,6 @@ def _build_role_name(database: str) -> str:
 
 
 def _describe_flow(registry: HostRegistry, flow: ResolvedFlow) -> dict[str, Any]:
-    declared = registry.cloud.data_flows[flow.name]
     identity = "/".join((registry.cloud.name, flow.name, *(f"{end.system}/{end.name}" for end in flow.ends)))
     return {
         "name": flow.name,
@@ -71,6 +70,15 @@ def _describe_flow(registry: HostRegistry, flow: ResolvedFlow) -> dict[str, Any]
         "source": _describe_end(registry, flow.source, flow.runner),
         "target": _describe_end(registry, flow.target, flow.runner),
         "max_lag_s": flow.max_lag_s,
+        **_describe_contents(registry.cloud, flow),
+    }
+
+
+def _describe_contents(cloud: Cloud, flow: ResolvedFlow) -> dict[str, Any]:
+    if flow.wave:
+        return {"max_downtime_s": cloud.waves[flow.wave].max_downtime}
+    declared = cloud.data_flows[flow.name]
+    return {
         "tables": list(declared.qualified_tables),
         "where": {column: list(values) for column, values in declared.where.items()},
     }

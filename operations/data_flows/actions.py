@@ -30,9 +30,9 @@ def open_flow_hosts(path: Path, name: str, note: NoteCallback) -> Iterator[Resto
         yield RestoreService(name, path, inventory.cloud, read(path).digest, inventory.home, inventory, ssh, {}, note)
 
 
-def perform_action(service: RestoreService, flow: str, action: str) -> dict[str, Any]:
+def perform_action(service: RestoreService, flow: str, action: str, *options: str) -> dict[str, Any]:
     """Return the result of an action. Raises AnswerNo if rows differ, and OutsideFailed for any other problem."""
-    result = run_flow_action(service.fleet, service.hosts, flow, action)
+    result = run_flow_action(service.fleet, service.hosts, flow, action, *options)
     if "problem" not in result:
         return result
     what, fix = explain_problem(result["problem"], result["detail"])
@@ -48,11 +48,11 @@ def plan_actions(report: RestoreReport, action: str, flows: list[str]) -> str:
     return report.plan_sha256
 
 
-def perform_change(service: RestoreService, report: RestoreReport, change: dict[str, Any]) -> None:
+def perform_change(service: RestoreService, report: RestoreReport, change: dict[str, Any], *options: str) -> None:
     """Journal one planned change, and then make it."""
     change["state"] = "unknown"
     report.save()
-    change.update(perform_action(service, change["flow"], change["action"]), state="done")
+    change.update(perform_action(service, change["flow"], change["action"], *options), state="done")
     report.save()
 
 

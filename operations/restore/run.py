@@ -248,8 +248,8 @@ def require_second_person(
         sign = f"govcloud drill approve {service.path} --plan {plan}"
         raise GateRefused(
             Text(
-                "this replaces live data, so a second person must approve the plan",
-                "将替换现网数据：需第二人对计划签名",
+                "this changes live data, so a second person must approve the plan",
+                "将变更现网数据：需第二人对计划签名",
             ),
             code="restore-approval-required",
             fix=Text(

@@ -30,6 +30,14 @@ def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:
                 f"{new.target} 将收到 {new.source} 中此前未提供的行",
             )
             yield Harm(WIDER_EXPOSURE, ("data_flows", name), message)
+    for name, wave in change.before.waves.items():
+        kept = change.after.waves[name].databases if name in change.after.waves else {}
+        for database, source in sorted(wave.databases.items() - kept.items()):
+            message = Text(
+                f"{database} and {source} are no longer replicated, so a cut-over cannot be rolled back",
+                f"{database} 与 {source} 之间不再复制，割接将无法回退",
+            )
+            yield Harm(WEAKER_REPLICATION, ("waves", name), message)
 
 
 def _includes_rows(flow: DataFlow, other: DataFlow) -> bool:

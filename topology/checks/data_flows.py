@@ -1,4 +1,4 @@
-"""Checks of data flows: their databases exist, and each table has one writer."""
+"""Checks of data flows and waves: their databases exist, and each table has one writer."""
 
 from __future__ import annotations
 
@@ -65,6 +65,24 @@ def _find_hosts_outside_networks(cloud: Cloud) -> Iterator[Problem]:
                 yield Problem(("external_systems", name, "postgresql", "hosts"), message, fix)
 
 
+def _find_invalid_waves(cloud: Cloud) -> Iterator[Problem]:
+    databases = map_database_services(cloud) if cloud.waves else {}
+    written = {flow.target for flow in cloud.data_flows.values()}
+    for name, wave in cloud.waves.items():
+        for target, source in wave.databases.items():
+            path = ("waves", name, "databases", target)
+            if "/" not in source:
+                message = Text(f"{source} is not an external database", f"{source} 不是外部数据库")
+                yield Problem(path, message, Text("write it as SYSTEM/DATABASE", "请写作 系统/数据库"))
+                continue
+            for end in (source, target):
+                yield from _check_reference(cloud, path, end, databases)
+                if end in written:
+                    message = Text(f"another migration or a flow writes to {end}", f"已有其他迁移或数据流写入 {end}")
+                    yield Problem(path, message, Text("remove one of the two", "请去掉其中之一"))
+                written.add(end)
+
+
 DATA_FLOW_CHECKS = (
     TopologyCheck(
         ValidationRule(
@@ -96,5 +114,16 @@ DATA_FLOW_CHECKS = (
             ),
         ),
         _find_hosts_outside_networks,
+    ),
+    TopologyCheck(
+        ValidationRule(
+            "T443",
+            Text(
+                "A wave moves an external database to an application's database, and no other flow writes to either.",
+                "迁移批次须将外部数据库迁入应用的数据库，且两者均不得由其他数据流写入。",
+            ),
+        ),
+        _find_invalid_waves,
+        needs_all=True,
     ),
 )

@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from topology.derived.applications import list_applications
 from topology.model import Cloud
 
+WAVE_MAX_LAG_S = 300
+
 
 @dataclass(frozen=True)
 class FlowDatabase:
@@ -20,12 +22,13 @@ class FlowDatabase:
 
 @dataclass(frozen=True)
 class ResolvedFlow:
-    """A data flow with its two databases."""
+    """A data flow with its two databases. Each database of a `wave` is a flow too, named WAVE/DATABASE."""
 
     name: str
     source: FlowDatabase
     target: FlowDatabase
     max_lag_s: int
+    wave: str = ""
 
     @property
     def ends(self) -> tuple[FlowDatabase, FlowDatabase]:
@@ -44,10 +47,14 @@ def map_database_services(cloud: Cloud) -> dict[str, str]:
 
 
 def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
-    services = map_database_services(cloud) if cloud.data_flows else {}
+    services = map_database_services(cloud) if cloud.data_flows or cloud.waves else {}
     return [
         ResolvedFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
         for name, flow in cloud.data_flows.items()
+    ] + [
+        ResolvedFlow(f"{name}/{new}", _resolve_end(old, services), _resolve_end(new, services), WAVE_MAX_LAG_S, name)
+        for name, wave in cloud.waves.items()
+        for new, old in wave.databases.items()
     ]
 
 

@@ -95,9 +95,13 @@ RESTORES = {
 }
 FLOW_RUNS = {
     "resync": Text("Resynchronisation", "重新同步"),
+    "start": Text("Start of a migration", "开始迁移"),
+    "cut-over": Text("Cut-over", "割接"),
+    "roll-back": Text("Rollback", "回退"),
 }
 FLOW_FIGURES = {
     "rows": Text("; {:,} rows compared", "；已比对 {:,} 行"),
+    "downtime_s": Text(", closed for {:g} s", "，停机 {:g} 秒"),
     "missing": Text(", {:,} added", "，新增 {:,} 行"),
     "extra": Text(", {:,} removed", "，删除 {:,} 行"),
 }
@@ -119,6 +123,9 @@ CHANGES = {
     "create-database": Text("create database {database}", "创建数据库 {database}"),
     "replace-database": Text("replace database {database}, ending its sessions", "替换数据库 {database} 并断开其会话"),
     "resync": Text("make the target of {flow} equal to its source", "使 {flow} 的目标与源一致"),
+    "start": Text("copy and follow {flow}", "复制并持续同步 {flow}"),
+    "cut-over": Text("switch {flow} to the cloud", "将 {flow} 割接上云"),
+    "roll-back": Text("switch {flow} back to the old server", "将 {flow} 回退到原服务器"),
     "rebuild-cluster": Text(
         "rebuild all members of {database} from {repository}; writes after {until} are lost",
         "从 {repository} 重建 {database} 的所有节点；{until} 之后写入的数据将丢失",

@@ -18,7 +18,7 @@ ACTION_TIMEOUT_S = 14 * 86400.0
 """Practically unlimited, because tables have any size. The tool ends when a lock or a connection stalls."""
 
 
-def run_flow_action(fleet: Fleet, ssh: CommandRunner, flow: str, action: str) -> dict[str, Any]:
+def run_flow_action(fleet: Fleet, ssh: CommandRunner, flow: str, action: str, *options: str) -> dict[str, Any]:
     """Return the action's result, which has `problem` and `detail` if it failed or its outcome is unknown."""
 
     def run_tool(host: str, seconds: float, *argv: str) -> dict[str, Any]:
@@ -30,6 +30,6 @@ def run_flow_action(fleet: Fleet, ssh: CommandRunner, flow: str, action: str) ->
     if len(primaries) != 1:
         return {"problem": "not-running", "detail": ", ".join(hosts)}
     try:
-        return run_tool(primaries[0], ACTION_TIMEOUT_S, action, flow)
+        return run_tool(primaries[0], ACTION_TIMEOUT_S, action, flow, *options)
     except OutsideFailed as error:
         return {"problem": "unreachable", "detail": error.what.en}

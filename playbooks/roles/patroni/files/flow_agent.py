@@ -14,6 +14,7 @@ from threading import Event, Thread
 import psycopg
 from psycopg import sql
 
+from flow_migration import open_migration
 from flow_replicator import open_replicator
 from flow_settings import FlowEndpoint, FlowProblem, FlowSpec, convert_error, fetch_value, load_settings
 from patroni_databases import ensure_login_role
@@ -21,6 +22,7 @@ from patroni_limits import CONNINFO, Connection, end_sessions
 
 METRICS = Path("/run/govcloud-flows/flows.prom")
 STEP_PAUSE_S, RETRY_PAUSE_S, MAX_PAUSE_S, UPKEEP_INTERVAL_S = 1.0, 2.0, 30.0, 30.0
+NOT_STARTED_PAUSE_S = 5.0
 SLOTS = """SELECT slot_name, database, wal_status = 'lost' FROM pg_replication_slots
 WHERE slot_type = 'logical' AND slot_name ~ '^govcloud_[0-9a-f]{24}(_back)?$' AND NOT active"""
 ACCOUNTS = "SELECT rolname FROM pg_roles WHERE rolname ~ '^govcloud-flow-' AND rolcanlogin"
@@ -33,19 +35,25 @@ class FlowWorker:
     flow: FlowSpec
     current_at: float = 0.0
     problem: FlowProblem | None = field(default_factory=lambda: FlowProblem("busy"))
+    phase: str | None = None
 
     def run_flow(self, is_primary: Event) -> None:
+        open_flow = open_replicator if self.flow.max_downtime_s is None else open_migration
         while is_primary.wait():
             began = time.time()
             try:
-                with open_replicator(self.flow) as replicator:
+                with open_flow(self.flow) as replicator:
                     while is_primary.is_set():
                         began = time.time()
-                        replicator.catch_up()
+                        self.phase = replicator.catch_up()
                         self.current_at, self.problem = began, None
                         time.sleep(STEP_PAUSE_S)
             except Exception as error:  # noqa: BLE001 - every failure is reported and retried
                 problem = convert_error(error)
+                if problem.code == "not-started":
+                    self.current_at, self.problem, self.phase = began, None, problem.code
+                    time.sleep(NOT_STARTED_PAUSE_S)
+                    continue
                 if str(problem) != str(self.problem):
                     print(f"{self.flow.name}: {problem}")
                 self.problem = problem
@@ -57,6 +65,8 @@ class FlowWorker:
             f"govcloud_flow_current_timestamp_seconds{{{label}}} {self.current_at:.3f}",
             f"govcloud_flow_differing_rows{{{label}}} {problem.rows if problem else 0}",
         ]
+        if self.phase:
+            lines.append(f'govcloud_flow_phase{{{label},phase="{self.phase}"}} 1')
         if problem:
             detail = re.sub(r"[^\w .,:()=>*/-]", "", problem.detail)[:300]
             code = re.sub(r"[^a-z-]", "", problem.code)

@@ -63,7 +63,7 @@ class Replicator:
 
     def catch_up(self) -> None:
         """Give the target every commit that the source had acknowledged before this call, or raise FlowProblem."""
-        with self._take_turn():
+        with self.take_turn():
             try:
                 self.apply_changes()
             except StreamBroken as reason:
@@ -87,7 +87,7 @@ class Replicator:
 
         Without `overwrite`, rows are removed only if they came from the same table of a source that has lost nothing.
         """
-        with self._take_turn():
+        with self.take_turn():
             progress = self._read_progress()
             trusted = progress.origins if has_heartbeat(self.source, self.flow.slot, progress.heartbeat) else {}
             layout = self.reset_publication()
@@ -107,7 +107,7 @@ class Replicator:
 
     def compare_tables(self) -> dict[str, TableDifference]:
         """Compare a snapshot of the source with the target at the same position. A difference stops the flow."""
-        with self._take_turn(), closing(self.flow.source.connect()) as reader:
+        with self.take_turn(), closing(self.flow.source.connect()) as reader:
             self.catch_up()
             with self.slot.open_snapshot(reader, temporary=True) as position:
                 heartbeat, _ = commit_heartbeat(self.source, self.flow.slot)
@@ -152,7 +152,7 @@ class Replicator:
         self.source.execute(f"DROP PUBLICATION IF EXISTS {self.flow.slot}")
 
     @contextmanager
-    def _take_turn(self) -> Iterator[None]:
+    def take_turn(self) -> Iterator[None]:
         """Hold the flow's lock, and stop the flow if the block finds rows that differ."""
         with hold_lock(self.target, self.flow.slot):
             try:

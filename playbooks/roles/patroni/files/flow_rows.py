@@ -53,6 +53,7 @@ class TablePair:
 
     def replace_buckets(self, buckets: Iterable[str]) -> None:
         name, columns, chosen = self.table.quoted_name, quote_names(self.table.columns), self._match_buckets(buckets)
+        self.source.execute("SET LOCAL tcp_user_timeout = 0")  # it would also end a reader that waits for the target
         self.target.execute(f"DELETE FROM ONLY {name} WHERE {chosen}")
         query = f"COPY (SELECT {columns} FROM ONLY {name} WHERE {self.row_filter} AND {chosen}) TO STDOUT"
         with (

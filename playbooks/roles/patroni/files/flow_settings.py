@@ -71,6 +71,8 @@ class FlowSpec:
     max_lag_s: int
     tables: Sequence[str] = ()
     where: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    max_downtime_s: int | None = None
+    """Set only for a database of a wave, whose flow runs in either direction."""
 
 
 def load_settings() -> tuple[list[FlowSpec], list[dict[str, str]]]:

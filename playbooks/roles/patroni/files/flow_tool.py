@@ -9,20 +9,33 @@ from typing import Any
 
 import psycopg
 
-from flow_replicator import open_replicator
+from flow_migration import open_migration
+from flow_replicator import Replicator, open_replicator
 from flow_settings import FlowProblem, convert_error, fetch_value, load_settings
 from patroni_limits import CONNINFO
 
 
-def run_action(action: str, name: str = "") -> dict[str, Any]:
+def run_action(action: str, name: str = "", window_s: str = "inf") -> dict[str, Any]:
     if action == "role":
         with psycopg.connect(CONNINFO) as connection:
             return {"is_primary": not fetch_value(connection, "SELECT pg_is_in_recovery()")}
     flow = next((flow for flow in load_settings()[0] if flow.name == name), None)
     if flow is None:
         raise FlowProblem("not-running")
-    with open_replicator(flow) as replicator:
-        found = replicator.resynchronise(overwrite=True) if action == "resync" else replicator.compare_tables()
+    if flow.max_downtime_s is None:
+        with open_replicator(flow) as replicator:
+            return _compare_or_overwrite(replicator, action)
+    with open_migration(flow, is_starting=action == "start") as migration:
+        if action == "start":
+            return migration.start_copy()
+        if action in {"cut-over", "roll-back"}:
+            return migration.switch_to(migration.new if action == "cut-over" else migration.old, float(window_s))
+        with migration.hold_open_side() as side:
+            return _compare_or_overwrite(side.outflow, action)
+
+
+def _compare_or_overwrite(replicator: Replicator, action: str) -> dict[str, int]:
+    found = replicator.resynchronise(overwrite=True) if action == "resync" else replicator.compare_tables()
     return {key: sum(getattr(table, key) for table in found.values()) for key in ("rows", "missing", "extra")}
 
 

@@ -207,6 +207,9 @@ patroni_flow_files:
   - {path: "{{ patroni_tools }}/flow_slots.py", content: "{{ lookup('ansible.builtin.file', 'flow_slots.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/flow_records.py", content: "{{ lookup('ansible.builtin.file', 'flow_records.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/flow_replicator.py", content: "{{ lookup('ansible.builtin.file', 'flow_replicator.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_gates.py", content: "{{ lookup('ansible.builtin.file', 'flow_gates.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_objects.py", content: "{{ lookup('ansible.builtin.file', 'flow_objects.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/flow_migration.py", content: "{{ lookup('ansible.builtin.file', 'flow_migration.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/flow_agent.py", content: "{{ lookup('ansible.builtin.file', 'flow_agent.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/flow_tool.py", content: "{{ lookup('ansible.builtin.file', 'flow_tool.py', rstrip=false) }}"}
   - {path: /etc/patroni/flows.json, owner: postgres, group: postgres, mode: "0600", content: "{{ patroni_flow_settings | to_json }}\n"}

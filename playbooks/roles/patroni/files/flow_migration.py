@@ -1,0 +1,163 @@
+"""Migrates one database of a wave. docs/migration.md explains why at most one side is open and no row is lost."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, replace
+from math import inf
+
+import psycopg
+
+from flow_gates import DatabaseGate
+from flow_objects import copy_large_objects, copy_schema, copy_sequences, refresh_views, require_same_objects
+from flow_records import commit_heartbeat, create_records, hold_lock, read_record
+from flow_replicator import FlowLayout, Replicator, open_replicator, prepare_target_session
+from flow_settings import FlowProblem, FlowSpec, fetch_value
+from flow_slots import FlowSlot
+from flow_tables import check_source_tables, read_tables
+
+
+@dataclass(frozen=True)
+class MigrationSide:
+    """One of the two databases, with the flow that runs and the phase that is reported while it is open."""
+
+    phase: str
+    gate: DatabaseGate
+    outflow: Replicator
+
+
+@dataclass(frozen=True)
+class Migration:
+    """The old and the new database. Their gates are the only state, and are read and changed under both locks."""
+
+    old: MigrationSide
+    new: MigrationSide
+
+    def start_copy(self) -> dict[str, float]:
+        forward = self.old.outflow
+        with self._lock_both():
+            forward.slot.check_server()
+            check_source_tables(forward.flow, read_tables(forward.source, forward.flow))
+            tables = read_tables(forward.target, forward.flow)
+            if self.old.gate.read_closure():
+                raise FlowProblem("target-in-use")
+            if not self.new.gate.read_closure():
+                for name, table in tables.items():
+                    if fetch_value(forward.target, f"SELECT true FROM {table.quoted_name} LIMIT 1"):
+                        raise FlowProblem("target-in-use", name)
+                self.new.gate.close_database(turn=1)
+            if not tables:
+                copy_schema(forward.flow.source, forward.flow.target)
+            return {"rows": sum(table.rows for table in forward.compare_tables().values())}
+
+    def catch_up(self) -> str:
+        """Replicate from the open database to the closed one, and return the phase."""
+        with self.hold_open_side() as side:
+            self._get_other(side).outflow.stop_publishing()
+            side.outflow.catch_up()
+            return side.phase
+
+    @contextmanager
+    def hold_open_side(self) -> Iterator[MigrationSide]:
+        """Yield the open database, and keep it so. A switch that was interrupted is undone first."""
+        with self._lock_both():
+            side = self._find_last_writer()
+            if closure := side.gate.read_closure():
+                if closure["is_final"]:
+                    raise FlowProblem("both-closed")
+                self._reopen(side)
+            elif not self._get_other(side).gate.read_closure().get("is_final"):
+                self._get_other(side).gate.finalise_closure()
+            yield side
+
+    def switch_to(self, wanted: MigrationSide, window_s: float = inf) -> dict[str, float]:
+        """Make `wanted` the open database, with every commit of the other. The downtime must begin in `window_s`."""
+        deadline = time.monotonic() + window_s
+        with self._lock_both():
+            current = self._find_last_writer()
+            if current is wanted:
+                if wanted.gate.read_closure():
+                    self._reopen(wanted)
+                return {}
+            rows, layout = _prepare_switch(current, wanted)
+            if (began := time.monotonic()) > deadline:
+                raise FlowProblem("window-closed")
+            try:
+                current.gate.close_database(turn=wanted.gate.read_closure()["turn"] + 1)
+                _finish_copy(current.outflow, wanted.outflow, layout, began)
+            except Exception:
+                with suppress(psycopg.Error):  # the agent reopens it when it is reachable again
+                    current.gate.open_database()
+                raise
+            # If this fails, it may have committed all the same, so the other database must stay closed.
+            wanted.gate.open_database()
+            downtime_s = round(time.monotonic() - began, 2)
+            with suppress(psycopg.Error):  # the agent does this too
+                current.gate.finalise_closure()
+            return {"rows": rows, "downtime_s": downtime_s}
+
+    @contextmanager
+    def _lock_both(self) -> Iterator[None]:
+        with hold_lock(self.new.gate.session, "gate"), hold_lock(self.old.gate.session, "gate"):
+            yield
+
+    def _find_last_writer(self) -> MigrationSide:
+        old, new = (side.gate.read_closure().get("turn", inf) for side in (self.old, self.new))
+        if old == new:
+            raise FlowProblem("both-open")
+        return self.old if old > new else self.new
+
+    def _get_other(self, side: MigrationSide) -> MigrationSide:
+        return self.new if side is self.old else self.old
+
+    def _reopen(self, side: MigrationSide) -> None:
+        # A former primary could show an outdated closure, but its commit would wait for a standby.
+        self._get_other(side).gate.finalise_closure()
+        side.gate.open_database()
+
+
+def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[int, FlowLayout]:
+    """Do all that needs no downtime; return the number of rows compared and the layout of the reverse flow."""
+    flow, reverse = current.outflow, wanted.outflow
+    require_same_objects(flow.source, flow.target)
+    rows = sum(table.rows for table in flow.compare_tables().values())
+    copy_large_objects(flow.source, flow.target)
+    refresh_views(flow.source, flow.target)
+    layout = reverse.reset_publication()
+    with reverse.slot.open_snapshot(reverse.source, temporary=False):
+        pass
+    for _ in range(2):  # the second pass applies what was written during the first, which can be long
+        flow.catch_up()
+    current.gate.check_clients()
+    return rows, layout
+
+
+def _finish_copy(flow: Replicator, reverse: Replicator, layout: FlowLayout, closed_at: float) -> None:
+    """With both databases closed, make them equal and set the start of the reverse flow."""
+    require_same_objects(flow.source, flow.target)
+    with flow.take_turn():
+        flow.apply_changes()
+    copy_sequences(flow.source, flow.target)
+    copy_large_objects(flow.source, flow.target)
+    reverse.record_start(layout, commit_heartbeat(reverse.source, reverse.flow.slot)[1])
+    if (seconds := time.monotonic() - closed_at) > (flow.flow.max_downtime_s or 0):
+        raise FlowProblem("downtime-exceeded", f"{seconds:.1f} s")
+
+
+@contextmanager
+def open_migration(flow: FlowSpec, *, is_starting: bool = False) -> Iterator[Migration]:
+    """Connect to both databases. The old server is not contacted before the wave starts."""
+    with closing(flow.target.connect()) as target:
+        create_records(target)
+        if not is_starting and read_record(target, "gate") is None:
+            raise FlowProblem("not-started")
+    back = replace(flow, slot=f"{flow.slot}_back", source=flow.target, target=flow.source)
+    with open_replicator(flow) as forward, closing(back.source.connect(privileged=True)) as privileged:
+        prepare_target_session(forward.source)
+        reverse = Replicator(back, forward.target, forward.source, FlowSlot(back.slot, back.source, privileged))
+        yield Migration(
+            MigrationSide("following", DatabaseGate(forward.source, forward.slot.session, is_external=True), forward),
+            MigrationSide("cut-over", DatabaseGate(reverse.source, privileged, is_external=False), reverse),
+        )
