@@ -16,30 +16,43 @@ COLUMNS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两
 def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, cancel: bool, yes: bool) -> None:
     from operations.deploy import Maintenance
     from operations.maintenance import migrate as steps
+    from operations.maintenance.online_migration import choose_actions, find_migration_flow, migrate_online
+    from topology.load import load_cloud
 
     if cut_over and cancel:
         raise WrongUsage(
             Text("--cut-over cannot be combined with --cancel", "--cut-over 与 --cancel 不能同时使用"),
             code="options-conflict",
         )
-    with steps.open_databases(path, app, to, console.note) as (old, new):
-        source = old.service.name
-        document = {"ok": True, "exit_code": 0, "from": source, "to": to, "cut_over": cut_over}
-        if cancel:
-            steps.cancel_migration(old, new)
-            console.say(Text(f"{app} can access {source} again", f"{source} 已对 {app} 开放"))
-            console.print_document(document)
-            return
+    cloud = load_cloud(path)
+    source, database, need_path = steps.find_source_database(cloud, app)
+    document = {"ok": True, "exit_code": 0, "from": source, "to": to, "cut_over": cut_over}
+
+    def confirm_downtime() -> None:
         if cut_over:
             downtime_warning = Text(f"{app} will be down until the next deployment", f"{app} 将停止服务，直至下次部署")
             Maintenance(path, create_play_terminal(console), yes).confirm(downtime_warning)
-        copied = (steps.cut_over if cut_over else steps.copy_snapshot)(old, new)
+
+    if flow := find_migration_flow(cloud, database, {source, to}):
+        confirm_downtime()
+        copied = migrate_online(path, flow, choose_actions(flow, to, cut_over=cut_over, cancel=cancel), console.note)
+    else:
+        with steps.open_databases(path, app, to, console.note) as (old, new):
+            confirm_downtime()
+            if cancel:
+                steps.cancel_migration(old, new)
+            else:
+                copied = (steps.cut_over if cut_over else steps.copy_snapshot)(old, new)
+    if cancel:
+        console.say(Text(f"{app} can access {source} again", f"{source} 已对 {app} 开放"))
+        console.print_document(document)
+        return
     console.print_table(Table(COLUMNS, tuple((table, f"{rows:,}") for table, rows in copied.rows.items())))
     console.say(Text(f"copied and compared in {copied.seconds:g} s", f"复制并比对用时 {copied.seconds:g} 秒"))
     for name in copied.kept:
         console.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
-    key = f"{old.need_path}.database" if old.need_path else f"services.{app}.uses"
-    deploy = f"govcloud deploy {path}" + (f" --retire-data {old.name}" if old.need_path else "")
+    key = f"{need_path}.database" if need_path else f"services.{app}.uses"
+    deploy = f"govcloud deploy {path}" + (f" --retire-data {database}" if need_path else "")
     next_step = Text(
         f"now replace {source} with {to} in {key}, then run: {deploy}",
         f"请将 {key} 中的 {source} 改为 {to}，然后执行：{deploy}",

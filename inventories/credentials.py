@@ -33,7 +33,8 @@ from inventories.settings.data_flows import derive_flow_passwords
 from inventories.settings.object_store import app_account_name, secret_name, secret_names_by_account
 from stacks.passwords import generate_password
 from topology.derived.application_traffic import list_naming_services
-from topology.derived.applications import PROBE_DATABASE, find_application, list_needs_of_service
+from topology.derived.applications import PROBE_DATABASE, find_application
+from topology.derived.data_flows import list_hosted_databases
 from topology.derived.hostnames import service_domain
 from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.object_store import find_app_store
@@ -174,7 +175,7 @@ def _database_passwords(registry: HostRegistry, credentials: CloudSecrets, datab
     owners = [sql_identifier(app) for app in list_dependents(registry.cloud, database, "app")]
     return {
         # The platform's accounts follow, so that an application can never choose one of their passwords.
-        **{need.storage_name: known[need.secret_name] for need in list_needs_of_service(registry.cloud, database)},
+        **{need.storage_name: known[need.secret_name] for need in list_hosted_databases(registry.cloud, database)},
         **({} if owners else {PROBE_DATABASE: known[application_secrets.PROBE_SECRET_NAME]}),
         **account_passwords,
         PATRONI_API_ACCOUNT: known[PATRONI_API_ACCOUNT],

@@ -12,6 +12,7 @@ from inventories.hosts import HostRegistry
 from topology.derived.data_flows import FlowDatabase, ResolvedFlow, list_service_flows
 from topology.model import Cloud
 
+SLOT_ROLE_SUFFIX = "-slot"
 FLOWS_PER_BLOCK, CONNECTIONS_PER_BLOCK = 8, 32
 """Connections are reserved for several flows at once, because changing `max_connections` restarts the servers."""
 
@@ -19,18 +20,18 @@ FLOWS_PER_BLOCK, CONNECTIONS_PER_BLOCK = 8, 32
 def variables(registry: HostRegistry, service: str) -> dict[str, Any]:
     """Return the flows that a service runs and the accounts that flows use there; {} if it has neither."""
     flows = list_service_flows(registry.cloud, service)
-    clients: dict[str, set[str]] = {}
+    accounts: dict[str, dict[str, Any]] = {}
     for flow in flows:
         hosts = () if flow.runner == service else registry.of_service(flow.runner)
-        for end in flow.ends:
-            if end.service == service:
-                clients.setdefault(end.name, set()).update(host.address for host in hosts)
+        for end in (end for end in flow.ends if end.service == service):
+            for user in _list_roles(flow, end):
+                account = accounts.setdefault(user, {"user": user, "database": end.name, "clients": []})
+                account["clients"] = sorted({*account["clients"], *(host.address for host in hosts)})
+                if user.endswith(SLOT_ROLE_SUFFIX):
+                    account["slot"] = _build_slot_name(registry.cloud, flow)
     settings = {
         "patroni_flows": [_describe_flow(registry, flow) for flow in flows if flow.runner == service],
-        "patroni_flow_accounts": [
-            {"user": _build_role_name(database), "database": database, "clients": sorted(addresses)}
-            for database, addresses in clients.items()
-        ],
+        "patroni_flow_accounts": list(accounts.values()),
     }
     return settings if flows else {}
 
@@ -47,28 +48,39 @@ def derive_flow_passwords(cloud: Cloud, service: str, known: Mapping[str, str]) 
     """Return the passwords that a service's hosts need for flows. Those in the cloud rotate with `replication`."""
     passwords = {}
     for flow in list_service_flows(cloud, service):
-        for end in flow.ends if flow.runner == service else (flow.target,):
+        for end in (end for end in flow.ends if service in {flow.runner, end.service}):
             if end.system:
                 name = build_external_secret_name(end.system)
                 passwords[name] = known.get(name, "")
-            else:
-                name, key = _build_role_name(end.name), known.get(f"{end.service}.replication") or known["replication"]
-                passwords[name] = hmac.digest(key.encode(), name.encode(), "sha256").hex()
+                continue
+            key = (known.get(f"{end.service}.replication") or known["replication"]).encode()
+            for role in _list_roles(flow, end):
+                passwords[_build_password_key(end, role, service)] = hmac.digest(key, role.encode(), "sha256").hex()
     return passwords
 
 
-def _build_role_name(database: str) -> str:
+def _list_roles(flow: ResolvedFlow, end: FlowDatabase) -> list[str]:
+    """Return the role that reads or writes the rows and, at a source in another service, the slot's superuser."""
     # The name of an application's role cannot contain a hyphen.
-    return f"govcloud-flow-{sha256(database.encode()).hexdigest()[:24]}"
+    role = f"govcloud-flow-{sha256(end.name.encode()).hexdigest()[:24]}"
+    return [role, role + SLOT_ROLE_SUFFIX] if end is flow.source and end.service != flow.runner else [role]
+
+
+def _build_password_key(end: FlowDatabase, role: str, holder: str) -> str:
+    return role if end.service == holder else f"{end.service}/{role}"
+
+
+def _build_slot_name(cloud: Cloud, flow: ResolvedFlow) -> str:
+    identity = "/".join((cloud.name, flow.name, *(f"{end.system}/{end.name}" for end in flow.ends)))
+    return f"govcloud_{sha256(identity.encode()).hexdigest()[:24]}"
 
 
 def _describe_flow(registry: HostRegistry, flow: ResolvedFlow) -> dict[str, Any]:
-    identity = "/".join((registry.cloud.name, flow.name, *(f"{end.system}/{end.name}" for end in flow.ends)))
     return {
         "name": flow.name,
-        "slot": f"govcloud_{sha256(identity.encode()).hexdigest()[:24]}",
-        "source": _describe_end(registry, flow.source, flow.runner),
-        "target": _describe_end(registry, flow.target, flow.runner),
+        "slot": _build_slot_name(registry.cloud, flow),
+        "source": _describe_end(registry, flow, flow.source),
+        "target": _describe_end(registry, flow, flow.target),
         "max_lag_s": flow.max_lag_s,
         **_describe_contents(registry.cloud, flow),
     }
@@ -84,17 +96,17 @@ def _describe_contents(cloud: Cloud, flow: ResolvedFlow) -> dict[str, Any]:
     }
 
 
-def _describe_end(registry: HostRegistry, end: FlowDatabase, runner: str) -> dict[str, Any]:
+def _describe_end(registry: HostRegistry, flow: ResolvedFlow, end: FlowDatabase) -> dict[str, Any]:
     if end.system and (server := registry.cloud.external_systems[end.system].postgresql):
         login = f"host={','.join(map(str, server.hosts))} port={server.port} dbname={end.name} user={server.user}"
         secret = build_external_secret_name(end.system)
         return {"conninfo": f"{login} sslmode=require channel_binding=require", "secret": secret}
-    is_local, user = end.service == runner, _build_role_name(end.name)
+    is_local, (user, *superusers) = end.service == flow.runner, _list_roles(flow, end)
     hosts = "127.0.0.1" if is_local else ",".join(host.address for host in registry.of_service(end.service))
-    tls = "sslmode=verify-full sslrootcert=/etc/govcloud/tls/ca.crt"
-    return {
-        "conninfo": f"host={hosts} dbname={end.name} user={user} {tls}",
-        "secret": user,
-        "owner": end.name,
-        "superuser": f"host=/var/run/postgresql user=postgres dbname={end.name}" if is_local else "",
-    }
+    login = f"host={hosts} dbname={end.name} sslmode=verify-full sslrootcert=/etc/govcloud/tls/ca.crt"
+    entry = {"conninfo": f"{login} user={user}", "secret": _build_password_key(end, user, flow.runner)}
+    if is_local:
+        entry["superuser"] = f"host=/var/run/postgresql user=postgres dbname={end.name}"
+    for role in superusers:
+        entry |= {"superuser": f"{login} user={role}", "superuser_secret": _build_password_key(end, role, flow.runner)}
+    return entry | {"owner": end.name}

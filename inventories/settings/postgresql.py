@@ -15,7 +15,8 @@ from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings import backup, data_flows, etcd
 from inventories.settings.disk import DataDirectory
-from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed, list_needs_of_service
+from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed
+from topology.derived.data_flows import list_hosted_databases
 from topology.derived.timings import compute_patroni_timings
 from topology.kinds.dns import list_proxied_databases
 from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
@@ -67,7 +68,7 @@ def list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]]
         for app in list_dependents(registry.cloud, service, "app")
     ]
     probe = {"name": PROBE_DATABASE, "owner": PROBE_DATABASE, "secret_name": PROBE_SECRET_NAME}
-    needs = list_needs_of_service(registry.cloud, service)
+    needs = list_hosted_databases(registry.cloud, service)
     return [*(platform or [probe]), *(_describe_need(registry, service, need) for need in needs)]
 
 
@@ -122,7 +123,7 @@ def _probe_variables(registry: HostRegistry, service: str) -> dict[str, Any]:
 def _derive_capacity(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = registry.service(host)
     parameters = service.parameters.items()
-    allotted = sum(_count_connections(registry, need) for need in list_needs_of_service(registry.cloud, host.service))
+    allotted = sum(_count_connections(registry, need) for need in list_hosted_databases(registry.cloud, host.service))
     apps = list_dependents(registry.cloud, host.service, "app")
     least = min(service.connections, MIN_APP_CONNECTIONS if apps else MIN_PROBE_CONNECTIONS)
     spare = max(service.connections - allotted, least)

@@ -43,7 +43,7 @@ def perform_action(service: RestoreService, flow: str, action: str, *options: st
 
 def plan_actions(report: RestoreReport, action: str, flows: list[str]) -> str:
     """Add the action on each flow to the report, and return the digest that an approver signs."""
-    report.changes = [{"action": action, "flow": flow, "state": "not-done", "kept": []} for flow in flows]
+    report.changes += [{"action": action, "flow": flow, "state": "not-done", "kept": []} for flow in flows]
     report.plan_sha256 = sha256(json.dumps([action, flows]).encode()).hexdigest()
     return report.plan_sha256
 

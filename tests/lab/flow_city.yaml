@@ -44,3 +44,4 @@ departments:
       jinjiang: {template: external, tier: standard, needs: {db: {database: counties, name: jinjiang}}}
       clinic: {template: external, tier: standard, needs: {db: {database: records, name: clinic}}}
       harbour: {template: external, tier: standard, needs: {db: {database: records, name: harbour}}}
+      ferry: {template: external, tier: standard, needs: {db: {database: records, name: ferry}}}

@@ -29,7 +29,13 @@ def declare_wave(city: FlowCity) -> None:
         with city.connect_outside(database) as connection:
             connection.execute("CREATE TABLE visits (id serial PRIMARY KEY, server text)")
             connection.execute("INSERT INTO visits (server) SELECT 'earlier' FROM generate_series(1, 20000)")
-    city.declare(waves={"first": {"databases": {name: f"outside/{name}" for name in DATABASES}, "max_downtime": "10s"}})
+    city.query_primary("ferry", "SET ROLE ferry; CREATE TABLE visits (id serial PRIMARY KEY, server text)")
+    city.declare(
+        waves={
+            "upgrade": {"to": "counties", "databases": {"ferry": "records/ferry"}},
+            "first": {"databases": {name: f"outside/{name}" for name in DATABASES}, "max_downtime": "10s"},
+        }
+    )
 
 
 @pytest.fixture(scope="module")
@@ -97,3 +103,27 @@ def test_link_cut_during_cut_over_reopens_the_old_database(city: FlowCity):
         assert wait_until(lambda: len(written) > before, 120, 0.5)
     assert all(row.endswith("app") for row, _ in written)
     require_all_rows(city, "clinic", written)
+
+
+def test_migrate_follows_and_returns_with_new_rows(city: FlowCity):
+    """The application writes to the old service, to the new one after a deployment, and to the old one again."""
+
+    def migrate(to: str, *options: str) -> dict:
+        return city.run("migrate", "operator-ferry", "--to", to, "--yes", "--json", *options).document
+
+    (old,) = city.read_values("operator-ferry")
+    with keep_writing(INSERT, partial(city.connect, old)) as written:
+        trial = migrate("counties")
+        migrate("counties", "--cut-over")
+        migrate("counties", "--cancel")
+        moved = migrate("counties", "--cut-over")
+    assert 0 < trial["rows"]["public.visits"] < moved["rows"]["public.visits"]
+    with city.edit_applications("operator") as applications:
+        applications["ferry"]["needs"]["db"]["database"] = "counties"
+    city.deploy("--retire-data", "ferry")
+    with city.connect(city.read_values("operator-ferry")[0]) as connection:
+        (newest,) = connection.execute(INSERT).fetchone()
+    print(len(written), "writes", moved, migrate("records", "--cut-over"))
+    with city.connect(old) as connection:
+        found = {row for (row,) in connection.execute("SELECT id || server FROM visits")}
+    assert {newest, *(row for row, _ in written)} <= found

@@ -65,6 +65,12 @@ def _find_hosts_outside_networks(cloud: Cloud) -> Iterator[Problem]:
                 yield Problem(("external_systems", name, "postgresql", "hosts"), message, fix)
 
 
+def _is_internal_move(cloud: Cloud, source: str, database: str, to: str, current: str | None) -> bool:
+    service, _, name = source.partition("/")
+    services = {service, to} & cloud.of_kind("postgresql").keys()
+    return name == database and len(services) == 2 and current in services
+
+
 def _find_invalid_waves(cloud: Cloud) -> Iterator[Problem]:
     databases = map_database_services(cloud) if cloud.waves else {}
     written = {flow.target for flow in cloud.data_flows.values()}
@@ -72,10 +78,23 @@ def _find_invalid_waves(cloud: Cloud) -> Iterator[Problem]:
         for target, source in wave.databases.items():
             path = ("waves", name, "databases", target)
             if "/" not in source:
-                message = Text(f"{source} is not an external database", f"{source} 不是外部数据库")
-                yield Problem(path, message, Text("write it as SYSTEM/DATABASE", "请写作 系统/数据库"))
+                message = Text(f"{source} does not say where the database is", f"{source} 未指明数据库所在位置")
+                yield Problem(
+                    path,
+                    message,
+                    Text("write SYSTEM/DATABASE or SERVICE/DATABASE", "请写作 系统/数据库 或 服务/数据库"),
+                )
                 continue
-            for end in (source, target):
+            if wave.to and not _is_internal_move(cloud, source, target, wave.to, databases.get(target)):
+                message = Text(
+                    f"{target} cannot move from {source} to {wave.to}", f"{target} 无法从 {source} 迁至 {wave.to}"
+                )
+                fix = Text(
+                    "keep the database's name, and name two PostgreSQL services of which the application uses one",
+                    "请保持数据库名称不变，并指定两个 PostgreSQL 服务，其中之一为应用当前所用",
+                )
+                yield Problem(path, message, fix)
+            for end in (target,) if wave.to else (source, target):
                 yield from _check_reference(cloud, path, end, databases)
                 if end in written:
                     message = Text(f"another migration or a flow writes to {end}", f"已有其他迁移或数据流写入 {end}")
@@ -119,8 +138,8 @@ DATA_FLOW_CHECKS = (
         ValidationRule(
             "T443",
             Text(
-                "A wave moves an external database to an application's database, and no other flow writes to either.",
-                "迁移批次须将外部数据库迁入应用的数据库，且两者均不得由其他数据流写入。",
+                "A wave moves a declared database to an application's database, and no other flow writes to either.",
+                "迁移批次须将已声明的数据库迁入应用的数据库，且两者均不得由其他数据流写入。",
             ),
         ),
         _find_invalid_waves,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from topology.derived.applications import list_applications
+from topology.derived.applications import ResolvedNeed, list_applications
 from topology.model import Cloud
 
 WAVE_MAX_LAG_S = 300
@@ -36,8 +36,8 @@ class ResolvedFlow:
 
     @property
     def runner(self) -> str:
-        """The database service whose primary runs the flow."""
-        return self.source.service or self.target.service
+        """The database service whose primary runs the flow. A wave needs the pg_dump of its target's version."""
+        return self.target.service if self.wave else self.source.service or self.target.service
 
 
 def map_database_services(cloud: Cloud) -> dict[str, str]:
@@ -52,7 +52,7 @@ def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
         ResolvedFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
         for name, flow in cloud.data_flows.items()
     ] + [
-        ResolvedFlow(f"{name}/{new}", _resolve_end(old, services), _resolve_end(new, services), WAVE_MAX_LAG_S, name)
+        ResolvedFlow(f"{name}/{new}", *_resolve_wave_ends(old, new, wave.to, services), WAVE_MAX_LAG_S, name)
         for name, wave in cloud.waves.items()
         for new, old in wave.databases.items()
     ]
@@ -61,6 +61,21 @@ def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
 def list_service_flows(cloud: Cloud, service: str) -> list[ResolvedFlow]:
     """Return the flows that have at least one end in a database service."""
     return [flow for flow in list_data_flows(cloud) if service in {end.service for end in flow.ends}]
+
+
+def list_hosted_databases(cloud: Cloud, service: str) -> list[ResolvedNeed]:
+    """Return the applications' databases in a service, including those that a wave moves to or from it."""
+    moving = {flow.target.name for flow in list_service_flows(cloud, service) if flow.wave}
+    needs = (need for application in list_applications(cloud) for need in application.list_needs("database"))
+    return [need for need in needs if need.service == service or need.storage_name in moving]
+
+
+def _resolve_wave_ends(
+    old: str, new: str, to: str | None, services: Mapping[str, str]
+) -> tuple[FlowDatabase, FlowDatabase]:
+    if to:
+        return FlowDatabase(new, "", old.partition("/")[0]), FlowDatabase(new, "", to)
+    return _resolve_end(old, services), _resolve_end(new, services)
 
 
 def _resolve_end(reference: str, services: Mapping[str, str]) -> FlowDatabase:

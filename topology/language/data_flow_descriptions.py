@@ -40,6 +40,10 @@ DATA_FLOW_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "For each application's database, the SYSTEM/DATABASE from which it migrates.",
             "各应用数据库的迁移来源（系统/数据库）。",
         ),
+        "to": Text(
+            "For a migration inside the cloud, the new database service. Each source is then SERVICE/DATABASE.",
+            "云内迁移的目标数据库服务；此时各来源写作 服务/数据库。",
+        ),
         "schedule": Text(
             "When the cut-over window opens, as a systemd calendar expression. Without it, any time is permitted.",
             "割接窗口的开始时间（systemd 日历表达式）；未设置则不限时间。",

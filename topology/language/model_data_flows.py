@@ -7,7 +7,7 @@ from typing import Annotated
 
 from pydantic import Field, StringConstraints
 
-from topology.language.values import Address, Duration, Port, Schedule, Strict, Titles
+from topology.language.values import Address, Duration, Name, Port, Schedule, Strict, Titles
 
 _IDENTIFIER = r"[A-Za-z_][A-Za-z0-9_]{0,62}"
 SqlName = Annotated[str, StringConstraints(pattern=rf"^{_IDENTIFIER}$")]
@@ -44,6 +44,7 @@ class Wave(Strict):
     """Databases that migrate into the cloud together. `databases` has the source of each application's database."""
 
     databases: Annotated[Mapping[SqlName, DatabaseReference], Field(min_length=1, max_length=50)]
+    to: Name | None = None
     schedule: Schedule | None = None
     window: Duration = 7200
     max_downtime: Duration = 60

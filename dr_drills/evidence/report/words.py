@@ -98,6 +98,7 @@ FLOW_RUNS = {
     "start": Text("Start of a migration", "开始迁移"),
     "cut-over": Text("Cut-over", "割接"),
     "roll-back": Text("Rollback", "回退"),
+    "compare": Text("Comparison", "比对"),
 }
 FLOW_FIGURES = {
     "rows": Text("; {:,} rows compared", "；已比对 {:,} 行"),
@@ -126,6 +127,7 @@ CHANGES = {
     "start": Text("copy and follow {flow}", "复制并持续同步 {flow}"),
     "cut-over": Text("switch {flow} to the cloud", "将 {flow} 割接上云"),
     "roll-back": Text("switch {flow} back to the old server", "将 {flow} 回退到原服务器"),
+    "compare": Text("compare both ends of {flow}", "比对 {flow} 的两端"),
     "rebuild-cluster": Text(
         "rebuild all members of {database} from {repository}; writes after {until} are lost",
         "从 {repository} 重建 {database} 的所有节点；{until} 之后写入的数据将丢失",

@@ -35,7 +35,7 @@ def flow(source, target):
         CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM people; {INSERT}""")
     spec = replace(build_flow(source, target, max_downtime_s=60), source=FlowEndpoint(source.endpoint.conninfo, "a"))
     with open_migration(spec, is_starting=True) as migration:
-        assert migration.start_copy() == {"rows": 3}
+        assert migration.start_copy()["rows"] == 3
     return spec
 
 

@@ -39,3 +39,17 @@ def test_changed_rows_or_lag_need_review(change, rules):
     old = {"where": {"county": ["a", "b"]}}
     before, after = (Cloud.model_validate(build_flow_topology(a=flow)) for flow in (old, old | change))
     assert [harm.rule.id for harm in find_changed_data_flows(SimpleNamespace(before=before, after=after))] == rules
+
+
+@pytest.mark.parametrize(
+    ("wave", "rules"),
+    [
+        ({"databases": {"one": "province/db"}}, []),
+        ({"databases": {"two": "province/db"}}, ["T443"]),
+        ({"databases": {"one": "province/db", "three": "province/db"}}, ["T443"]),
+        ({"databases": {"one": "citizen-db/one"}, "to": "citizen-db"}, ["T443"]),
+    ],
+)
+def test_migrating_database_has_no_other_writer(wave, rules):
+    """A flow's account could still write to a database that is closed to its clients."""
+    assert list_violated_rules(build_flow_topology(a={}) | {"waves": {"first": wave}}) == rules

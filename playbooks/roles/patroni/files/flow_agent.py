@@ -84,10 +84,12 @@ def ensure_accounts(connection: Connection, accounts: Sequence[Mapping[str, str]
             with connection.transaction():
                 if ensure_login_role(connection, user, account["password"]) or user not in enabled:
                     connection.execute(grant.format(sql.Identifier(user), sql.Identifier(account["database"])))
+                    if "slot" in account:  # the login with which a migration's target manages its slot here
+                        connection.execute(sql.SQL("ALTER ROLE {} SUPERUSER").format(sql.Identifier(user)))
         except psycopg.Error as error:  # one database must not hold up the flows of the others
             print(f"cannot create the account for {account['database']}: {convert_error(error)}")
     for user in enabled - {account["user"] for account in accounts}:
-        connection.execute(sql.SQL("ALTER ROLE {} NOLOGIN").format(sql.Identifier(user)))
+        connection.execute(sql.SQL("ALTER ROLE {} NOLOGIN NOSUPERUSER").format(sql.Identifier(user)))
         end_sessions(connection, user)
 
 
@@ -128,7 +130,7 @@ def main() -> None:
     flows, accounts = load_settings()
     workers, is_primary = [FlowWorker(flow) for flow in flows], Event()
     threads = [Thread(target=worker.run_flow, args=[is_primary], daemon=True) for worker in workers]
-    slots = {flow.slot for flow in flows}
+    slots = {flow.slot for flow in flows} | {account["slot"] for account in accounts if "slot" in account}
     threads.append(Thread(target=maintain_cluster, args=[slots, accounts, is_primary], daemon=True))
     for thread in threads:
         thread.start()

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from math import inf
+from typing import Any
 
 import psycopg
 
@@ -14,6 +15,7 @@ from flow_gates import DatabaseGate
 from flow_objects import copy_large_objects, copy_schema, copy_sequences, refresh_views, require_same_objects
 from flow_records import commit_heartbeat, create_records, hold_lock, read_record
 from flow_replicator import FlowLayout, Replicator, open_replicator, prepare_target_session
+from flow_rows import count_rows
 from flow_settings import FlowProblem, FlowSpec, fetch_value
 from flow_slots import FlowSlot
 from flow_tables import check_source_tables, read_tables
@@ -35,7 +37,7 @@ class Migration:
     old: MigrationSide
     new: MigrationSide
 
-    def start_copy(self) -> dict[str, float]:
+    def start_copy(self) -> dict[str, Any]:
         forward = self.old.outflow
         with self._lock_both():
             forward.slot.check_server()
@@ -50,7 +52,7 @@ class Migration:
                 self.new.gate.close_database(turn=1)
             if not tables:
                 copy_schema(forward.flow.source, forward.flow.target)
-            return {"rows": sum(table.rows for table in forward.compare_tables().values())}
+            return count_rows(forward.compare_tables())
 
     def catch_up(self) -> str:
         """Replicate from the open database to the closed one, and return the phase."""
@@ -72,7 +74,7 @@ class Migration:
                 self._get_other(side).gate.finalise_closure()
             yield side
 
-    def switch_to(self, wanted: MigrationSide, window_s: float = inf) -> dict[str, float]:
+    def switch_to(self, wanted: MigrationSide, window_s: float = inf) -> dict[str, Any]:
         """Make `wanted` the open database, with every commit of the other. The downtime must begin in `window_s`."""
         deadline = time.monotonic() + window_s
         with self._lock_both():
@@ -96,7 +98,7 @@ class Migration:
             downtime_s = round(time.monotonic() - began, 2)
             with suppress(psycopg.Error):  # the agent does this too
                 current.gate.finalise_closure()
-            return {"rows": rows, "downtime_s": downtime_s}
+            return rows | {"downtime_s": downtime_s}
 
     @contextmanager
     def _lock_both(self) -> Iterator[None]:
@@ -118,11 +120,11 @@ class Migration:
         side.gate.open_database()
 
 
-def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[int, FlowLayout]:
+def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[dict[str, Any], FlowLayout]:
     """Do all that needs no downtime; return the number of rows compared and the layout of the reverse flow."""
     flow, reverse = current.outflow, wanted.outflow
     require_same_objects(flow.source, flow.target)
-    rows = sum(table.rows for table in flow.compare_tables().values())
+    rows = count_rows(flow.compare_tables())
     copy_large_objects(flow.source, flow.target)
     refresh_views(flow.source, flow.target)
     layout = reverse.reset_publication()
@@ -158,6 +160,10 @@ def open_migration(flow: FlowSpec, *, is_starting: bool = False) -> Iterator[Mig
         prepare_target_session(forward.source)
         reverse = Replicator(back, forward.target, forward.source, FlowSlot(back.slot, back.source, privileged))
         yield Migration(
-            MigrationSide("following", DatabaseGate(forward.source, forward.slot.session, is_external=True), forward),
+            MigrationSide(
+                "following",
+                DatabaseGate(forward.source, forward.slot.session, is_external=not flow.source.owner),
+                forward,
+            ),
             MigrationSide("cut-over", DatabaseGate(reverse.source, privileged, is_external=False), reverse),
         )

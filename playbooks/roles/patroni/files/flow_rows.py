@@ -6,11 +6,12 @@ Rows are grouped into 65,536 buckets by their hash, so memory does not grow with
 from __future__ import annotations
 
 import heapq
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
 from itertools import groupby
+from typing import Any
 
 from psycopg import sql
 
@@ -90,3 +91,9 @@ class TablePair:
             cursor.itersize = 10_000
             cursor.execute(f"SELECT {self._row_hash} FROM ONLY {self.table.quoted_name} WHERE {where} ORDER BY 1")
             yield from ((digest, weight) for (digest,) in cursor)
+
+
+def count_rows(found: Mapping[str, TableDifference]) -> dict[str, Any]:
+    """Return the number of compared rows, in total and by table."""
+    tables = {name: table.rows for name, table in found.items()}
+    return {"rows": sum(tables.values()), "tables": tables}

@@ -39,12 +39,13 @@ class FlowProblem(Exception):
 
 @dataclass(frozen=True)
 class FlowEndpoint:
-    """The login to one end of a flow. A database in the cloud has an `owner`, and on this host also a `superuser`."""
+    """The login to one end of a flow. A database in the cloud has an `owner`, and as a source also a `superuser`."""
 
     conninfo: str
     password: str = field(repr=False)
     owner: str = ""
     superuser: str = ""
+    superuser_password: str = field(default="", repr=False)
 
     def build_conninfo(self, *, privileged: bool = False) -> str:
         """Return the connection string, without the password. A privileged session must never touch a table."""
@@ -57,7 +58,8 @@ class FlowEndpoint:
         if not self.password:
             raise FlowProblem("password-missing")
         conninfo = self.build_conninfo(privileged=privileged)
-        return psycopg.connect(conninfo, password=self.password, autocommit=True, **parameters)
+        password = self.superuser_password if privileged and self.superuser else self.password
+        return psycopg.connect(conninfo, password=password, autocommit=True, **parameters)
 
 
 @dataclass(frozen=True)
@@ -82,7 +84,8 @@ def load_settings() -> tuple[list[FlowSpec], list[dict[str, str]]]:
     for flow in settings["flows"]:
         for side in ("source", "target"):
             password = passwords[flow[side].pop("secret")]
-            flow[side] = FlowEndpoint(password=password, **flow[side])
+            superuser_password = passwords.get(flow[side].pop("superuser_secret", ""), "")
+            flow[side] = FlowEndpoint(password=password, superuser_password=superuser_password, **flow[side])
     accounts = [account | {"password": passwords[account["user"]]} for account in settings["accounts"]]
     return [FlowSpec(**flow) for flow in settings["flows"]], accounts
 

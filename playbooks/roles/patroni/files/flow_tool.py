@@ -11,6 +11,7 @@ import psycopg
 
 from flow_migration import open_migration
 from flow_replicator import Replicator, open_replicator
+from flow_rows import count_rows
 from flow_settings import FlowProblem, convert_error, fetch_value, load_settings
 from patroni_limits import CONNINFO
 
@@ -34,9 +35,11 @@ def run_action(action: str, name: str = "", window_s: str = "inf") -> dict[str, 
             return _compare_or_overwrite(side.outflow, action)
 
 
-def _compare_or_overwrite(replicator: Replicator, action: str) -> dict[str, int]:
+def _compare_or_overwrite(replicator: Replicator, action: str) -> dict[str, Any]:
     found = replicator.resynchronise(overwrite=True) if action == "resync" else replicator.compare_tables()
-    return {key: sum(getattr(table, key) for table in found.values()) for key in ("rows", "missing", "extra")}
+    return count_rows(found) | {
+        key: sum(getattr(table, key) for table in found.values()) for key in ("missing", "extra")
+    }
 
 
 if __name__ == "__main__":

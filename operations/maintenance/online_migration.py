@@ -1,0 +1,51 @@
+"""Runs `govcloud migrate` by logical replication, for a database that a wave moves between two services."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from math import inf
+from pathlib import Path
+
+from govcloud.errors import GovcloudError
+from govcloud.text import Text
+from operations.data_flows.actions import open_flow_hosts, perform_change, plan_actions
+from operations.data_flows.waves import measure_open_window
+from operations.maintenance.migrate import MigrationResult
+from operations.restore.report import record_restore_run
+from operations.restore.service import NoteCallback
+from topology.derived.data_flows import ResolvedFlow, list_data_flows
+from topology.model import Cloud
+
+
+def find_migration_flow(cloud: Cloud, database: str, services: set[str]) -> ResolvedFlow | None:
+    flows = (flow for flow in list_data_flows(cloud) if flow.wave and flow.target.name == database)
+    return next((flow for flow in flows if {end.service for end in flow.ends} == services), None)
+
+
+def choose_actions(flow: ResolvedFlow, to: str, *, cut_over: bool, cancel: bool) -> list[str]:
+    """Translate the options of `migrate`. Once the application uses the wave's target, `to` is its source."""
+    is_forward = to == flow.target.service
+    if cancel:
+        return ["roll-back" if is_forward else "cut-over"]
+    if is_forward:
+        return ["start", "cut-over"] if cut_over else ["start"]
+    return ["roll-back" if cut_over else "compare"]
+
+
+def migrate_online(path: Path, flow: ResolvedFlow, actions: list[str], note: NoteCallback) -> MigrationResult:
+    """Run the actions in one journaled run, and raise the error that ended it, if any."""
+    failure: BaseException | None = None
+    with open_flow_hosts(path, flow.wave, note) as service, record_restore_run(service, actions[-1]) as report:
+        try:
+            for action in actions:
+                is_timed = action == "cut-over"
+                window_s = measure_open_window(service.cloud, flow.wave, datetime.now(UTC)) if is_timed else inf
+                plan_actions(report, action, [flow.name])
+                perform_change(service, report, report.changes[-1], str(window_s))
+        except (GovcloudError, KeyboardInterrupt) as error:
+            failure = error  # the report records it and does not pass it on
+            raise
+    note(Text(f"report: {report.page}", f"报告：{report.page}"))
+    if failure:
+        raise failure
+    return MigrationResult(report.changes[-1].get("tables", {}), report.seconds, [])
