@@ -10,6 +10,7 @@ from commands import maintenance_options as m
 from commands import options as o
 from commands.app_group import applications
 from commands.drill_group import drill
+from commands.flow_group import register_flow_commands
 from commands.help_texts import ROOT_HELP
 from commands.lab_group import lab
 from commands.registration import (
@@ -34,6 +35,7 @@ report = create_group("report")
 for _group in (handbook.commands, applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
 register_usage_commands(app)
+register_flow_commands(app)
 
 
 def main() -> None:

@@ -19,6 +19,7 @@ from pydantic import (
 from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
 from topology.language.model_applications import Application, sort_by_dependencies
 from topology.language.model_billing import Billing, DemandRequest, Owner
+from topology.language.model_data_flows import DataFlow, Wave
 from topology.language.model_flows import ExternalSystem, NetworkFlow
 from topology.language.model_oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.language.model_rehearsals import DrillConsent, Rehearsals
@@ -245,6 +246,8 @@ class Cloud(Strict):
     billing: Billing | None = None
     owners: Mapping[Name, Owner] = {}
     demand: Mapping[Name, DemandRequest] = {}
+    data_flows: Mapping[Name, DataFlow] = {}
+    waves: Mapping[Name, Wave] = {}
     rules: Rules = Rules()
     duties: Duties = Duties()
     drills: Mapping[Name, Drill] = {}

@@ -10,6 +10,7 @@ from topology.checks.application_probes import PROBE_CHECKS
 from topology.checks.application_programs import PROGRAM_CHECKS
 from topology.checks.applications import APPLICATION_CHECKS
 from topology.checks.billing import BILLING_CHECKS
+from topology.checks.data_flows import DATA_FLOW_CHECKS
 from topology.checks.departments import DEPARTMENT_CHECKS
 from topology.checks.drills import DRILL_CHECKS
 from topology.checks.network_flows import NETWORK_FLOW_CHECKS
@@ -39,6 +40,7 @@ CHECKS = (
     *SERVICE_CHECKS,
     *APPLICATION_CHECKS,
     *NEED_CHECKS,
+    *DATA_FLOW_CHECKS,
     *PROGRAM_CHECKS,
     *PROBE_CHECKS,
     *NETWORK_FLOW_CHECKS,

@@ -1,0 +1,83 @@
+"""Resolves the ends of the data flows, and the database service that runs each flow."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from topology.derived.applications import ResolvedNeed, list_applications
+from topology.model import Cloud
+
+WAVE_MAX_LAG_S = 300
+
+
+@dataclass(frozen=True)
+class FlowDatabase:
+    """One end of a data flow: a database of an external `system` or of a `service`. An unknown one has neither."""
+
+    name: str
+    system: str
+    service: str
+
+
+@dataclass(frozen=True)
+class ResolvedFlow:
+    """A data flow with its two databases. Each database of a `wave` is a flow too, named WAVE/DATABASE."""
+
+    name: str
+    source: FlowDatabase
+    target: FlowDatabase
+    max_lag_s: int
+    wave: str = ""
+
+    @property
+    def ends(self) -> tuple[FlowDatabase, FlowDatabase]:
+        return self.source, self.target
+
+    @property
+    def runner(self) -> str:
+        """The database service whose primary runs the flow. A wave needs the pg_dump of its target's version."""
+        return self.target.service if self.wave else self.source.service or self.target.service
+
+
+def map_database_services(cloud: Cloud) -> dict[str, str]:
+    """Return the service of each application's database."""
+    needs = (need for application in list_applications(cloud) for need in application.list_needs("database"))
+    return {need.storage_name: need.service or "" for need in needs}
+
+
+def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
+    services = map_database_services(cloud) if cloud.data_flows or cloud.waves else {}
+    return [
+        ResolvedFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
+        for name, flow in cloud.data_flows.items()
+    ] + [
+        ResolvedFlow(f"{name}/{new}", *_resolve_wave_ends(old, new, wave.to, services), WAVE_MAX_LAG_S, name)
+        for name, wave in cloud.waves.items()
+        for new, old in wave.databases.items()
+    ]
+
+
+def list_service_flows(cloud: Cloud, service: str) -> list[ResolvedFlow]:
+    """Return the flows that have at least one end in a database service."""
+    return [flow for flow in list_data_flows(cloud) if service in {end.service for end in flow.ends}]
+
+
+def list_hosted_databases(cloud: Cloud, service: str) -> list[ResolvedNeed]:
+    """Return the applications' databases in a service, including those that a wave moves to or from it."""
+    moving = {flow.target.name for flow in list_service_flows(cloud, service) if flow.wave}
+    needs = (need for application in list_applications(cloud) for need in application.list_needs("database"))
+    return [need for need in needs if need.service == service or need.storage_name in moving]
+
+
+def _resolve_wave_ends(
+    old: str, new: str, to: str | None, services: Mapping[str, str]
+) -> tuple[FlowDatabase, FlowDatabase]:
+    if to:
+        return FlowDatabase(new, "", old.partition("/")[0]), FlowDatabase(new, "", to)
+    return _resolve_end(old, services), _resolve_end(new, services)
+
+
+def _resolve_end(reference: str, services: Mapping[str, str]) -> FlowDatabase:
+    system, _, name = reference.rpartition("/")
+    return FlowDatabase(name, system, "" if system else services.get(name, ""))
