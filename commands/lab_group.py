@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from commands import lab_options
 from commands import options as o
 from commands.registration import command, create_group
 from govcloud.console import Console
@@ -17,14 +18,14 @@ def lab_check(console: Console, path: o.MaybeTopology = None) -> int:
 
 
 @command(lab, "up", "lab")
-def lab_up(console: Console, path: o.Topology, boot: o.MaybeBoot = None) -> int:
+def lab_up(console: Console, path: o.Topology, boot: lab_options.MaybeBoot = None) -> int:
     from commands import lab as c
 
     return c.start_lab(console, path, boot)
 
 
 @command(lab, "down", "lab")
-def lab_down(console: Console, path: o.Topology, keep: o.KeepDatabases = False) -> int:
+def lab_down(console: Console, path: o.Topology, keep: lab_options.KeepDatabases = False) -> int:
     from commands import lab as c
 
     return c.stop_lab(console, path, keep=keep)
@@ -41,10 +42,10 @@ def lab_status(console: Console, path: o.Topology) -> int:
 def lab_cut(
     console: Console,
     path: o.Topology,
-    site: o.FaultSites = [],
-    link: o.FaultLinks = [],
-    carrier: o.FaultCarriers = [],
-    host: o.FaultHosts = [],
+    site: lab_options.FaultSites = [],
+    link: lab_options.FaultLinks = [],
+    carrier: lab_options.FaultCarriers = [],
+    host: lab_options.FaultHosts = [],
 ) -> int:
     from commands import lab_faults as c
 
@@ -55,12 +56,12 @@ def lab_cut(
 def lab_slow(
     console: Console,
     path: o.Topology,
-    site: o.FaultSites = [],
-    link: o.FaultLinks = [],
-    carrier: o.FaultCarriers = [],
-    latency: o.AddedLatency = 0.0,
-    loss: o.PacketLoss = 0.0,
-    bandwidth: o.BandwidthLimit = None,
+    site: lab_options.FaultSites = [],
+    link: lab_options.FaultLinks = [],
+    carrier: lab_options.FaultCarriers = [],
+    latency: lab_options.AddedLatency = 0.0,
+    loss: lab_options.PacketLoss = 0.0,
+    bandwidth: lab_options.BandwidthLimit = None,
 ) -> int:
     from commands import lab_faults as c
 
@@ -73,10 +74,10 @@ def lab_slow(
 def lab_heal(
     console: Console,
     path: o.Topology,
-    site: o.FaultSites = [],
-    link: o.FaultLinks = [],
-    carrier: o.FaultCarriers = [],
-    host: o.FaultHosts = [],
+    site: lab_options.FaultSites = [],
+    link: lab_options.FaultLinks = [],
+    carrier: lab_options.FaultCarriers = [],
+    host: lab_options.FaultHosts = [],
 ) -> int:
     from commands import lab_faults as c
 
@@ -86,11 +87,11 @@ def lab_heal(
 @command(lab, "power", "lab")
 def lab_power(
     console: Console,
-    action: o.OffOrOn,
+    action: lab_options.OffOrOn,
     path: o.Topology,
-    site: o.FaultSites = [],
-    feed: o.FaultFeeds = [],
-    host: o.FaultHosts = [],
+    site: lab_options.FaultSites = [],
+    feed: lab_options.FaultFeeds = [],
+    host: lab_options.FaultHosts = [],
 ) -> int:
     from commands import lab_power as c
 
@@ -99,7 +100,9 @@ def lab_power(
 
 
 @command(lab, "shell", "lab")
-def lab_shell(console: Console, path: o.Topology, name: o.HostOrSite, words: o.ShellCommand = []) -> int:
+def lab_shell(
+    console: Console, path: o.Topology, name: lab_options.HostOrSite, words: lab_options.ShellCommand = []
+) -> int:
     from commands import lab_power as c
 
     return c.exec_shell(console, path, name, words)

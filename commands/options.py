@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 
 import typer
 
-from commands.registration import LANG
-from govcloud.text import Text
+from commands.parameters import build_argument, build_option, choose_help
 
 
 class Engine(StrEnum):
@@ -37,117 +36,71 @@ class Until(StrEnum):
     VERIFY = "verify"
 
 
-def _help(en: str, zh: str) -> str:
-    return Text(en, zh).say(LANG)
-
-
-def _option(name: str, en: str, zh: str, metavar: str | None = None) -> Any:
-    return typer.Option(name, metavar=metavar, help=_help(en, zh))
-
-
-def _argument(metavar: str, en: str, zh: str) -> Any:
-    return typer.Argument(metavar=metavar, help=_help(en, zh))
-
-
-Topology = Annotated[Path, _argument("PATH", "a topology file or folder", "拓扑文件或目录")]
-Topologies = Annotated[list[Path], _argument("PATH...", "topology files or folders", "拓扑文件或目录")]
-MaybeTopology = Annotated[Path | None, _argument("PATH", "a topology file or folder", "拓扑文件或目录")]
-Folder = Annotated[Path, _argument("DIR", "output directory", "写入的目录")]
+Topology = Annotated[Path, build_argument("PATH", "a topology file or folder", "拓扑文件或目录")]
+Topologies = Annotated[list[Path], build_argument("PATH...", "topology files or folders", "拓扑文件或目录")]
+MaybeTopology = Annotated[Path | None, build_argument("PATH", "a topology file or folder", "拓扑文件或目录")]
+Folder = Annotated[Path, build_argument("DIR", "output directory", "写入的目录")]
 BackendUrl = Annotated[
     str,
-    _argument(
+    build_argument(
         "STORE",
         "URL of the shared state backend (default: GOVCLOUD_STORE)",
         "共享状态后端的地址（默认取 GOVCLOUD_STORE）",
     ),
 ]
-TopologyFolder = Annotated[Path, _option("--to", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")]
+TopologyFolder = Annotated[
+    Path, build_option("--to", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")
+]
 StackName = Annotated[
     str,
-    _argument(
+    build_argument(
         "STACK",
         "a stack name as shown by `state list`: <cloud>.<site>.<shard>",
         "<云>.<数据中心>.<分片>，见 `state list`",
     ),
 ]
-StateFile = Annotated[Path, _argument("FILE", "a Pulumi deployment file, or - for stdin", "部署文件，- 表示标准输入")]
-Sites = Annotated[list[str], _option("--site", "only this site (repeatable)", "仅此数据中心（可重复）", "S")]
+StateFile = Annotated[
+    Path, build_argument("FILE", "a Pulumi deployment file, or - for stdin", "部署文件，- 表示标准输入")
+]
+Sites = Annotated[list[str], build_option("--site", "only this site (repeatable)", "仅此数据中心（可重复）", "S")]
 Departments = Annotated[
-    list[str], _option("--department", "only this department (repeatable)", "仅此部门（可重复）", "D")
+    list[str], build_option("--department", "only this department (repeatable)", "仅此部门（可重复）", "D")
 ]
 TryServer = Annotated[
     bool,
-    _option(
+    build_option(
         "--try",
         "also create a small test server at each site, log in to it and delete it",
         "另在每个数据中心新建一台小型服务器，登录后清除",
     ),
 ]
-FaultSites = Annotated[list[str], _option("--site", "the target site (repeatable)", "目标数据中心（可重复）", "S")]
-FaultLinks = Annotated[
-    list[str],
-    _option(
-        "--link",
-        "the target link, as named by `lab status` (repeatable)",
-        "目标线路，名称见 `lab status`（可重复）",
-        "L",
-    ),
-]
-FaultCarriers = Annotated[
-    list[str], _option("--carrier", "all links of this carrier (repeatable)", "该运营商的所有线路（可重复）", "C")
-]
-FaultHosts = Annotated[
-    list[str],
-    _option("--host", "the target server, which must be booted (repeatable)", "目标服务器，须已启动（可重复）", "H"),
-]
-OffOrOn = Annotated[Literal["off", "on"], _argument("off|on", "cut or restore the power", "断电或恢复供电")]
-FaultFeeds = Annotated[
-    list[str], _option("--feed", "all sites on this power feed", "使用此供电线路的所有数据中心", "F")
-]
-HostOrSite = Annotated[str, _argument("NAME", "a host or a site", "主机或数据中心")]
-ShellCommand = Annotated[
-    list[str], _argument("[-- COMMAND...]", "command to run instead of a shell", "要执行的命令，代替交互式命令行")
-]
-AddedLatency = Annotated[
-    float,
-    typer.Option(
-        "--latency", metavar="MS", min=0, max=10000, help=_help("added one-way latency in ms", "单程增加的毫秒数")
-    ),
-]
-PacketLoss = Annotated[
-    float, typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=_help("packet loss", "丢包率（百分比）"))
-]
-BandwidthLimit = Annotated[
-    float | None,
-    typer.Option("--bandwidth", metavar="MBPS", min=0.1, help=_help("bandwidth limit in Mbit/s", "带宽上限（Mbit/s）")),
-]
-Yes = Annotated[bool, typer.Option("--yes", "-y", help=_help("do not ask for confirmation", "不再询问确认"))]
-OutputFormat = Annotated[Format, _option("--format", "output format", "结果的输出格式")]
+Yes = Annotated[bool, typer.Option("--yes", "-y", help=choose_help("do not ask for confirmation", "不再询问确认"))]
+OutputFormat = Annotated[Format, build_option("--format", "output format", "结果的输出格式")]
 OutputFiles = Annotated[
     list[Path],
-    _option(
+    build_option(
         "--to",
         "also write to this file; its extension sets the format: .json, .sarif, .xml (JUnit), .md (repeatable)",
         "同时写入此文件，格式由后缀决定：.json、.sarif、.xml（JUnit）、.md（可重复）",
         "FILE",
     ),
 ]
-Strict = Annotated[bool, _option("--strict", "treat warnings as errors", "警告也视为不通过")]
+Strict = Annotated[bool, build_option("--strict", "treat warnings as errors", "警告也视为不通过")]
 BaseRevision = Annotated[
     str | None,
-    _option("--base", "report only what changed since this git revision", "仅显示自该 git 版本以来的变化", "REV"),
+    build_option("--base", "report only what changed since this git revision", "仅显示自该 git 版本以来的变化", "REV"),
 ]
-OpenInBrowser = Annotated[bool, _option("--open", "open the HTML report in a browser", "在浏览器中打开 HTML 报告")]
-LastPhase = Annotated[Until, _option("--until", "stop the deployment after this phase", "执行到哪个阶段")]
+OpenInBrowser = Annotated[bool, build_option("--open", "open the HTML report in a browser", "在浏览器中打开 HTML 报告")]
+LastPhase = Annotated[Until, build_option("--until", "stop the deployment after this phase", "执行到哪个阶段")]
 Limit = Annotated[
     list[str],
-    _option(
+    build_option(
         "--limit", "configure only this host or group (repeatable)", "只配置此主机或主机组（可重复）", "HOST|GROUP"
     ),
 ]
 EngineChoice = Annotated[
     Engine,
-    _option(
+    build_option(
         "--engine",
         "deployment engine; auto keeps the one each stack was created with",
         "部署引擎；auto 沿用各堆栈首次使用的引擎",
@@ -155,13 +108,13 @@ EngineChoice = Annotated[
 ]
 Refresh = Annotated[
     bool,
-    _option(
+    build_option(
         "--refresh", "also compare unchanged stacks with the actual OpenStack resources", "未变更的堆栈也到现网核对"
     ),
 ]
 RefreshAll = Annotated[
     bool,
-    _option(
+    build_option(
         "--refresh",
         "also check unchanged stacks and hosts, and remove what the topology does not declare",
         "未变更的部分也到现网和主机核对，并删除未声明的内容",
@@ -169,15 +122,16 @@ RefreshAll = Annotated[
 ]
 MoveData = Annotated[
     bool,
-    _option(
+    build_option(
         "--move-data",
         "move databases and backups from root disks to their data volumes, one server at a time",
         "将仍在系统盘上的数据库与备份逐台迁移到数据卷",
     ),
 ]
-Replace = Annotated[list[str], _option("--replace", "allow replacing this resource", "允许替换此资源", "URN")]
+Replace = Annotated[list[str], build_option("--replace", "allow replacing this resource", "允许替换此资源", "URN")]
 Delete = Annotated[
-    list[str], _option("--delete", "allow deleting this resource or stack", "允许删除此资源或整个堆栈", "URN|STACK")
+    list[str],
+    build_option("--delete", "allow deleting this resource or stack", "允许删除此资源或整个堆栈", "URN|STACK"),
 ]
 Parallel = Annotated[
     int,
@@ -186,42 +140,44 @@ Parallel = Annotated[
         metavar="N",
         min=1,
         max=64,
-        help=_help("concurrent API calls per site", "每个数据中心的并发调用数"),
+        help=choose_help("concurrent API calls per site", "每个数据中心的并发调用数"),
     ),
 ]
 FallbackKeys = Annotated[
     list[Path],
-    _option(
+    build_option(
         "--key",
         "an SSH private key that the servers accept, to use instead of lost keys (repeatable)",
         "服务器接受的私钥，用于代替丢失的私钥（可重复）",
         "FILE",
     ),
 ]
-ScenarioName = Annotated[str, _argument("SCENARIO", "a scenario name or a *.yaml file", "场景名称，或 *.yaml 文件")]
+ScenarioName = Annotated[
+    str, build_argument("SCENARIO", "a scenario name or a *.yaml file", "场景名称，或 *.yaml 文件")
+]
 ScenarioOrDrill = Annotated[
     str,
-    _argument(
+    build_argument(
         "SCENARIO", "a scenario name or file, or a drill declared in the topology", "场景名、场景文件或拓扑中声明的演练"
     ),
 ]
 DrillLevel = Annotated[
     Literal["tabletop", "functional", "full"] | None,
-    _option(
+    build_option(
         "--level",
         "tabletop: only show the plan; functional: drill one service; full: drill all services (default)",
         "tabletop：仅推演；functional：单个服务；full：全部服务（默认）",
     ),
 ]
-OneSite = Annotated[str, _option("--site", "the affected site", "受影响的数据中心", "S")]
-OneLink = Annotated[str, _option("--link", "the affected link", "受影响的线路", "L")]
-OneCarrier = Annotated[str, _option("--carrier", "the affected carrier", "受影响的运营商", "C")]
-OneFeed = Annotated[str, _option("--feed", "the power feed that fails", "失效的供电", "F")]
-OneServer = Annotated[str, _option("--host", "the affected host", "受影响的主机", "H")]
-OneService = Annotated[str, _option("--service", "the database service", "数据库服务", "N")]
+OneSite = Annotated[str, build_option("--site", "the affected site", "受影响的数据中心", "S")]
+OneLink = Annotated[str, build_option("--link", "the affected link", "受影响的线路", "L")]
+OneCarrier = Annotated[str, build_option("--carrier", "the affected carrier", "受影响的运营商", "C")]
+OneFeed = Annotated[str, build_option("--feed", "the power feed that fails", "失效的供电", "F")]
+OneServer = Annotated[str, build_option("--host", "the affected host", "受影响的主机", "H")]
+OneService = Annotated[str, build_option("--service", "the database service", "数据库服务", "N")]
 ApprovalFile = Annotated[
     Path | None,
-    _option(
+    build_option(
         "--approval",
         "approval file from `drill approve`, or a directory that contains the approval of this plan",
         "`drill approve` 生成的批准文件；若为目录，取其中针对本计划的一份",
@@ -229,90 +185,83 @@ ApprovalFile = Annotated[
     ),
 ]
 ApprovedPlan = Annotated[
-    str, _option("--plan", "the plan digest on the last line of `drill plan`", "`drill plan` 末行的摘要", "SHA256")
+    str, build_option("--plan", "the plan digest on the last line of `drill plan`", "`drill plan` 末行的摘要", "SHA256")
 ]
-ApproverName = Annotated[str, _option("--as", "your name in the approvers file", "您在批准人文件中的名称", "NAME")]
-ApproverKey = Annotated[Path, _option("--key", "your OpenSSH private key", "您的 OpenSSH 私钥", "FILE")]
-ApprovalTo = Annotated[Path | None, _option("--to", "output file or directory", "写入的文件或目录", "PATH")]
+ApproverName = Annotated[str, build_option("--as", "your name in the approvers file", "您在批准人文件中的名称", "NAME")]
+ApproverKey = Annotated[Path, build_option("--key", "your OpenSSH private key", "您的 OpenSSH 私钥", "FILE")]
+ApprovalTo = Annotated[Path | None, build_option("--to", "output file or directory", "写入的文件或目录", "PATH")]
 AttestationFiles = Annotated[
     list[Path],
-    _option(
+    build_option(
         "--vouched",
         "power-off attestation for a lost site, from `drill vouch` (repeatable)",
         "失效中心的断电确认，见 `drill vouch`（可重复）",
         "PATH",
     ),
 ]
-AttestedSite = Annotated[str, _option("--site", "the site you confirm is powered off", "您确认已断电的中心", "NAME")]
+AttestedSite = Annotated[
+    str, build_option("--site", "the site you confirm is powered off", "您确认已断电的中心", "NAME")
+]
 AllowDataLoss = Annotated[
-    bool, _option("--allow-data-loss", "accept that committed writes may be lost", "允许丢失已提交的数据")
+    bool, build_option("--allow-data-loss", "accept that committed writes may be lost", "允许丢失已提交的数据")
 ]
 PlanDigest = Annotated[
     str,
-    _option(
+    build_option(
         "--plan",
         "run only if the plan has this digest, see `drill plan`",
         "仅当计划摘要与此相同时执行，见 `drill plan`",
         "SHA256",
     ),
 ]
-TargetSite = Annotated[str, _option("--to", "the site for the new primary", "新主库所在的数据中心", "S")]
+TargetSite = Annotated[str, build_option("--to", "the site for the new primary", "新主库所在的数据中心", "S")]
 PlanOnly = Annotated[
-    bool, _option("--plan-only", "show the plan without changing anything", "仅显示方案，不做任何操作")
+    bool, build_option("--plan-only", "show the plan without changing anything", "仅显示方案，不做任何操作")
 ]
 WatchForFailure = Annotated[
-    bool, _option("--watch", "keep polling until a repair or recovery is needed", "持续观察，直至需要恢复")
+    bool, build_option("--watch", "keep polling until a repair or recovery is needed", "持续观察，直至需要恢复")
 ]
 Window = Annotated[
     str,
-    _option(
+    build_option(
         "--window", "refuse to start the drill outside this time window", "在此时间窗口之外拒绝开始", "SECONDS/CALENDAR"
     ),
 ]
-DrillRun = Annotated[str, _argument("RUN", "run ID, see `drill history`", "演练编号，见 `drill history`")]
-TimerFolder = Annotated[Path, _option("--to", "output directory", "写入的目录", "DIR")]
-MaybeBoot = Annotated[
-    Literal["services", "all"] | None,
-    _option(
-        "--boot",
-        "which lab servers really boot: service hosts only, or all; remembered for later runs",
-        "实际启动哪些实验环境服务器：仅服务主机或全部；后续运行沿用此设置",
-    ),
-]
+DrillRun = Annotated[str, build_argument("RUN", "run ID, see `drill history`", "演练编号，见 `drill history`")]
+TimerFolder = Annotated[Path, build_option("--to", "output directory", "写入的目录", "DIR")]
 RefreshBundle = Annotated[
     bool,
-    _option(
+    build_option(
         "--refresh",
         "rebuild the offline package bundle, to update its packages or repair it",
         "重新收集，用于更新软件包或修复损坏的目录",
     ),
 ]
-KeepDatabases = Annotated[
-    bool, _option("--keep", "keep the lab's databases for the next `lab up`", "保留数据库供下次 up 使用")
-]
 ImportEngine = Annotated[
     StateEngine,
-    _option("--engine", "the deployment engine that will manage the imported state", "管理所导入状态的部署引擎"),
+    build_option("--engine", "the deployment engine that will manage the imported state", "管理所导入状态的部署引擎"),
 ]
-Listing = Annotated[bool, _option("--list", "print all groups and hosts", "输出所有主机组与主机")]
-MaybeHost = Annotated[str | None, _option("--host", "print the variables of one host", "输出一台主机的变量", "NAME")]
+Listing = Annotated[bool, build_option("--list", "print all groups and hosts", "输出所有主机组与主机")]
+MaybeHost = Annotated[
+    str | None, build_option("--host", "print the variables of one host", "输出一台主机的变量", "NAME")
+]
 SshExportFolder = Annotated[
     Path | None,
-    _option(
+    build_option(
         "--out",
         "write addresses, private keys and SSH config to a new directory, to log in without govcloud",
         "写入新目录：地址、私钥与 ssh 配置，用于在没有本工具时登录主机",
         "DIR",
     ),
 ]
-RunName = Annotated[str, _argument("RUN", "run ID or run directory", "演练编号或其目录")]
+RunName = Annotated[str, build_argument("RUN", "run ID or run directory", "演练编号或其目录")]
 HtmlFile = Annotated[
-    Path | None, _option("--html", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE")
+    Path | None, build_option("--html", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE")
 ]
-Evidence = Annotated[Path, _argument("PATH", "run directory or journal file", "演练目录或日志文件")]
+Evidence = Annotated[Path, build_argument("PATH", "run directory or journal file", "演练目录或日志文件")]
 BreakGlass = Annotated[
     bool,
-    _option(
+    build_option(
         "--break-glass",
         "proceed although etcd has lost quorum; needs two signatures",
         "etcd 失去多数时强制接管；需两人签名",
@@ -320,7 +269,7 @@ BreakGlass = Annotated[
 ]
 SignatureFiles = Annotated[
     list[Path],
-    _option(
+    build_option(
         "--signed",
         "signature file from `drill approve` (repeatable)",
         "`drill approve` 生成的签名文件（可重复）",
@@ -329,7 +278,7 @@ SignatureFiles = Annotated[
 ]
 HeadFrom = Annotated[
     str | None,
-    _option(
+    build_option(
         "--head-from",
         "where to fetch off-site copies of the journal's last hash, to detect tampering: etcd or a URL",
         "从何处获取日志哈希链的链头：etcd 或地址",
@@ -338,7 +287,7 @@ HeadFrom = Annotated[
 ]
 SupervisorKey = Annotated[
     Path | None,
-    _option(
+    build_option(
         "--supervisor",
         "public key of the supervisor who must have signed the approvers list",
         "应签署批准人名单的监督人的公钥",
@@ -347,17 +296,17 @@ SupervisorKey = Annotated[
 ]
 HeadFile = Annotated[
     Path | None,
-    _option(
+    build_option(
         "--head",
         "a file with the journal's last hash, saved at another site, to detect tampering",
         "异地保存的日志哈希链链头",
         "FILE",
     ),
 ]
-Watch = Annotated[bool, _option("--watch", "refresh every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C")]
+Watch = Annotated[bool, build_option("--watch", "refresh every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C")]
 Isolation = Annotated[
     bool,
-    _option(
+    build_option(
         "--isolation",
         "check which tenants reach each other, instead of the health",
         "检查租户之间的连通情况，而非健康状态",
@@ -365,7 +314,7 @@ Isolation = Annotated[
 ]
 RestoreAt = Annotated[
     str | None,
-    _option(
+    build_option(
         "--at",
         "restore point: a timestamp with time zone, or '10m ago'",
         "恢复时间点：带时区的时刻，或 '10m ago'",
@@ -374,30 +323,35 @@ RestoreAt = Annotated[
 ]
 OneDatabase = Annotated[
     str | None,
-    _option(
+    build_option(
         "--database",
         "restore only this database, such as an application's db.name",
         "仅恢复此数据库，如应用的 db.name",
         "NAME",
     ),
 ]
-OneTable = Annotated[str | None, _option("--table", "restore only this table", "仅恢复此表", "[SCHEMA.]NAME")]
-Repository = Annotated[str, _option("--from", "use only this backup repository", "仅使用此备份库", "HOST|SITE")]
+OneTable = Annotated[str | None, build_option("--table", "restore only this table", "仅恢复此表", "[SCHEMA.]NAME")]
+Repository = Annotated[str, build_option("--from", "use only this backup repository", "仅使用此备份库", "HOST|SITE")]
 PutBack = Annotated[
     bool,
-    _option(
+    build_option(
         "--put-back",
         "replace the live data with the restored data; the old data is kept",
         "用恢复的数据替换现网数据；保留被替换的数据",
     ),
 ]
-KeepInstance = Annotated[bool, _option("--keep", "keep the temporary instance for 4 hours", "临时实例保留 4 小时")]
+KeepInstance = Annotated[bool, build_option("--keep", "keep the temporary instance for 4 hours", "临时实例保留 4 小时")]
 Rebuild = Annotated[
     bool,
-    _option("--rebuild", "rebuild the cluster from backups when all replicas are lost", "副本全部丢失时从备份重建集群"),
+    build_option(
+        "--rebuild", "rebuild the cluster from backups when all replicas are lost", "副本全部丢失时从备份重建集群"
+    ),
 ]
-Rehearse = Annotated[bool, _option("--rehearse", "test a restore from every backup repository", "演练从每个备份库恢复")]
+Rehearse = Annotated[
+    bool, build_option("--rehearse", "test a restore from every backup repository", "演练从每个备份库恢复")
+]
 Calendar = Annotated[
-    str | None, _option("--schedule", "write a systemd timer for the restore test", "生成恢复测试的定时器", "CALENDAR")
+    str | None,
+    build_option("--schedule", "write a systemd timer for the restore test", "生成恢复测试的定时器", "CALENDAR"),
 ]
-MaybeTimerFolder = Annotated[Path | None, _option("--to", "where to write the timer", "定时器写入的目录", "DIR")]
+MaybeTimerFolder = Annotated[Path | None, build_option("--to", "where to write the timer", "定时器写入的目录", "DIR")]
