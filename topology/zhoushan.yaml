@@ -103,6 +103,21 @@ services:
     placement: {base: 2}
     flavor: {vcpus: 8, ram_gb: 32, disk_gb: 40}
     volume_gb: 2000
+  health-db:
+    title: {zh: 卫生业务数据库, en: Databases of the Health Bureau}
+    kind: postgresql
+    tier: office
+    department: health
+    zone: extranet
+    placement: {base: 2}
+    flavor: {vcpus: 2, ram_gb: 8, disk_gb: 40}
+    volume_gb: 100
+  entrance:
+    title: {zh: 数据库代理与域名解析, en: Database proxies and DNS}
+    kind: dns
+    department: economy-it
+    zone: extranet
+    placement: {base: 2, backup: 1}
   quorum:
     title: {zh: 仲裁服务, en: Quorum}
     kind: etcd
@@ -355,10 +370,10 @@ departments:
     applications:
       website: {template: website, tier: office}
       workflow: {template: office, tier: office}
-      archive: {template: register, tier: office}
+      archive: {template: register, tier: office, needs: {db: {database: health-db, size_gb: 25}}}
       duty: {template: office, tier: office}
       records: {template: trade, tier: office, title: {zh: 居民健康档案, en: Health records}}
-      appointments: {template: register, tier: office, title: {zh: 预约挂号, en: Hospital appointments}}
+      appointments: {template: register, tier: office, title: {zh: 预约挂号, en: Hospital appointments}, needs: {db: {database: health-db, size_gb: 25}}}
   audit:
     title: {zh: 市审计局, en: Audit Bureau}
     quota: *usual
@@ -710,3 +725,16 @@ duties:
     cloud-provider: {title: {zh: 政务云服务商, en: Cloud service provider}}
   use:
     city-departments: {title: {zh: 全市 52 个部门, en: The city's 52 departments}}
+
+# The Health Bureau's machine room is the first to be emptied. Its addresses and database names are examples.
+external_systems:
+  room-07:
+    title: {zh: 卫生局机房, en: Machine room of the Health Bureau}
+    networks: [10.200.7.0/24]
+    postgresql: {hosts: [10.200.7.10], user: migration}
+waves:
+  wave-1:
+    databases: {health_archive_db: room-07/archive, health_appointments_db: room-07/appointments}
+    schedule: "Sat 22:00"
+    window: 4h
+    max_downtime: 10s

@@ -17,9 +17,10 @@ _TENANCY = Text(
     "每个部门拥有独立的 OpenStack 项目、子网和安全组。",
 )
 _OTHER_PORTS = Text(
-    "Note: these are the ports listed under openings in the topology. govcloud also opens the ports for "
+    "Note: these are the ports listed under openings and network_flows. govcloud also opens the ports for "
     "administration, and those that the declared services, applications and their connections need.",
-    "注：上表为拓扑文件 openings 中列出的端口。govcloud 还会开放运维管理以及已声明的服务、应用及其连接所需的端口。",
+    "注：上表为拓扑文件 openings 与 network_flows 中列出的端口。"
+    "govcloud 还会开放运维管理以及已声明的服务、应用及其连接所需的端口。",
 )
 _SCOPE = Text(
     "Note: these results are predicted from the topology and are not a classified protection evaluation. Not measured: "
@@ -68,8 +69,14 @@ def _build_ingress_table(cloud: Cloud) -> GridTable:
         for name, one in servers
         for rule in one.openings
     ]
+    systems = {name: get_title(system.title, name) for name, system in cloud.external_systems.items()}
+    rows += [
+        [flow.target, f"{', '.join(flow.ports)}/{flow.protocol}", systems.get(flow.source, flow.source)]
+        for flow in cloud.network_flows.values()
+        if flow.target not in systems
+    ]
     columns = [
-        (Text("Template or service", "模板或服务"), 48),
+        (Text("Template, service or application", "模板、服务或应用"), 48),
         (Text("Port", "端口"), 18),
         (Text("Source", "来源"), 34),
     ]

@@ -44,6 +44,14 @@ def test_hangzhou_without_evidence_has_six_parts_and_no_pass(town: Town) -> None
     assert not re.findall(r"Passed|[\u3001-\u9fff]", english)
 
 
+def test_network_flows_into_the_cloud_are_listed(town: Town) -> None:
+    """A flow to an external system opens no port, and is left out."""
+    english = read_handbook(town, HANGZHOU.with_name("ouhai.yaml"))
+
+    assert "finance-treasury 8443/tcp education" in english
+    assert "province-cloud" not in english
+
+
 @pytest.mark.parametrize("environment", ["production", "lab"])
 def test_only_a_drill_on_production_meets_an_objective(town: Town, environment: str) -> None:
     """A lab's figures are shown with their environment, and the operator is not named."""
