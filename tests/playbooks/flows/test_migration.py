@@ -84,6 +84,9 @@ def test_refused_cut_over_leaves_the_old_database_open(flow, source, target, mon
         target.run(f"GRANT CONNECT ON DATABASE {target.name} TO PUBLIC", "postgres")
         with pytest.raises(FlowProblem, match="both-open"):
             migration.catch_up()
+        target.run(f"INSERT INTO people VALUES (99); REVOKE CONNECT ON DATABASE {target.name} FROM PUBLIC")
+        with pytest.raises(FlowProblem, match=r"target-ahead: public.people \(1\)"):
+            migration.catch_up()
 
 
 def test_death_before_any_commit_leaves_one_writer(flow, source, target, monkeypatch):

@@ -13,7 +13,7 @@ import psycopg
 
 from flow_gates import DatabaseGate
 from flow_objects import copy_large_objects, copy_schema, copy_sequences, refresh_views, require_same_objects
-from flow_records import commit_heartbeat, create_records, hold_lock, read_record
+from flow_records import commit_heartbeat, create_records, forget_heartbeat, hold_lock, read_record
 from flow_replicator import FlowLayout, Replicator, open_replicator, prepare_target_session
 from flow_rows import count_rows
 from flow_settings import FlowProblem, FlowSpec, fetch_value
@@ -108,6 +108,8 @@ class Migration:
     def _find_last_writer(self) -> MigrationSide:
         old, new = (side.gate.read_closure().get("turn", inf) for side in (self.old, self.new))
         if old == new:
+            for side in (self.old, self.new):  # either one may now get rows that a resynchronisation must not remove
+                forget_heartbeat(side.outflow.source, side.outflow.flow.slot)
             raise FlowProblem("both-open")
         return self.old if old > new else self.new
 
@@ -157,6 +159,7 @@ def open_migration(flow: FlowSpec, *, is_starting: bool = False) -> Iterator[Mig
             raise FlowProblem("not-started")
     back = replace(flow, slot=f"{flow.slot}_back", source=flow.target, target=flow.source)
     with open_replicator(flow) as forward, closing(back.source.connect(privileged=True)) as privileged:
+        privileged.execute("SET log_min_messages = fatal")  # as for the forward flow
         prepare_target_session(forward.source)
         reverse = Replicator(back, forward.target, forward.source, FlowSlot(back.slot, back.source, privileged))
         yield Migration(

@@ -64,6 +64,11 @@ def has_heartbeat(source: Connection, slot: str, heartbeat: int) -> bool:
     return 0 < heartbeat <= (read_record(source, f"{slot} heartbeat") or 0)
 
 
+def forget_heartbeat(source: Connection, slot: str) -> None:
+    """Make the flow compare its rows before it continues, and stop if the target has any that the source lacks."""
+    write_record(source, f"{slot} heartbeat", 0)
+
+
 def commit_heartbeat(source: Connection, slot: str) -> tuple[int, int]:
     """Return a new heartbeat and its position, once the source's synchronous standby has both."""
     [(heartbeat, position)] = source.execute(HEARTBEAT, [f"{slot} heartbeat"])
