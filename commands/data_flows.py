@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def compare_flows(console: Console, path: Path, name: str) -> int:
-    """Compare one flow, or all that `data_flows` declares. The exit code is 1 if any rows differ."""
+    """Compare the source's and target's rows of one data flow, or of all in `data_flows`. Return 1 if any differ."""
     from operations.data_flows.actions import open_flow_hosts, perform_action
 
     cloud = load_cloud(path)

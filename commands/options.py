@@ -12,12 +12,16 @@ from commands.parameters import build_argument, build_option, choose_help
 
 
 class Engine(StrEnum):
+    """The values of `--engine` for a deployment. `auto` keeps the engine with which each stack was created."""
+
     AUTO = "auto"
     EMBEDDED = "embedded"
     PULUMI = "pulumi"
 
 
 class StateEngine(StrEnum):
+    """The values of `--engine` for a state import: the deployment engine that will manage the imported stack."""
+
     EMBEDDED = "embedded"
     PULUMI = "pulumi"
 
@@ -31,6 +35,8 @@ class Format(StrEnum):
 
 
 class Until(StrEnum):
+    """The values of `--until`: the last phase that a deployment runs."""
+
     BUILD = "build"
     CONFIGURE = "configure"
     VERIFY = "verify"

@@ -29,7 +29,7 @@ class UsageTable(NamedTuple):
 
 @dataclass(frozen=True)
 class UsageView:
-    """A result in all its forms.
+    """The result of a `govcloud usage` command, with the content for its terminal, JSON, CSV and HTML output.
 
     A chart is a table with a label and up to three numbers in each row. `details` is the table of the CSV file.
     """
@@ -56,7 +56,7 @@ def format_cell(cell: UsageCell) -> Text | str:
 
 
 def publish_view(console: Console, cloud: Cloud, view: UsageView, csv_file: Path | None, page: Path | None) -> int:
-    """Write the requested files, print the result, and return its exit code."""
+    """Print a usage report, write it to the CSV file and the HTML page if they are given, and return its exit code."""
     if csv_file:
         csv_file.write_bytes(render_csv(view.details, console.lang))
     if page:

@@ -22,7 +22,7 @@ SAMPLE_INTERVAL_S, SAMPLE_TIMEOUT_S, MAX_CATCH_UP_WAIT_S = 2.0, 3.0, 300.0
 
 
 class FlowWatch:
-    """Observes the declared data flows that have an end in one of a drill's database services."""
+    """Monitors the data flows whose source or target is in one of the database services that a drill tests."""
 
     def __init__(self, connection: CloudConnection, services: Collection[str]) -> None:
         cloud, self._connection = connection.cloud, connection
@@ -67,6 +67,7 @@ class FlowWatch:
         return {"flows": flows} if flows else {}
 
     def _is_catching_up(self, view: DataFlowView, since: float) -> bool:
+        """Return whether a data flow still lacks commits from before `since`, but has not yet failed the drill."""
         is_behind = self._current_at.get(view.name, since) < since
         return is_behind and not view.reading.differing_rows and self._peak_lag_s[view.name] <= view.max_lag_s
 

@@ -125,7 +125,11 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
 
 @dataclass(frozen=True)
 class FlowReading:
-    """The state of a flow. The target has every commit that is older than `lag_s`, which is None if unknown."""
+    """The status of a data flow, parsed from its agent's metrics.
+
+    The target has every commit older than `lag_s` seconds, which is None if unknown. `problem` is a key of PROBLEMS, or
+    empty.
+    """
 
     lag_s: float | None
     problem: str = ""
@@ -136,6 +140,7 @@ class FlowReading:
 
 
 def parse_flow_metrics(samples: Sequence[tuple[str, dict[str, str], float]], clock: float) -> dict[str, FlowReading]:
+    """Return the status of each data flow in a host's Prometheus samples. Lag is measured at the Unix time `clock`."""
     times, rows = (
         {labels["flow"]: value for name, labels, value in samples if name == f"govcloud_flow_{metric}"}
         for metric in ("current_timestamp_seconds", "differing_rows")
@@ -156,6 +161,6 @@ def parse_flow_metrics(samples: Sequence[tuple[str, dict[str, str], float]], clo
 
 
 def explain_problem(code: str, detail: str) -> tuple[Text, Text]:
-    """Return what has happened and what to do."""
+    """Return the error message and the suggested fix for a problem code of the data flow agent."""
     (what, fix), detail = PROBLEMS.get(code, PROBLEMS["failed"]), make_printable(detail)
     return Text(f"{what.en}: {detail}", f"{what.zh}：{detail}") if detail else what, fix

@@ -57,10 +57,14 @@ def verify_services(
     only: Collection[str] = (),
     run_on_host: RunOnHost | None = None,
 ) -> VerifyReport:
-    """Smoke-test all services, or those in `only`; `hosts` has the inventory variables by host.
+    """Run the smoke tests of a deployed cloud in parallel, delete their test data, and return the results.
 
-    The tests run in parallel and are retried for about `seconds`. Their test data is deleted afterwards.
-    A self-managed application is tested together with its `dns` service. Command probes need `run_on_host`.
+    `hosts` holds each host's Ansible variables, and `keys` the certificates and passwords that the tests use. Failing
+    tests are retried for about `seconds`.
+
+    `only` limits the tests to the named services. Naming a `dns` service also selects the self-managed applications
+    (those that departments install themselves) that use it. `run_on_host` runs a command on a host, and is needed to
+    test an application whose probe is a command.
     """
     fleet = Fleet.from_variables(hosts)
     tools = SmokeTestContext(

@@ -25,7 +25,7 @@ WAVE_PHASES = {
 
 @dataclass(frozen=True)
 class DataFlowView:
-    """One data flow, as the primary that runs it reports it."""
+    """A data flow's entry in `govcloud status`: its lag limit, and the status reported by the primary that runs it."""
 
     name: str
     max_lag_s: int

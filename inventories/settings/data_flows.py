@@ -18,7 +18,10 @@ FLOWS_PER_BLOCK, CONNECTIONS_PER_BLOCK = 8, 32
 
 
 def variables(registry: HostRegistry, service: str) -> dict[str, Any]:
-    """Return the flows that a service runs and the accounts that flows use there; {} if it has neither."""
+    """Return a database service's Ansible variables for the data flows that it runs and the roles that flows use.
+
+    The result is {} if no data flow has its source or target in the service.
+    """
     flows = list_service_flows(registry.cloud, service)
     accounts: dict[str, dict[str, Any]] = {}
     for flow in flows:
@@ -37,6 +40,7 @@ def variables(registry: HostRegistry, service: str) -> dict[str, Any]:
 
 
 def count_flow_connections(cloud: Cloud, service: str) -> int:
+    """Return how many connections a database service adds to `max_connections` for its data flows."""
     return ceil(len(list_service_flows(cloud, service)) / FLOWS_PER_BLOCK) * CONNECTIONS_PER_BLOCK
 
 
@@ -45,7 +49,10 @@ def build_external_secret_name(system: str) -> str:
 
 
 def derive_flow_passwords(cloud: Cloud, service: str, known: Mapping[str, str]) -> dict[str, str]:
-    """Return the passwords that a service's hosts need for flows. Those in the cloud rotate with `replication`."""
+    """Return the passwords that a database service's hosts need for data flows.
+
+    The passwords of roles in the cloud are derived from the `replication` password, so they rotate with it.
+    """
     passwords = {}
     for flow in list_service_flows(cloud, service):
         for end in (end for end in flow.ends if service in {flow.runner, end.service}):
@@ -60,13 +67,18 @@ def derive_flow_passwords(cloud: Cloud, service: str, known: Mapping[str, str]) 
 
 
 def _list_roles(flow: ResolvedFlow, end: FlowDatabase) -> list[str]:
-    """Return the role that reads or writes the rows and, at a source in another service, the slot's superuser."""
+    """Return the PostgreSQL roles that a data flow needs in the database `end`.
+
+    The first reads or writes the rows. If `end` is the source and another service runs the flow, the second is a
+    superuser that manages the replication slot.
+    """
     # The name of an application's role cannot contain a hyphen.
     role = f"govcloud-flow-{sha256(end.name.encode()).hexdigest()[:24]}"
     return [role, role + SLOT_ROLE_SUFFIX] if end is flow.source and end.service != flow.runner else [role]
 
 
 def _build_password_key(end: FlowDatabase, role: str, holder: str) -> str:
+    """Return the name under which the hosts of the service `holder` store the password of a role in `end`."""
     return role if end.service == holder else f"{end.service}/{role}"
 
 
@@ -87,6 +99,7 @@ def _describe_flow(registry: HostRegistry, flow: ResolvedFlow) -> dict[str, Any]
 
 
 def _describe_contents(cloud: Cloud, flow: ResolvedFlow) -> dict[str, Any]:
+    """Return a data flow's tables and row filter or, for a migration of a whole database, its downtime limit."""
     if flow.wave:
         return {"max_downtime_s": cloud.waves[flow.wave].max_downtime}
     declared = cloud.data_flows[flow.name]
@@ -97,6 +110,7 @@ def _describe_contents(cloud: Cloud, flow: ResolvedFlow) -> dict[str, Any]:
 
 
 def _describe_end(registry: HostRegistry, flow: ResolvedFlow, end: FlowDatabase) -> dict[str, Any]:
+    """Return the agent's connection settings for a data flow's source or target database."""
     if end.system and (server := registry.cloud.external_systems[end.system].postgresql):
         login = f"host={','.join(map(str, server.hosts))} port={server.port} dbname={end.name} user={server.user}"
         secret = build_external_secret_name(end.system)

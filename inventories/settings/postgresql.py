@@ -73,6 +73,7 @@ def list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]]
 
 
 def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed) -> dict[str, Any]:
+    """Return the entry of `patroni_databases` for an application's database: its name, owner and resource limits."""
     service, connections = registry.cloud.services[service_name], _count_connections(registry, need)
     size_mb = need.spec.size_gb * MIB_PER_GIB if need.spec.size_gb else None
     disk_mb = (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB
@@ -92,6 +93,7 @@ def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed
 
 
 def _count_connections(registry: HostRegistry, need: ResolvedNeed) -> int:
+    """Return the connection limit of an application's database, including the connections of its hosts' agents."""
     return need.spec.connections + AGENT_CONNECTIONS * len(registry.of_service(need.application))
 
 
@@ -113,6 +115,7 @@ def _list_client_networks(registry: HostRegistry, host: PlannedHost) -> Iterator
 
 
 def _probe_variables(registry: HostRegistry, service: str) -> dict[str, Any]:
+    """Return the variable for the built-in SQL probe's database, or {} if a `kind: app` service uses this service."""
     if list_dependents(registry.cloud, service, "app"):
         return {}
     dns_service = next(iter(_list_proxy_services(registry, service)), None)
@@ -121,6 +124,7 @@ def _probe_variables(registry: HostRegistry, service: str) -> dict[str, Any]:
 
 
 def _derive_capacity(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    """Return the variables that size PostgreSQL: host resources, connection limits, parameters and PgBouncer."""
     service = registry.service(host)
     parameters = service.parameters.items()
     allotted = sum(_count_connections(registry, need) for need in list_hosted_databases(registry.cloud, host.service))

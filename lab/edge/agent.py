@@ -49,6 +49,7 @@ class NetworkAgentSpec:
 
     @property
     def folder(self) -> Path:
+        """The site's runtime directory, which holds the network agent's lock file and sockets."""
         return Path(self.run) / self.site
 
 
@@ -131,6 +132,7 @@ class NetworkAgent:
         print(f"applied {len(snapshot.ports)} port(s) in {time.monotonic() - began:.2f} s", file=sys.stderr, flush=True)
 
     def _announce(self, prefixes: tuple[str, ...]) -> None:
+        """Publish the IP prefixes that this site serves and update the lab's routes, if the prefixes have changed."""
         if prefixes != self._announced:
             wiring = read_wiring(Path(self._spec.run))
             write_private(wiring.announced_path(self._spec.site), json.dumps(prefixes))

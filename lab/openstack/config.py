@@ -60,6 +60,7 @@ def database_options(site: LabSite, name: str) -> dict[str, object]:
 
 
 def _credentials(site: LabSite, user: str, password: str) -> dict[str, object]:
+    """Return the options with which an OpenStack service logs in to Keystone as the service user `user`."""
     return {
         "auth_type": "password",
         "auth_url": site.auth_url,
@@ -91,6 +92,7 @@ def _lock_options(site: LabSite, service: str) -> dict[str, object]:
 
 
 def _keystone(site: LabSite) -> Sections:
+    """Return the sections of a lab site's keystone.conf."""
     fernet = {"key_repository": f"{site.state}/fernet"}
     return {
         "DEFAULT": {"use_stderr": "true", "transport_url": "fake://"},
@@ -106,6 +108,7 @@ def _keystone(site: LabSite) -> Sections:
 
 
 def _placement(site: LabSite, password: str) -> Sections:
+    """Return the sections of a lab site's placement.conf."""
     return {
         "DEFAULT": {"use_stderr": "true"},
         "api": {"auth_strategy": "keystone"},
@@ -115,6 +118,7 @@ def _placement(site: LabSite, password: str) -> Sections:
 
 
 def _glance(site: LabSite, venv: Path, password: str) -> Sections:
+    """Return the sections of a lab site's glance-api.conf."""
     staging = {"filesystem_store_datadir": f"{site.state}/staging"}
     return {
         "DEFAULT": {
@@ -137,6 +141,7 @@ def _glance(site: LabSite, venv: Path, password: str) -> Sections:
 
 
 def _neutron(site: LabSite, venv: Path, password: str) -> Sections:
+    """Return the sections of a lab site's neutron.conf, including the ML2 settings."""
     return {
         "DEFAULT": {
             "use_stderr": "true",
@@ -186,6 +191,7 @@ def _compute_options(site: LabSite, hosting: BootSettings) -> dict[str, object]:
 
 
 def _nova(site: LabSite, password: str, hosting: BootSettings) -> Sections:
+    """Return the sections of a lab site's nova.conf."""
     hosts = split_capacity(site.capacity, site.name)
     nova = _credentials(site, "nova", password)
     return {
@@ -237,6 +243,7 @@ def _nova(site: LabSite, password: str, hosting: BootSettings) -> Sections:
 
 
 def _cinder(site: LabSite, venv: Path, password: str) -> Sections:
+    """Return the sections of a lab site's cinder.conf."""
     return {
         "DEFAULT": {
             "use_stderr": "true",

@@ -23,7 +23,11 @@ from topology.load import read
 
 @contextmanager
 def open_flow_hosts(path: Path, name: str, note: NoteCallback) -> Iterator[RestoreService]:
-    """Yield SSH access to a cloud's database hosts. Runs are journaled under `name`."""
+    """Yield the context for actions on the data flow or migration wave `name`, with SSH access to the cloud's hosts.
+
+    `path` is the topology. The context is a RestoreService because these actions are journaled in the same way as
+    restores, under `name`.
+    """
     inventory = open_inventory(path, os.environ, note)
     use_inventory_routes(inventory)
     with closing(build_ssh_hosts(inventory)) as ssh:
@@ -31,7 +35,10 @@ def open_flow_hosts(path: Path, name: str, note: NoteCallback) -> Iterator[Resto
 
 
 def perform_action(service: RestoreService, flow: str, action: str, *options: str) -> dict[str, Any]:
-    """Return the result of an action. Raises AnswerNo if rows differ, and OutsideFailed for any other problem."""
+    """Run an action such as `compare` on the primary that runs a data flow, and return its result.
+
+    Raises AnswerNo if the source's and the target's rows differ, and OutsideFailed for any other problem.
+    """
     result = run_flow_action(service.fleet, service.hosts, flow, action, *options)
     if "problem" not in result:
         return result
@@ -42,14 +49,14 @@ def perform_action(service: RestoreService, flow: str, action: str, *options: st
 
 
 def plan_actions(report: RestoreReport, action: str, flows: list[str]) -> str:
-    """Add the action on each flow to the report, and return the digest that an approver signs."""
+    """Add `action` to the report as a planned change for each data flow. Return the digest that an approver signs."""
     report.changes += [{"action": action, "flow": flow, "state": "not-done", "kept": []} for flow in flows]
     report.plan_sha256 = sha256(json.dumps([action, flows]).encode()).hexdigest()
     return report.plan_sha256
 
 
 def perform_change(service: RestoreService, report: RestoreReport, change: dict[str, Any], *options: str) -> None:
-    """Journal one planned change, and then make it."""
+    """Run one planned action on a data flow. It is first journaled as `unknown`, in case this process is killed."""
     change["state"] = "unknown"
     report.save()
     change.update(perform_action(service, change["flow"], change["action"], *options), state="done")
@@ -57,7 +64,10 @@ def perform_change(service: RestoreService, report: RestoreReport, change: dict[
 
 
 def overwrite_target(service: RestoreService, approval: Path | None) -> RestoreReport:
-    """Resynchronise the flow that `service` is named after. This can delete rows, so it needs a second person."""
+    """Make the target of the data flow `service.name` equal to its source, for `govcloud flow resync`.
+
+    This can delete rows, so it needs a second person's approval.
+    """
     with record_restore_run(service, "resync") as report:
         plan = plan_actions(report, "resync", [service.name])
         report.record_approval(require_second_person(service, plan, approval, "", report.read_used_approvals("resync")))

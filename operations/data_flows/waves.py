@@ -20,7 +20,7 @@ from topology.model import Cloud
 
 
 def run_wave(service: RestoreService, action: str, approval: Path | None) -> RestoreReport:
-    """Run `start`, `cut-over` or `roll-back` on the wave that `service` is named after."""
+    """Run `start`, `cut-over` or `roll-back` on each database of the migration wave `service.name`."""
     cloud, wave, is_cut_over = service.cloud, service.name, action == "cut-over"
     with record_restore_run(service, action) as report:
         plan = plan_actions(report, action, [flow.name for flow in list_data_flows(cloud) if flow.wave == wave])

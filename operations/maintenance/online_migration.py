@@ -18,12 +18,17 @@ from topology.model import Cloud
 
 
 def find_migration_flow(cloud: Cloud, database: str, services: set[str]) -> ResolvedFlow | None:
+    """Return the data flow of the migration wave that moves `database` between the two `services`, or None."""
     flows = (flow for flow in list_data_flows(cloud) if flow.wave and flow.target.name == database)
     return next((flow for flow in flows if {end.service for end in flow.ends} == services), None)
 
 
 def choose_actions(flow: ResolvedFlow, to: str, *, cut_over: bool, cancel: bool) -> list[str]:
-    """Translate the options of `migrate`. Once the application uses the wave's target, `to` is its source."""
+    """Return the wave actions, such as `start` and `cut-over`, that the options of `govcloud migrate` stand for.
+
+    `to` is the destination service. Once the application uses the wave's target, `to` is the wave's source, so
+    `cut-over` and `roll-back` swap their meanings.
+    """
     is_forward = to == flow.target.service
     if cancel:
         return ["roll-back" if is_forward else "cut-over"]
@@ -33,7 +38,7 @@ def choose_actions(flow: ResolvedFlow, to: str, *, cut_over: bool, cancel: bool)
 
 
 def migrate_online(path: Path, flow: ResolvedFlow, actions: list[str], note: NoteCallback) -> MigrationResult:
-    """Run the actions in one journaled run, and raise the error that ended it, if any."""
+    """Run the wave actions for one database under one journal and report. Re-raises the error if an action fails."""
     failure: BaseException | None = None
     with open_flow_hosts(path, flow.wave, note) as service, record_restore_run(service, actions[-1]) as report:
         try:

@@ -33,14 +33,20 @@ _RULES_UNREAD = Text("its ingress rules could not be read from Neutron", "无法
 
 @dataclass(frozen=True)
 class PathResult:
-    """A path with the result of its probe. `is_open` is None if no probe ran, or if its silence proves nothing."""
+    """The result of probing a network path between two servers with a TCP connection.
+
+    `is_open` is None if no probe ran, or if the probe got no response from a server that may be powered off.
+    """
 
     path: NetworkPath
     is_open: bool | None
 
     @property
     def verdict(self) -> Verdict:
-        """A wrong rule fails even without a probe. UDP cannot be probed, so a UDP flow is judged by its rules."""
+        """Whether the path is open or closed as the topology declares.
+
+        An undeclared or missing Neutron rule fails even without a probe. UDP is not probed, so only its rules count.
+        """
         if self.path.origin or not self.path.is_configured:
             return Verdict.FAIL
         if self.is_open is None:
@@ -104,7 +110,10 @@ class IsolationReport:
 
 
 def check_isolation(source: Path, environ: Mapping[str, str], note: Callable[[Text], None]) -> IsolationReport:
-    """Read every server's rules from Neutron, and probe paths from one server per subnet. Nothing is changed."""
+    """Check that departments can reach each other only as the topology at `source` declares. Nothing is changed.
+
+    This reads every server's ingress rules from Neutron, and tries TCP connections from one server per subnet.
+    """
     workspace = open_workspace(source, environ)
     cloud, outputs = workspace.cloud, cache(stack_output_reader(workspace.home, workspace.folder, environ, note))
     servers, missing = list_tenant_servers(workspace, outputs)

@@ -18,8 +18,9 @@ MAX_CLOSED_PORTS = 3
 class NetworkPath:
     """A connection from one server to a range of ports on another. A probe tries the first port.
 
-    `flow` names the flow that requires the path to be open; without one, it must be closed. `origin` is the id of an
-    undeclared Neutron rule or unsecured port that opens it. `is_configured` is false if Neutron lacks a flow's rule.
+    `flow` names the entry of `network_flows` that requires the path to be open; without one, the path must be closed.
+    `origin` is the ID of an undeclared Neutron rule, or of a port without port security, that opens the path.
+    `is_configured` is false if Neutron lacks a rule that the network flow needs.
     """
 
     source: TenantServer
@@ -32,7 +33,7 @@ class NetworkPath:
 
 
 def choose_one_per_subnet(servers: Iterable[TenantServer]) -> list[TenantServer]:
-    """Return one server of each subnet, if possible one without a floating IP that govcloud manages."""
+    """Return one server of each subnet. Prefer servers without a floating IP, and then those that govcloud manages."""
     chosen: dict[tuple[str, str, str], TenantServer] = {}
     for server in sorted(servers, key=lambda one: (one.floating_ip is not None, not one.is_managed)):
         chosen.setdefault(server.subnet, server)
@@ -42,7 +43,10 @@ def choose_one_per_subnet(servers: Iterable[TenantServer]) -> list[TenantServer]
 def find_undeclared_paths(
     servers: Sequence[TenantServer], actual: Mapping[str, Collection[Admission]]
 ) -> Iterator[NetworkPath]:
-    """Yield a path for each rule and server that Neutron opens to another department against the topology."""
+    """Yield one example path for each ingress rule that gives another department undeclared access to a server.
+
+    `actual` holds the ingress rules that Neutron has, by server ID.
+    """
     sources = [*choose_one_per_subnet(servers), *servers]
     for target in servers:
         for rule in sorted(set(actual.get(target.id, ())) - target.declared, key=repr):
@@ -58,7 +62,7 @@ def find_undeclared_paths(
 def list_flow_paths(
     flows: Iterable[ResolvedFlow], servers: Sequence[TenantServer], actual: Mapping[str, Collection[Admission]]
 ) -> Iterator[NetworkPath]:
-    """Yield the paths that flows within the cloud require, from each subnet of the source to each target server."""
+    """Yield the paths that network flows within the cloud need open, from each source subnet to each target server."""
     for flow in flows:
         names = {application.name for application in flow.target.applications}
         targets = [server for server in servers if server.workload in names]

@@ -24,7 +24,7 @@ from operations.tenant_isolation.servers import TenantServer
 PARALLEL_LOGINS = 16
 LOGIN_TIMEOUT_S = 20.0
 HOST_KEY_FOLDER = "self-managed-host-keys"
-"""A cache beside the clouds' state, not inside it: `status` holds no lock, so it must not change shared state."""
+"""The folder that caches SSH host keys. It is outside the shared state, because `status` holds no lock on that."""
 
 
 def build_ssh_targets(
@@ -72,6 +72,7 @@ def probe_paths(
 def _probe_from(
     source: TenantServer, target: SshTarget | None, paths: Sequence[NetworkPath]
 ) -> dict[NetworkPath, bool] | Text:
+    """Log in to `source` with the SSH settings `target`. Return whether each path is open, or why probing failed."""
     if target is None:
         return Text("its console log shows no SSH host key", "其控制台日志中没有 SSH 主机密钥")
     request = {"inside": [(str(one.target.address), one.ports[0]) for one in paths], "outside": [], "gateway": ""}

@@ -28,7 +28,10 @@ _PROTOCOLS = {
 
 @dataclass(frozen=True)
 class Admission:
-    """A range of TCP or UDP ports that is open to a network. `origin` is the id of the Neutron rule or port."""
+    """An ingress rule in a form that can be compared: a range of TCP or UDP ports that is open to one network.
+
+    `origin` is the ID of the Neutron rule, or of the port without port security. It is empty for a topology's rule.
+    """
 
     protocol: str
     ports: tuple[int, int]
@@ -38,7 +41,10 @@ class Admission:
 
 @dataclass(frozen=True)
 class TenantServer:
-    """A deployed server. `workload` is its service or application, and `declared` is what the topology admits."""
+    """A department's deployed server, as the tenant isolation check sees it.
+
+    `workload` names its service or application, and `declared` holds the ingress rules that the topology gives it.
+    """
 
     id: str
     name: str
@@ -97,7 +103,7 @@ def list_tenant_servers(workspace: Workspace, outputs: ReadStackOutputs) -> tupl
 
 
 def convert_declared_rules(rules: Iterable[IngressRuleInput]) -> Iterator[Admission]:
-    """Yield what the topology's TCP and UDP rules admit."""
+    """Yield the topology's TCP and UDP ingress rules in the form in which they are compared with Neutron's."""
     for rule in rules:
         if rule.protocol != "icmp":
             ports = (rule.port, rule.last_port or rule.port) if rule.port else ALL_PORTS
@@ -105,7 +111,7 @@ def convert_declared_rules(rules: Iterable[IngressRuleInput]) -> Iterator[Admiss
 
 
 def read_admissions(_site: str, connection: Any) -> dict[str, set[Admission]]:
-    """Return what Neutron admits to each server of a site, by server id. Raises openstacksdk's exceptions."""
+    """Return the effective IPv4 ingress rules of a site's servers, by server ID. Raises openstacksdk's exceptions."""
     ports = list(connection.network.ports())
     members: dict[str, list[str]] = {}
     for port in ports:

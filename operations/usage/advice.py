@@ -21,15 +21,15 @@ from topology.review.context import ReviewContext, ServerSet
 TARGET_LOAD = 0.7
 """The share of the advised size that the measured peak may use."""
 MIN_MEMORY_COVERAGE = 0.9
-"""Memory is advised only if it was measured for this share of the time for which the CPU was."""
+"""Less memory is advised only if the memory measurements cover this share of the time that the CPU ones cover."""
 
 
 @dataclass(frozen=True)
 class SizeAdvice:
-    """The measured load of an application or service, and the size that is enough for it.
+    """The right-sizing advice for an application or service: its measured load, and the flavor that is enough for it.
 
-    `hours` is the time for which its least measured server was measured. Loads are shares of the declared size.
-    `advised` is None if the measurements are too few.
+    Each of its servers was measured for at least `hours`. Loads are fractions of the `declared` flavor. `advised` is
+    None if the servers were not measured for long enough.
     """
 
     name: str
@@ -95,6 +95,7 @@ def advise_sizes(cloud: Cloud, store: UsageStore, now: datetime, days: int, min_
 def _choose_size(
     cloud: Cloud, advice: SizeAdvice, sets: Sequence[ServerSet], loads: Sequence[ServerLoad]
 ) -> SizeAdvice:
+    """Return `advice` with the loads filled in, and the smallest flavor that keeps the peak within TARGET_LOAD."""
     size, peaks = advice.declared, [load.peak_vcpus for load in loads]
     vcpus = ceil(max(*peaks, sum(peaks) / _count_survivors(cloud, sets)) / TARGET_LOAD)
     has_memory = all(load.memory_seconds >= MIN_MEMORY_COVERAGE * load.seconds for load in loads)
@@ -110,7 +111,7 @@ def _choose_size(
 
 
 def _count_survivors(cloud: Cloud, sets: Sequence[ServerSet]) -> int:
-    """Return the fewest servers that must carry the whole load after the loss of a server, a site or the city."""
+    """Return the fewest servers left to carry the load after the loss of one server, one site or all active sites."""
     active = [one.servers for one in sets if cloud.sites[one.site].role is SiteRole.ACTIVE]
     standby = [one.servers for one in sets if cloud.sites[one.site].role is SiteRole.DR]
     return max(1, min([sum(active) - (max(active) if len(active) > 1 else 1), *standby]))

@@ -32,7 +32,10 @@ ZERO = Decimal("0.00")
 
 
 class BillLine(NamedTuple):
-    """A department's use of one meter at one site and price in a month. `department` is the permanent name."""
+    """One line of a bill: how much of a meter, such as vCPU hours, a department used in a month at one site and price.
+
+    `department` is the department's permanent name, which a rename does not change.
+    """
 
     month: str
     department: str
@@ -47,7 +50,11 @@ class BillLine(NamedTuple):
 
 
 class Spending(NamedTuple):
-    """The cost of an owner or the cloud, with the shares of its yearly budget and baseline for the recorded time."""
+    """The cost of the whole cloud or of an owner (an organisation that pays for departments) in a billing period.
+
+    `budget` and `baseline`, the cost before the move to the cloud, are yearly amounts prorated to the recorded time.
+    `savings` is the baseline minus `amount`.
+    """
 
     amount: Decimal | None
     budget: Decimal | None
@@ -57,7 +64,11 @@ class Spending(NamedTuple):
 
 @dataclass(frozen=True)
 class Bill:
-    """A cloud's usage in a period (YYYY or YYYY-MM). The readings cover it from `start` to `end`, in Unix seconds."""
+    """A cloud's priced usage in a year or month (`period` is YYYY or YYYY-MM).
+
+    Usage was recorded from `start` to `end`, in Unix seconds. `is_closed` says whether the period is over. `caveats`
+    are the times for which usage may be missing from the bill.
+    """
 
     cloud: Cloud
     period: str
@@ -139,6 +150,7 @@ def compute_bill(cloud: Cloud, store: UsageStore, period: str, now: int) -> Bill
 
 
 def _find_unread_sources(store: UsageStore, end: int, now: int) -> Iterator[Caveat]:
+    """Yield a caveat for each usage source, such as a site's volumes, whose readings have failed or are out of date."""
     sources = store.list_sources()
     last_attempt = max(one.tried_at for one in sources)
     for one in sources:
@@ -150,6 +162,7 @@ def _find_unread_sources(store: UsageStore, end: int, now: int) -> Iterator[Cave
 
 
 def _price_month(cloud: Cloud, store: UsageStore, first: date, following: date) -> list[BillLine]:
+    """Return the bill's lines for the month that begins on `first`. `following` is the first day of the next month."""
     used = Counter[tuple[str, str, str, Decimal | None]]()
     for since, until in pairwise(
         [first, *(day for day in list_price_days(cloud) if first < day < following), following]

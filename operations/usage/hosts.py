@@ -81,7 +81,8 @@ def sign_s3_request(account: str, secret: str, method: str, path: str) -> dict[s
 def measure_memory_mib(web: ProbeClient, address: str, flavor_mib: int) -> float | None:
     """Return the memory that a server uses, or None if no node exporter reports it.
 
-    A total above the flavor's is that of another machine, such as the one that runs a container.
+    The result is also None if the exporter reports more total memory than the flavor has. It is then describing
+    another machine, such as the host of a container.
     """
     try:
         page = web.get(f"http://{address}:{exporter.PORT}/metrics?collect[]=meminfo").body.decode(errors="replace")

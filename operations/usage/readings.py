@@ -1,6 +1,9 @@
-"""Derives what was used between two readings. Where the records leave a doubt, the smaller amount is billed.
+"""Derives the billable usage between two readings. If the records are ambiguous, the smaller amount is billed.
 
-Times are Unix seconds. Amounts are by meter: MiB for memory and storage, and a number for vCPUs and addresses.
+A reading is a snapshot of the resources of one source. A source is a site's servers, volumes or floating IPs, or one
+database or S3 account. A meter is a billed quantity, such as `vcpu_hour`.
+
+Times are Unix seconds. Amounts are keyed by meter: MiB for memory and storage, and a count for vCPUs and floating IPs.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 MAX_GAP_S = 2 * 3600
-"""The longest time between two readings that needs no caveat."""
+"""If two readings are further apart than this, the bill warns that usage between them may be missing."""
 MIB_PER_GIB = 1024
 BYTES_PER_MIB = 1024**2
 Amounts = Mapping[str, int]
@@ -18,9 +21,10 @@ Amounts = Mapping[str, int]
 
 @dataclass(frozen=True)
 class MeteredResource:
-    """A server, volume, floating IP, database or S3 account as one reading saw it. The fields are a stored format.
+    """A billable server, volume, floating IP, database or S3 account at the time of one usage reading.
 
-    `department` is the permanent name. `site` is empty for replicated data. Only servers have addresses.
+    `department` is the permanent name, which a rename does not change. `site` is empty for databases and S3 accounts,
+    which are replicated across sites. Only servers have addresses. The field names are part of the usage file's format.
     """
 
     name: str
@@ -42,7 +46,10 @@ class ServerEvent(NamedTuple):
 
 @dataclass(frozen=True)
 class UsageReading:
-    """The resources of one source, such as a site's volumes, by ID. Only a reading of servers has `events`."""
+    """A snapshot of the billable resources of one source, such as a site's volumes, by resource ID.
+
+    Only a reading of servers has `events`: each server's starts, stops and resizes since the previous reading.
+    """
 
     at: int
     resources: Mapping[str, MeteredResource]
@@ -50,7 +57,7 @@ class UsageReading:
 
 
 class UsageSpan(NamedTuple):
-    """A period in which a resource used a constant amount of one meter."""
+    """A period in which a resource used a constant amount of one billed quantity (`meter`), such as 4 vCPUs."""
 
     resource: str
     department: str
@@ -62,7 +69,10 @@ class UsageSpan(NamedTuple):
 
 
 class Caveat(NamedTuple):
-    """A period in which a source or server may have used more than is billed."""
+    """A warning on a bill that some usage in a period may be unbilled. docs/usage.md explains each `kind`.
+
+    `subject` names the affected server or usage source, and is empty if the whole cloud is affected.
+    """
 
     kind: Literal["before-readings", "unmeasured", "gap", "server-history", "unread", "unpriced"]
     subject: str
@@ -71,12 +81,15 @@ class Caveat(NamedTuple):
 
 
 def build_load_key(server_id: str, server: MeteredResource) -> str:
-    """Return the key of a server's load. It includes the size, because a smaller size may have limited the load."""
+    """Return the key under which a server's CPU and memory load is stored.
+
+    The key includes the server's size, because load measured before a resize may have been limited by the old size.
+    """
     return f"{server_id}/{server.amounts['vcpu_hour']}/{server.amounts['ram_gb_hour']}"
 
 
 def derive_usage(source: str, previous: UsageReading, current: UsageReading) -> Iterator[UsageSpan | Caveat]:
-    """Yield the usage between two consecutive readings of a source, and what is unknown about it."""
+    """Yield the usage between two consecutive readings of a source, and a caveat for each period that is uncertain."""
     if current.at - previous.at > MAX_GAP_S:
         yield Caveat("gap", source, previous.at, current.at)
     for key, new in current.resources.items():

@@ -1,4 +1,4 @@
-"""Takes one reading of a cloud's usage.
+"""Measures a cloud's billable resources and its servers' load once, for `govcloud usage record`.
 
 Nothing here may call `try_pull_state`, as the inventory's loaders do, because it takes the cloud's lock.
 """
@@ -52,14 +52,17 @@ SourceResults = dict[str, UsageReading | Unknown]
 
 @dataclass(frozen=True)
 class RecordingResult:
-    """What one reading found at each source, and the load samples."""
+    """The result of `govcloud usage record`: each source's resources or error, and each server's CPU and memory use."""
 
     sources: SourceResults
     samples: Mapping[str, LoadSample]
 
 
 def record_usage(cloud: Cloud, environ: Mapping[str, str]) -> RecordingResult:
-    """Read every source and store the result. A source that fails does not affect the others."""
+    """Measure the cloud's servers, volumes, floating IPs, databases and S3 accounts, and update the usage file.
+
+    A source that cannot be read does not affect the others.
+    """
     import_module("openstack.connection")  # Concurrent first imports of a package can fail.
     path = locate_usage_file(cloud.name, environ)
     with open_usage_store(path, for_recording=True) as store:
@@ -96,6 +99,7 @@ def _require_later_time(store: UsageStore, at: int, path: Path) -> None:
 
 
 def _call_site(site: str, call: Callable[[], _Result]) -> _Result:
+    """Call a site's OpenStack API, and raise its failure as a GovcloudError."""
     result = call_catching_errors(site, call)
     if isinstance(result, GovcloudError):
         raise result
@@ -136,6 +140,7 @@ def _use_routes(cloud: Cloud, servers: Mapping[str, MeteredResource], environ: M
 
 
 def _read_storage(cloud: Cloud, servers: Mapping[str, MeteredResource], environ: Mapping[str, str]) -> SourceResults:
+    """Measure the size of each application's databases and S3 accounts. The results are keyed by SERVICE:NAME."""
     needs = [(one.department, need) for one in list_applications(cloud) for need in one.list_needs() if need.service]
     by_name = {(one.department, one.name): one.address for one in servers.values()}
     addresses = {
@@ -185,7 +190,7 @@ def _load_keys(cloud: Cloud, environ: Mapping[str, str]) -> ProbeCredentials | U
 
 
 def _sample_loads(cloud: Cloud, reader: SiteUsageReader, reading: UsageReading) -> dict[str, LoadSample]:
-    """Sample the running servers of a site until the timeout. A server that cannot be sampled is omitted."""
+    """Sample the CPU and memory use of a site's running servers. Omit those that fail or are not reached in time."""
     web, deadline = ProbeClient(None, CONNECT_TIMEOUT_S), time.monotonic() + PHASE_TIMEOUT_S
 
     def sample(key: str) -> LoadSample | None:

@@ -32,7 +32,7 @@ _UNUSABLE_VOLUME_STATES = frozenset({"creating", "error", "deleting", "error_del
 
 
 class SiteUsageReader:
-    """A session at one site. It passes on the exceptions of openstacksdk."""
+    """Reads the departments' billable resources from one site's OpenStack APIs. Raises openstacksdk's exceptions."""
 
     def __init__(self, cloud: Cloud, site: str) -> None:
         self._site = site
@@ -130,6 +130,7 @@ class SiteUsageReader:
         return UsageReading(at, volumes)
 
     def read_addresses(self, _previous: UsageReading | None) -> UsageReading:
+        """Return the floating IPs in the departments' projects."""
         at, addresses = int(time.time()), {}
         for row in list_objects(self._connection, "network", "floatingips", {}):
             if department := self._departments.get(row["project_id"]):
@@ -145,7 +146,7 @@ class SiteUsageReader:
 
 
 def correct_events(events: list[ServerEvent], row: Mapping[str, Any], server: MeteredResource) -> list[ServerEvent]:
-    """Return the events that took effect, judging by the server's entry in Nova's listing."""
+    """Reconcile a server's action log with its entry `row` in Nova's listing. Return the events that took effect."""
     if not row["OS-SRV-USG:launched_at"]:
         return []
     if row["status"] == "DELETED" and (ended := row["OS-SRV-USG:terminated_at"]):

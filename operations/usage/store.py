@@ -55,7 +55,10 @@ FROM loads WHERE day >= ? GROUP BY server
 
 
 class SourceProgress(NamedTuple):
-    """The time up to which a source's usage is recorded, and the time and result of the last attempt to read it."""
+    """The recording status of one usage source, such as a site's volumes.
+
+    Its usage is recorded up to `read_at`. `tried_at` and `has_failed` describe the last attempt to read it.
+    """
 
     name: str
     read_at: int
@@ -110,6 +113,7 @@ class UsageStore:
                 )
 
     def _add(self, entry: UsageSpan | Caveat) -> None:
+        """Store a caveat or a period of usage. A period that continues a stored one with the same amount extends it."""
         if isinstance(entry, Caveat):
             self._database.execute("INSERT INTO caveats VALUES (?, ?, ?, ?)", entry)
         elif entry.amount and not self._database.execute(_EXTEND_SPAN, (entry.end, *entry[:-1])).rowcount:
@@ -138,7 +142,7 @@ class UsageStore:
         return [SourceProgress(*row) for row in rows]
 
     def list_spans(self, start: int, end: int) -> Iterator[UsageSpan]:
-        """Yield the spans that overlap a period, cut to that period."""
+        """Yield the recorded periods of constant usage that overlap `start` to `end`, clipped to those times."""
         rows = self._database.execute("SELECT * FROM spans WHERE until > ? AND since < ?", (start, end))
         return (UsageSpan._make((*row, max(since, start), min(until, end))) for *row, since, until in rows)
 
@@ -146,7 +150,7 @@ class UsageStore:
         return [Caveat(*row) for row in self._database.execute("SELECT * FROM caveats ORDER BY since, subject")]
 
     def sum_loads(self, since: float) -> dict[str, ServerLoad]:
-        """Return each server's load from the UTC day of `since`."""
+        """Return each server's total and peak load since the start of the UTC day that contains `since`."""
         return {server: ServerLoad(*row) for server, *row in self._database.execute(_SUM_LOADS, (since // DAY_S,))}
 
 

@@ -40,9 +40,11 @@ Each retry first checks that no object was created.
 
 @dataclass(frozen=True)
 class ResourceTask:
-    """The work for one resource: its desired state, its stored state and the planned operation, such as an update.
+    """Everything that an executor needs to create, update, replace or import one OpenStack resource.
 
-    `stored` is the resource in the state, `old` is that resource after an optional refresh, and `inputs` are validated.
+    `goal` is the resource as the Pulumi program declares it, and `inputs` are its validated properties. `step` is the
+    planned operation. `stored` is the resource's entry in the stack's state, or None if it has none. `old` is the same
+    entry, updated from OpenStack if the run refreshes the state.
     """
 
     goal: ResourceGoal

@@ -50,5 +50,6 @@ def lock_for_build(
 
 
 def _hash_inputs(workspace: Workspace) -> str:
+    """Return a hash of what must be identical on all machines that build the cloud's sites at the same time."""
     inputs = (workspace.digest, asdict(workspace.addresses.ledger), dict(workspace.images), workspace.program)
     return sha256(json.dumps(inputs, sort_keys=True).encode()).hexdigest()

@@ -1,8 +1,12 @@
-"""The lease on some of a cloud's sites, which lets several machines build different sites at the same time.
+"""An expiring lock on some of a cloud's sites, which lets several machines build different sites at the same time.
 
-The machines write to one version history, and each version lists their claims. An upload writes two versions. The first
-changes no file and reserves the next write, so that a race cannot leave different changes on different replicas. The
-second adds this machine's changes to those of the others.
+The machines share one history of state versions in the state backend. Each version lists their claims. A claim
+(SiteClaim) records which sites one running command has locked. In claims and versions, `turn` is the random ID of a
+command's lease, and `seat` is the ID of its machine.
+
+An upload writes two versions. The first, the reservation, changes no file and makes the other machines wait, so that a
+race cannot leave different changes on different replicas of the backend. The second adds this machine's changes to
+those of the others.
 """
 
 from __future__ import annotations
@@ -23,16 +27,21 @@ from stacks.store.version import SiteClaim, StateVersion
 from stacks.store.working_copy import RemoteChanges, WorkingCopy
 
 UPLOADING_SEAT, IDLE_SEAT = "sites-uploading", "sites"
-"""The `seat` of versions with claims. It matches no machine, so older releases see the whole cloud as locked."""
+"""The placeholders for the machine ID (`seat`) of a state version with site locks, during and between uploads.
+
+They match no machine, so older govcloud releases see the whole cloud as locked.
+"""
 RETRY_INTERVAL_S = 0.3
 _MAX_FAILED_ATTEMPTS = 3
 _BUSY = Text("other commands kept it busy", "其他命令持续占用")
 
 
 class SiteLease(lease.StateLease):
-    """An expiring lock on `sites`. The holders of other sites must have the same `inputs`, a hash of the topology.
+    """An expiring lock on `sites` in the state backend, which also keeps the local state in sync while it is held.
 
-    `prepare` creates the files that all holders need. It is called while no other machine uploads.
+    Other machines may lock other sites only if they have the same `inputs`, a hash of the topology, address ledger,
+    images and govcloud version. `prepare` creates the state files that all machines share. It is called when the lock
+    is acquired, while no other machine uploads.
     """
 
     def __init__(
@@ -49,7 +58,7 @@ class SiteLease(lease.StateLease):
         self._prepare, self._uploads = prepare, 0
 
     def acquire(self, latest: StateVersion) -> None:
-        """Claim the sites. Raises GateRefused if a command that cannot run beside this one holds a lease."""
+        """Lock the sites and start renewing the lock. Raises GateRefused if another command's lock conflicts."""
         self._copy.save_sync_record(self._copy.sync_record)
         self._attempted = latest
         try:
@@ -64,7 +73,7 @@ class SiteLease(lease.StateLease):
         self._thread.start()
 
     def extend_to_cloud(self) -> None:
-        """Claim all sites. Raises GateRefused if another machine holds one."""
+        """Extend the lock to all sites. Raises GateRefused if another machine has locked one."""
         with self._lock:
             claim = replace(self._claim, sites=())
             self._upload(claim)
@@ -72,11 +81,12 @@ class SiteLease(lease.StateLease):
 
     @contextmanager
     def pause_sync(self) -> Iterator[None]:
-        """Neither upload nor download during the block, which writes files that the other holders write too."""
+        """Suspend state uploads and downloads, so that the block can write files that other machines also write."""
         with self._lock:
             yield
 
     def push(self) -> None:
+        """Sync the state with the backend if local files have changed or the lock is due for renewal."""
         with self._lock:
             try:
                 is_due = time.monotonic() - self._renewed_at > lease.LEASE_TTL_S / 4
@@ -87,6 +97,7 @@ class SiteLease(lease.StateLease):
                 self._handle_push_error(error)
 
     def release(self) -> None:
+        """Upload the remaining changes and unlock the sites. A failure is reported as a warning."""
         self._released.set()
         self._thread.join()
         try:
@@ -96,7 +107,7 @@ class SiteLease(lease.StateLease):
             self._copy.note(lease.unpushed_changes_warning(error))
 
     def _upload(self, claim: SiteClaim) -> None:
-        """Exchange changes with the backend, retrying until the claim would expire."""
+        """Download the other machines' state changes and upload ours, retrying until the lock would expire."""
         elapsed_s = time.monotonic() - self._renewed_at if self._renewed_at else 0.0
         failures, interval_s = 0, RETRY_INTERVAL_S * secrets.SystemRandom().uniform(0.5, 1.5)
         for _ in poll(lease.LEASE_TTL_S - elapsed_s, interval_s):
@@ -110,11 +121,14 @@ class SiteLease(lease.StateLease):
         raise backend_unavailable(self._copy.history.backend.where, _BUSY)
 
     def _try_upload(self, claim: SiteClaim) -> bool:
-        """Return False if another machine is uploading, and True after the upload or the loss of the claim."""
+        """Try once to sync the state. Return False if it must be retried because another machine is uploading.
+
+        True means that the upload succeeded, or that this command no longer holds the lock.
+        """
         copy, history, is_held = self._copy, self._copy.history, bool(self._renewed_at)
         history.refresh_heads()
         if is_held and (successor := self._find_successor()):
-            # Another holder may have continued from a release that seemed to have failed.
+            # Our unlock may have been stored although it seemed to fail. A version based on it is not a takeover.
             if self._has_claim(self._attempted) or not successor.descends_from(self._attempted):
                 self._give_up(successor)
             return True
@@ -146,7 +160,10 @@ class SiteLease(lease.StateLease):
         return is_written
 
     def _write_changes(self, others: tuple[SiteClaim, ...], claim: SiteClaim | None) -> bool:
-        """Write the version that follows the reservation. Without `claim`, it releases the sites."""
+        """Upload the local files as the version after the reservation, and return whether it was written.
+
+        `others` are the other machines' site locks. If `claim` is None, the version unlocks this machine's sites.
+        """
         copy, reservation = self._copy, self._confirmed
         files = copy.scan_files()
         self._uploads += 1
@@ -165,26 +182,29 @@ class SiteLease(lease.StateLease):
     def _build_version(
         self, base: StateVersion, others: tuple[SiteClaim, ...], claim: SiteClaim | None, seat: str
     ) -> StateVersion:
+        """Return the next state version, with the files of `base`, the `others`' site locks and our renewed `claim`."""
         number = max(self._copy.history.highest_number, self._attempted.number) + 1
         claims = (*others, replace(claim, renewed_in=number)) if claim else others
         holder, seat = "; ".join(one.holder for one in claims), seat if claims else self._claim.seat
         return replace(base, number=number, holder=holder, turn=self._claim.turn, seat=seat, claims=claims)
 
     def _give_up(self, successor: StateVersion) -> None:
+        """Stop the running command, and warn that it has lost its lock to the command that wrote `successor`."""
         self._own_versions.clear()
         self._stop.set()
         self._copy.note(lease.lease_lost_warning(successor))
 
     def _has_claim(self, version: StateVersion) -> bool:
+        """Return whether a state version lists this command's site lock."""
         return any(one.turn == self._claim.turn for one in version.claims)
 
     def _find_successor(self) -> StateVersion | None:
-        """Return a version that another command wrote without this claim after the claim was last confirmed."""
+        """Return a newer state version from another command that no longer lists our site lock, or None."""
         newer = (head for head in self._copy.history.heads.values() if head.number > self._confirmed.number)
         return next((head for head in newer if head.turn != self._claim.turn and not self._has_claim(head)), None)
 
     def _is_other_uploading(self) -> bool:
-        """Return whether another command has reserved the next write. A reservation expires before any claim does."""
+        """Return whether another command has reserved the next write. A reservation lasts half as long as a lock."""
         history = self._copy.history
         return any(
             (history.measure_age(head.number) or 0.0) < lease.LEASE_TTL_S / 2
@@ -211,7 +231,10 @@ class SiteLease(lease.StateLease):
 
 
 def _require_compatible(claim: SiteClaim, leases: Iterable[tuple[StateVersion, float]]) -> tuple[SiteClaim, ...]:
-    """Return the unexpired claims of other machines. Raises GateRefused if a lease conflicts with `claim`."""
+    """Return the other machines' unexpired site locks. Raises GateRefused if one conflicts with the lock `claim`.
+
+    `leases` holds the state version of each existing lock, with its age in seconds.
+    """
     others = []
     for version, age in leases:
         if age >= lease.LEASE_TTL_S:

@@ -22,14 +22,18 @@ SubjectOutcome = tuple[AssessedSubject, GradedOutcome]
 
 @dataclass(frozen=True)
 class Assessment:
-    """The graded outcome of every single and double failure for every service and application of a cloud.
+    """The result of `govcloud assess`: how well each service and application is predicted to survive failures.
 
-    A subject is a service, or a group of identically placed applications.
-    `effects` lists the site and link failures; `findings` also covers failures of single hosts.
-    `inoperable` lists subjects that do not work even without a failure; they are excluded from the failure analysis.
-    `spare_capacity` gives the spare capacity after each site failure, by index into `effects`.
-    `city_lost` gives the outcomes when all active sites are lost.
-    `singles_if_verified` counts the single failures as if every application worked as declared.
+    It covers every failure of one component ("single") and of two at once ("double"). Results are per subject, which is
+    a service or a group of identically placed applications. A grade rates an outcome against the RTO and RPO.
+
+    - `effects` lists the possible site and link failures.
+    - `findings` holds each subject's outcomes for those failures, and for failures of single hosts.
+    - `inoperable` lists the subjects that do not work even without a failure. They are not analysed further.
+    - `singles` and `doubles` count the failures by grade.
+    - `spare_capacity` gives the capacity that is left after each site failure, by index into `effects`.
+    - `city_lost` gives the outcomes when all active sites are lost.
+    - `singles_if_verified` is what `singles` would be if every application were known to work as declared.
     """
 
     cloud: Cloud = field(repr=False)

@@ -94,10 +94,10 @@ class TopologyComparison:
 
     @cached_property
     def verdicts(self) -> tuple[GradeChange, ...]:
-        """The failure grades that differ between the two topology revisions.
+        """The changes, between the two topology revisions, in how well services and applications survive each failure.
 
-        A new service or application is included only for a failure that its tier must survive, and only if its grade is
-        worse than the tier's previous worst grade.
+        A newly added service or application has no earlier result to compare with. It is listed only if its tier must
+        survive the failure, and it fares worse than every member of that tier did in the earlier revision.
         """
         before, after = _collect_grades(self.before.assessment), _collect_grades(self.after.assessment)
         declared = frozenset(one.after.application.name for one in self.protection_changes if one.declares_data)

@@ -33,7 +33,11 @@ def _list_artifacts(workload: Workload | None) -> Sequence[Artifact]:
 
 
 def _is_same_release(old: Artifact, new: Artifact) -> bool:
-    """Return whether two artifacts have the same version number in their paths, or else the same file name."""
+    """Guess from their URLs or paths whether two artifacts are the same version of a program.
+
+    The version numbers, such as 1.2.3, in the two file names are compared. If either name has none, those in the whole
+    paths are compared. If either path has none, the file names must be equal.
+    """
     paths = [get_source_path(one) for one in (old, new)]
     names = [PurePosixPath(one).name for one in paths]
     for texts in (names, paths):

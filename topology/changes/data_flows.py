@@ -11,7 +11,7 @@ from topology.language.model_data_flows import DataFlow
 
 
 def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:
-    """Yield a warning for each flow that delivers other rows than before, may lag more, or newly leaves the cloud."""
+    """Yield a warning for each data flow that delivers different rows, may lag more, or newly leaves the cloud."""
     before, after = change.before.data_flows, change.after.data_flows
     for name, old in before.items():
         if not any(_includes_rows(new, old) for new in after.values()):

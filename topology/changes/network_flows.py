@@ -20,7 +20,7 @@ from topology.model import Cloud
 
 
 def find_changed_network_flows(change: TopologyChange) -> Iterator[Harm]:
-    """Yield a warning for each flow from outside that is new or wider, and for each that is removed or narrower."""
+    """Yield a warning for each network flow that gives outside networks more access, or an existing client less."""
     for flow, application in _find_uncovered(change.after, change.before):
         if flow.source.networks:
             source, target = flow.spec.source, application.current_name
@@ -34,7 +34,10 @@ def find_changed_network_flows(change: TopologyChange) -> Iterator[Harm]:
 
 
 def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedFlow, DeclaredApplication]]:
-    """Yield each flow of `cloud` that opens more than the flows of `other`, with an affected application of both."""
+    """Yield each network flow of the revision `cloud` that allows a connection that the flows of `other` do not.
+
+    Each flow comes with one affected target application that exists in both revisions.
+    """
     by_target: dict[str, list[ResolvedFlow]] = {}
     for flow in list_network_flows(other):
         for application in flow.target.applications:
@@ -47,12 +50,14 @@ def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedFlow, 
 
 
 def _is_covered(flow: ResolvedFlow, others: Iterable[ResolvedFlow]) -> bool:
+    """Return whether the network flows `others` together open all ports of `flow` to its source."""
     matching = (one for one in others if one.spec.protocol == flow.spec.protocol and _includes(one.source, flow.source))
     ranges = [ports for one in matching for ports in one.spec.port_ranges]
     return not any(subtract_port_ranges(ports, ranges) for ports in flow.spec.port_ranges)
 
 
 def _includes(wider: FlowEnd, end: FlowEnd) -> bool:
+    """Return whether the network flow source `wider` contains every client of the source `end`."""
     if end.networks:
         networks = list(collapse_addresses(wider.networks))
         return all(any(map(network.subnet_of, networks)) for network in end.networks)

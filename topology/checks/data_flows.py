@@ -23,6 +23,7 @@ def _check_reference(cloud: Cloud, path: Path, reference: str, databases: Collec
 
 
 def _find_invalid_ends(cloud: Cloud) -> Iterator[Problem]:
+    """Yield a problem for each data flow whose source or target is undeclared, or that joins two external databases."""
     databases = map_database_services(cloud) if cloud.data_flows else {}
     for name, flow in cloud.data_flows.items():
         yield from _check_reference(cloud, ("data_flows", name, "source"), flow.source, databases)
@@ -34,6 +35,7 @@ def _find_invalid_ends(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_second_writers(cloud: Cloud) -> Iterator[Problem]:
+    """Yield a problem for each table that two data flows write to, or that is replicated in a cycle."""
     sources: dict[tuple[str, str], str] = {}
     for name, flow in cloud.data_flows.items():
         for table in flow.qualified_tables:
@@ -66,6 +68,10 @@ def _find_hosts_outside_networks(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _is_internal_move(cloud: Cloud, source: str, database: str, to: str, current: str | None) -> bool:
+    """Return whether a wave moves a database, keeping its name, between two of the cloud's PostgreSQL services.
+
+    One of the two must be `current`, the service that the application uses.
+    """
     service, _, name = source.partition("/")
     services = {service, to} & cloud.of_kind("postgresql").keys()
     return name == database and len(services) == 2 and current in services

@@ -15,6 +15,7 @@ LAST_PORT = 65535
 
 
 def _find_unknown_ends(cloud: Cloud) -> Iterator[Problem]:
+    """Yield a problem for each network flow whose source or target is unknown, ambiguous or an invalid CIDR."""
     for name, flow in cloud.network_flows.items():
         for key, text in (("source", flow.source), ("target", flow.target)):
             path, ends, shown = ("network_flows", name, key), find_flow_ends(cloud, text), format_value(text)
@@ -43,6 +44,7 @@ def _list_end_names(cloud: Cloud) -> Iterator[str]:
 
 
 def _find_impossible_flows(cloud: Cloud) -> Iterator[Problem]:
+    """Yield a problem for each network flow to a CIDR or a department without applications, or outside the cloud."""
     for flow in list_network_flows(cloud):
         source, target = flow.source, flow.target
         if target.kind == "cidr":
@@ -59,6 +61,7 @@ def _find_impossible_flows(cloud: Cloud) -> Iterator[Problem]:
 
 
 def _find_floating_sources(cloud: Cloud) -> Iterator[Problem]:
+    """Yield a problem for each network flow whose clients all use floating IPs, which are not known in advance."""
     for flow in list_network_flows(cloud):
         templates = [cloud.templates.get(one.spec.template) for one in flow.source.applications]
         if flow.target.applications and templates and all(one and one.floating for one in templates):

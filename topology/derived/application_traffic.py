@@ -74,7 +74,7 @@ def list_naming_services(cloud: Cloud, service: str) -> tuple[str, ...]:
 
 
 def list_store_databases(cloud: Cloud, store: str) -> set[str]:
-    """Return the database services of the applications that keep buckets or folders in an object store."""
+    """Return the names of the PostgreSQL services that the client applications of the object store `store` also use."""
     return {need.service or "" for one in list_client_applications(cloud, store) for need in one.list_needs("database")}
 
 
@@ -124,7 +124,7 @@ def list_dependent_applications(cloud: Cloud, name: str) -> tuple[DeclaredApplic
 
 
 def list_self_managed_ingress(cloud: Cloud, application: DeclaredApplication) -> Iterator[KindIngressRule]:
-    """Yield the ingress rules for a self-managed application's port and flows, without its template's `openings`."""
+    """Yield the ingress rules for a self-managed application's port and network flows, but not its template's."""
     yield from list_flow_ingress(cloud, application.name)
     port = application.spec.port
     if port is None:

@@ -52,7 +52,10 @@ class ResolvedNeed:
 
     @property
     def storage_name(self) -> str:
-        """The name of the database and its role, or of the S3 account."""
+        """The name of the PostgreSQL database and its owner role, or of the S3 account, created for this dependency.
+
+        It defaults to DEPARTMENT_APPLICATION_KEY. A name that is too long for PostgreSQL is cut and ends with a hash.
+        """
         name = self.spec.name or f"{self.application}_{self.key}".replace("-", "_")
         if len(name) <= STORAGE_NAME_LIMIT:
             return name

@@ -1,4 +1,4 @@
-"""Resolves the ends of the data flows, and the database service that runs each flow."""
+"""Resolves the source and target database of each data flow, and the database service that runs the flow."""
 
 from __future__ import annotations
 
@@ -13,7 +13,11 @@ WAVE_MAX_LAG_S = 300
 
 @dataclass(frozen=True)
 class FlowDatabase:
-    """One end of a data flow: a database of an external `system` or of a `service`. An unknown one has neither."""
+    """The source or target database of a data flow.
+
+    It is either in the external system `system` or in the cloud's database service `service`. Both are empty if the
+    topology does not declare the database.
+    """
 
     name: str
     system: str
@@ -22,7 +26,10 @@ class FlowDatabase:
 
 @dataclass(frozen=True)
 class ResolvedFlow:
-    """A data flow with its two databases. Each database of a `wave` is a flow too, named WAVE/DATABASE."""
+    """A data flow with the locations of its source and target databases.
+
+    Each database that a migration wave moves also has a data flow, which is named WAVE/DATABASE and has `wave` set.
+    """
 
     name: str
     source: FlowDatabase
@@ -36,7 +43,10 @@ class ResolvedFlow:
 
     @property
     def runner(self) -> str:
-        """The database service whose primary runs the flow. A wave needs the pg_dump of its target's version."""
+        """The database service whose primary runs the data flow: the source's, unless the source is external.
+
+        A migration always runs at its target, because it needs pg_dump of the target's PostgreSQL version.
+        """
         return self.target.service if self.wave else self.source.service or self.target.service
 
 
@@ -47,6 +57,7 @@ def map_database_services(cloud: Cloud) -> dict[str, str]:
 
 
 def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
+    """Return the flows declared under `data_flows`, and one for each database of a migration wave."""
     services = map_database_services(cloud) if cloud.data_flows or cloud.waves else {}
     return [
         ResolvedFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
@@ -59,7 +70,7 @@ def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
 
 
 def list_service_flows(cloud: Cloud, service: str) -> list[ResolvedFlow]:
-    """Return the flows that have at least one end in a database service."""
+    """Return the data flows whose source or target is in a database service."""
     return [flow for flow in list_data_flows(cloud) if service in {end.service for end in flow.ends}]
 
 

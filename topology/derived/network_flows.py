@@ -1,4 +1,4 @@
-"""Resolves the ends of network flows, and derives the ingress rules that open them."""
+"""Resolves the source and target of each network flow (an allowed connection), and derives its ingress rules."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class FlowEnd:
 
 @dataclass(frozen=True)
 class ResolvedFlow:
-    """A network flow with the meaning of its two ends."""
+    """An entry of `network_flows`, with its source and target resolved to applications or networks."""
 
     name: str
     spec: NetworkFlow
@@ -55,7 +55,10 @@ class ResolvedFlow:
 
 
 def find_flow_ends(cloud: Cloud, text: str) -> list[FlowEnd]:
-    """Return everything that the `source` or `target` of a flow can mean. A valid topology has exactly one match."""
+    """Return each application, department, external system or CIDR that a network flow's source or target can name.
+
+    In a valid topology, `text` has exactly one match.
+    """
     if "/" in text:
         try:
             return [FlowEnd("cidr", text, networks=(IPv4Network(text),))]
@@ -75,7 +78,7 @@ def find_flow_ends(cloud: Cloud, text: str) -> list[FlowEnd]:
 
 @cache_per_cloud
 def list_network_flows(cloud: Cloud) -> tuple[ResolvedFlow, ...]:
-    """Return the flows in file order, without those that have an unknown or ambiguous end."""
+    """Return the network flows in file order, except those whose source or target is unknown or ambiguous."""
     flows = []
     for name, spec in cloud.network_flows.items():
         sources, targets = find_flow_ends(cloud, spec.source), find_flow_ends(cloud, spec.target)
@@ -94,13 +97,13 @@ def _index_ingress(cloud: Cloud) -> dict[str, list[KindIngressRule]]:
 
 
 def list_flow_ingress(cloud: Cloud, application: str) -> tuple[KindIngressRule, ...]:
-    """Return the ingress rules that flows add to an application, given as DEPARTMENT-APPLICATION."""
+    """Return the ingress rules that network flows add to an application, given as DEPARTMENT-APPLICATION."""
     return tuple(_index_ingress(cloud).get(application, ()))
 
 
 @cache_per_cloud
 def list_source_applications(cloud: Cloud) -> frozenset[str]:
-    """Return the applications whose servers a flow admits by address, and which therefore need fixed addresses."""
+    """Return the applications that need fixed IP addresses, because a network flow admits their servers by address."""
     flows = list_network_flows(cloud)
     return frozenset(one.source.name for one in flows if one.source.kind == "application" and not one.target.networks)
 

@@ -29,6 +29,7 @@ def _find_unprotected_volumes(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _suggest_data_keys(cloud: Cloud) -> Text:
+    """Return the suggested fix for an application with an unreplicated volume: how to set `data` and `needs`."""
     database = next(iter(cloud.of_kind("postgresql")), "SERVICE")
     keys = f"`data: needs, needs: {{db: {{database: {database}}}}}`"
     return Text(
@@ -41,6 +42,7 @@ def _suggest_data_keys(cloud: Cloud) -> Text:
 
 
 def _find_closed_applications(context: ReviewContext) -> Iterator[Problem]:
+    """Yield a problem for each application whose port is opened by neither its template nor a network flow."""
     for application in list_applications(context.cloud):
         name, title = application.spec.template, application.title
         template = context.cloud.templates[name]

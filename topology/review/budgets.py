@@ -42,7 +42,11 @@ def _count_declared(context: ReviewContext) -> defaultdict[str, Counter[str]]:
 
 
 def _list_excesses(context: ReviewContext) -> Iterator[tuple[bool, Problem]]:
-    """Yield the first excess of each owner's budget, and whether today's resources and prices already cause it."""
+    """Yield a problem for the first day on which each owner's yearly cost exceeds its budget.
+
+    The flag is true if today's resources and prices already exceed the budget, and false if a future price or an
+    approved demand request does.
+    """
     cloud = context.cloud
     budgets = {name: Decimal(one.budget) for name, one in cloud.owners.items() if one.budget is not None}
     if not budgets or not cloud.billing:

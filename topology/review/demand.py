@@ -20,7 +20,10 @@ RESOURCES = {
 
 
 class MonthlyDemand(NamedTuple):
-    """The need for one resource at a site by the end of a month (YYYY-MM), without and with the pending requests."""
+    """The projected demand for vCPUs, memory or disk at one site by the end of a month (YYYY-MM).
+
+    `approved` is the sum of the declared resources and the approved requests. `with_pending` adds the unapproved ones.
+    """
 
     month: str
     site: str
@@ -50,6 +53,7 @@ def project_demand(context: ReviewContext, day: date) -> Iterator[MonthlyDemand]
 
 
 def _find_first_shortfall(context: ReviewContext) -> Iterator[Problem]:
+    """Yield a problem for the earliest approved demand request that does not fit its site's capacity."""
     approved = {name: one for name, one in context.cloud.demand.items() if one.approved_by and not one.delivered}
     for month in sorted({one.since.replace(day=1) for one in approved.values()}):
         for need in (need for need in project_demand(context, month) if need.approved > need.capacity):

@@ -35,9 +35,11 @@ class ApproverEntry:
 class Approvers:
     """A cloud's approvers list: the people who may approve a plan that can lose data, and their SSH keys.
 
-    `party` is the organisation that supervises the cloud and signed the list with `key`; both are empty for an unsigned
-    list. `parties` are the organisations whose staff may appear on a signed list, so that the organisation that
-    operates the cloud cannot approve its own plans.
+    `text` is the list in OpenSSH's allowed_signers format. The organisation that supervises the cloud can sign it.
+    `party` is then that organisation's name, and `key` identifies its signing key. Both are empty for an unsigned list.
+
+    With a signed list, an approver must belong to one of `parties`, the organisations that supervise or use the cloud.
+    This keeps the organisation that operates the cloud from approving its own plans.
     """
 
     text: bytes

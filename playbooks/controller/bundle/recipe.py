@@ -27,11 +27,14 @@ MINIMAL_PACKAGES = frozenset({"openssh-server", "python3", "sudo", "systemd-sysv
 
 @dataclass(frozen=True)
 class BundleRecipe:
-    """The specification of a package bundle for one Debian release.
+    """The list of what the offline package bundle must contain for one Debian release (`suite`).
 
-    `debian` and `locks` are keyed by role. `base` lists what every image has beyond Debian's required packages. `newer`
-    holds the recipes of later releases, each built in a subfolder named after its suite. Only the oldest
-    release has `artifacts`, which serve all releases.
+    - `debian` holds each Ansible role's Debian packages, and `locks` its pinned Python packages.
+    - `base` lists the packages that every server image already has, in addition to Debian's required packages.
+    - `newer` holds the recipes for the cloud's later Debian releases. Each is built in a subfolder named after its
+      suite.
+    - `artifacts` are the files that managed applications install. They do not depend on the release, so only the oldest
+      release's recipe lists them.
     """
 
     suite: str

@@ -56,12 +56,15 @@ def _skip_empty_transactions() -> None:
     query = BaseCursor._query  # noqa: SLF001 - what every statement goes through
 
     def _query(self: Any, statement: Any) -> Any:
+        """Run an SQL statement and mark its connection as in a transaction. Anything but SELECT counts as a write."""
         self.connection.govlab_begun = True
         if not statement.startswith(b"SELECT"):
             WRITTEN.count += 1
         return query(self, statement)
 
     def once(end: Callable[[Any], None]) -> Callable[[Any], None]:
+        """Wrap `commit` or `rollback` so that it does nothing unless a statement has run since the last one."""
+
         def ended(connection: Any) -> None:
             if getattr(connection, "govlab_begun", False):
                 end(connection)

@@ -78,6 +78,7 @@ class Server:
     socket: str = LIVE
 
     def address(self, database: str) -> list[str]:
+        """Return the command-line options that connect a PostgreSQL client program to `database`."""
         name = database.replace("\\", "\\\\").replace("'", "\\'")
         return ["-h", self.socket, "-d", f"dbname='{name}' application_name=govcloud-restore"]
 
@@ -85,6 +86,7 @@ class Server:
         return ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *self.address(database)]
 
     def ask(self, text: str, database: str = "postgres") -> str:
+        """Run the SQL in `text` with psql, and return its output."""
         return run_while_progressing(self.psql(database), self.measure_work, SESSION + text).strip()
 
     def measure_work(self) -> dict[str, int]:
@@ -96,10 +98,13 @@ class Server:
     def tables(
         self, database: str, table: str = "", *, mark: bool = False, snapshot: str = ""
     ) -> tuple[str, dict[str, Any]]:
-        """Return a timestamp and the descriptions and checksums of tables, all read from one snapshot.
+        """Checksum a database's tables in one snapshot. Return the server's time and the results by table name.
 
-        `table` selects one table with its partitions; the default is all tables. With `mark`, writes are blocked while
-        the snapshot is taken, so that the checksums show exactly the state at the timestamp.
+        Each result has the table's columns, size, row count and checksum. `table` selects one table with its
+        partitions; the default is all tables. `snapshot` names an exported snapshot to read instead of a new one.
+
+        With `mark`, writes are blocked while the snapshot is taken. A point-in-time restore to the returned time must
+        then have exactly these checksums.
         """
         found = self.describe_tables(database, table)
         script = [

@@ -1,4 +1,8 @@
-"""Runs this cluster's data flows while this host is the primary, and exports their state as metrics."""
+"""The daemon that runs a Patroni cluster's data flows on its primary, and exports their state as Prometheus metrics.
+
+A data flow replicates chosen tables from a source database to a target database. In the flow_* modules, "flow" always
+means a data flow. See docs/data-flows.md.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,11 @@ ACCOUNTS = "SELECT rolname FROM pg_roles WHERE rolname ~ '^govcloud-flow-' AND r
 
 @dataclass
 class FlowWorker:
-    """The thread of one flow. The target has every commit from before the time `current_at`, which is 0 if unknown."""
+    """Runs one data flow in a thread, and keeps its latest status for the metrics.
+
+    The target has every commit that the source made before the Unix time `current_at`, which is 0 if unknown. `phase`
+    is set only for a database that a migration wave moves.
+    """
 
     flow: FlowSpec
     current_at: float = 0.0
@@ -38,6 +46,7 @@ class FlowWorker:
     phase: str | None = None
 
     def run_flow(self, is_primary: Event) -> None:
+        """Replicate whenever this host is the primary, and reconnect after every error. Never returns."""
         open_flow = open_replicator if self.flow.max_downtime_s is None else open_migration
         while is_primary.wait():
             began = time.time()
@@ -75,7 +84,10 @@ class FlowWorker:
 
 
 def ensure_accounts(connection: Connection, accounts: Sequence[Mapping[str, str]]) -> None:
-    """Give each database of a flow a login with its owner's rights, and disable the logins of removed flows."""
+    """Create the login roles that data flows use in this cluster, and disable those of removed flows.
+
+    Each role has the rights of its database's owner. An account with a `slot` is also made a superuser.
+    """
     grant = sql.SQL("GRANT {1} TO {0}; ALTER ROLE {0} LOGIN; ALTER ROLE {0} SET session_replication_role = replica")
     enabled = {name for (name,) in connection.execute(ACCOUNTS)}
     for account in accounts:
@@ -84,7 +96,7 @@ def ensure_accounts(connection: Connection, accounts: Sequence[Mapping[str, str]
             with connection.transaction():
                 if ensure_login_role(connection, user, account["password"]) or user not in enabled:
                     connection.execute(grant.format(sql.Identifier(user), sql.Identifier(account["database"])))
-                    if "slot" in account:  # the login with which a migration's target manages its slot here
+                    if "slot" in account:  # a migration's target cluster manages its replication slot as this role
                         connection.execute(sql.SQL("ALTER ROLE {} SUPERUSER").format(sql.Identifier(user)))
         except psycopg.Error as error:  # one database must not hold up the flows of the others
             print(f"cannot create the account for {account['database']}: {convert_error(error)}")
@@ -94,7 +106,10 @@ def ensure_accounts(connection: Connection, accounts: Sequence[Mapping[str, str]
 
 
 def drop_unused_slots(connection: Connection, declared: Collection[str], *, is_primary: bool) -> None:
-    """Drop the slots that are invalid or belong to removed flows, and all slots of a former primary."""
+    """Drop the data flows' inactive replication slots that are invalidated or not `declared`; on a standby, all.
+
+    On the primary, the publication of an undeclared slot is dropped too.
+    """
     for slot, database, is_lost in connection.execute(SLOTS).fetchall():
         is_removed = slot.removesuffix("_back") not in declared
         if is_removed or is_lost or not is_primary:
@@ -106,7 +121,7 @@ def drop_unused_slots(connection: Connection, declared: Collection[str], *, is_p
 
 
 def maintain_cluster(slots: Collection[str], accounts: Sequence[Mapping[str, str]], is_primary: Event) -> None:
-    """Keep `is_primary` up to date, and maintain the accounts and slots."""
+    """Poll the local PostgreSQL forever: update `is_primary`, create the flows' roles and drop their unused slots."""
     while True:
         # PostgreSQL is stopped on purpose at times, and has its own health checks.
         with suppress(psycopg.Error), psycopg.connect(CONNINFO, autocommit=True) as connection:

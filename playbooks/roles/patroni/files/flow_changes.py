@@ -18,11 +18,14 @@ BUFFER_BYTES = 256 * 1024
 
 
 class StreamBroken(Exception):
-    """The slot cannot bring the target up to date, so the flow must be resynchronised."""
+    """The replication slot cannot bring the target up to date, so the data flow must be resynchronised."""
 
 
 class ChangeWriter:
-    """Writes the transactions that commit at or after `position` to the target, inside the caller's transaction."""
+    """Applies pgoutput messages to a data flow's target database, inside the caller's transaction.
+
+    Source transactions that committed before the LSN `position` are skipped, because the target already has them.
+    """
 
     def __init__(self, target: Connection, tables: Mapping[int, FlowTable], position: int) -> None:
         """`tables` is keyed by the source's OID, and has the columns in the source's order."""
@@ -32,6 +35,7 @@ class ChangeWriter:
         self._pending_bytes = 0
 
     def write_message(self, message: bytes) -> None:
+        """Process one pgoutput message. Row changes are buffered, so call `flush_changes` after the last message."""
         body = BytesIO(message)
         kind = body.read(1)
         if kind == b"B":
@@ -52,7 +56,10 @@ class ChangeWriter:
                 self.flush_changes()
 
     def flush_changes(self) -> None:
-        """Send the buffered changes, table by table. Raises FlowProblem if one does not fit the target's rows."""
+        """Execute the buffered changes at the target, table by table.
+
+        Raises FlowProblem if a change violates a unique constraint, or does not affect exactly one row.
+        """
         for name, statements in self._pending.items():
             sent = []
             try:
@@ -88,7 +95,7 @@ def _read_column_names(body: BytesIO) -> list[str]:
 
 
 def _read_row(body: BytesIO, table: FlowTable) -> RowValues:
-    """Return a row's values as text, without the unchanged large values, which PostgreSQL does not send."""
+    """Return a row's values as text. Unchanged TOAST values are omitted, because PostgreSQL does not send them."""
     body.read(2)  # the number of columns
     row: RowValues = {}
     for column in table.columns:
@@ -98,6 +105,7 @@ def _read_row(body: BytesIO, table: FlowTable) -> RowValues:
 
 
 def _build_statement(kind: bytes, table: FlowTable, body: BytesIO) -> Statement:
+    """Return the SQL and its parameters for a pgoutput Insert (I), Update (U) or Delete (D) message."""
     rows = {marker: _read_row(body, table) for marker in iter(lambda: body.read(1), b"")}
     name, new = table.quoted_name, rows.get(b"N", {})
     old = rows.get(b"K") or rows.get(b"O") or new

@@ -1,4 +1,4 @@
-"""Closes a migrating database to its clients, and reopens it."""
+"""Closes a database to its clients during a migration by revoking CONNECT, and reopens it by granting it again."""
 
 from __future__ import annotations
 
@@ -31,10 +31,17 @@ PREPARED = "SELECT string_agg(gid, ', ') FROM pg_prepared_xacts WHERE database =
 
 @dataclass(frozen=True)
 class DatabaseGate:
-    """The clients' access to one database of a migration.
+    """Controls whether clients may connect to one of the two databases of a migration.
 
-    A closure is {turn, grantees, is_final}. Of two closed databases, the one with the higher turn was written last.
-    A closure is final once the other database has been seen open.
+    A database is closed when only govcloud's account has CONNECT on it. Closing it stores a "closure" in the database,
+    as the record `gate`, with these keys:
+
+    - `turn` is a counter that grows with each cut-over or roll-back. If both databases are closed, the one with the
+      higher counter was the last that clients could write to.
+    - `grantees` lists the roles that get CONNECT back when the database is reopened.
+    - `is_final` becomes true once the other database has taken over. Until then, the agent may reopen this one.
+
+    The `privileged` session lists and terminates the clients' sessions. `is_external` is true outside the cloud.
     """
 
     session: Connection
@@ -42,11 +49,18 @@ class DatabaseGate:
     is_external: bool
 
     def read_closure(self) -> dict[str, Any]:
-        """Return the closure, or {} if the database is open, which it also is if someone has granted access again."""
+        """Return the record that was stored when the database was closed, or {} if the database is open.
+
+        The database also counts as open if someone has granted CONNECT again by hand.
+        """
         return {} if self._list_grantees() else read_record(self.session, "gate") or {}
 
     def check_clients(self) -> None:
-        """Raise FlowProblem if an external database has a client that closing it would not keep out."""
+        """Raise FlowProblem if revoking CONNECT would not keep every client out of an external database.
+
+        That is the case if a client is a superuser, or uses govcloud's account or inherits its rights, and if
+        govcloud's account is itself the database's owner.
+        """
         names = {name for _, name, is_exempt in self._list_clients() if is_exempt}
         query = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()"
         names |= {fetch_value(self.session, query)} & {self.session.info.user}
@@ -57,7 +71,10 @@ class DatabaseGate:
             raise FlowProblem("privileged-client", ", ".join(sorted(names)))
 
     def close_database(self, turn: int) -> None:
-        """Return once no client can commit anything."""
+        """Revoke CONNECT and terminate the clients' sessions. Raises FlowProblem if a client could still commit.
+
+        `turn` is the counter to record, which must be higher than that of the other database.
+        """
         with self.session.transaction():
             earlier = (read_record(self.session, "gate") or {}).get("grantees", ())
             grantees = sorted({*earlier, *self._list_grantees()})
@@ -75,10 +92,12 @@ class DatabaseGate:
             raise FlowProblem("privileged-client", ", ".join(remaining))
 
     def finalise_closure(self) -> None:
+        """Record that this closed database must stay closed, so that the agent does not reopen it automatically."""
         if closure := self.read_closure():
             write_record(self.session, "gate", closure | {"is_final": True})
 
     def open_database(self) -> None:
+        """Grant CONNECT again to the roles that had it, and record that the database is open."""
         with self.session.transaction():
             if grantees := (read_record(self.session, "gate") or {}).get("grantees"):
                 self.session.execute(f"GRANT CONNECT ON {self._database} TO {quote_names(grantees)}")
@@ -91,12 +110,15 @@ class DatabaseGate:
         return f"DATABASE {quote_names([self.session.info.dbname])}"
 
     def _list_grantees(self) -> list[str]:
+        """Return the roles that have been granted CONNECT on the database, except govcloud's account."""
         return [name for (name,) in self.session.execute(GRANTEES)]
 
     def _list_clients(self) -> list[tuple[int, str, bool]]:
+        """Return each client session's process ID and role, and whether that role can connect to a closed database."""
         return self.privileged.execute(CLIENTS, {"user": self.session.info.user, "name": APPLICATION_NAME}).fetchall()
 
     def _end_sessions(self) -> None:
+        """Terminate all client sessions, including those still logging in. Raises FlowProblem on timeout."""
         deadline = time.monotonic() + SESSION_END_TIMEOUT_S
         logins = set(self.privileged.execute(LOGINS))  # later logins are refused
         while (clients := self._list_clients()) or logins:

@@ -1,4 +1,8 @@
-"""Migrates one database of a wave. docs/migration.md explains why at most one side is open and no row is lost."""
+"""Migrates one database of a wave (a group of databases that move together) by logical replication.
+
+Clients can connect to at most one of the old and the new database. That one is "open", and a data flow replicates it to
+the "closed" one. docs/migration.md explains why no row is lost.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,11 @@ from flow_tables import check_source_tables, read_tables
 
 @dataclass(frozen=True)
 class MigrationSide:
-    """One of the two databases, with the flow that runs and the phase that is reported while it is open."""
+    """The old or the new database of a migration.
+
+    `gate` controls its clients' access. While it is open to them, `outflow` replicates it to the other database, and
+    the migration's status is reported as `phase`.
+    """
 
     phase: str
     gate: DatabaseGate
@@ -32,12 +40,20 @@ class MigrationSide:
 
 @dataclass(frozen=True)
 class Migration:
-    """The old and the new database. Their gates are the only state, and are read and changed under both locks."""
+    """The migration of one database: its first copy, continuous replication, cut-over and roll-back.
+
+    Its only state is the record in each database of whether that database is closed to clients (see DatabaseGate).
+    These records are read and changed while an advisory lock is held in both databases.
+    """
 
     old: MigrationSide
     new: MigrationSide
 
     def start_copy(self) -> dict[str, Any]:
+        """Close the new database to clients, copy the schema and rows into it, and return the row counts.
+
+        Raises FlowProblem if the new database is already in use.
+        """
         forward = self.old.outflow
         with self._lock_both():
             forward.slot.check_server()
@@ -55,7 +71,7 @@ class Migration:
             return count_rows(forward.compare_tables())
 
     def catch_up(self) -> str:
-        """Replicate from the open database to the closed one, and return the phase."""
+        """Replicate from the database that clients use to the other one, and return the migration's phase."""
         with self.hold_open_side() as side:
             self._get_other(side).outflow.stop_publishing()
             side.outflow.catch_up()
@@ -63,7 +79,10 @@ class Migration:
 
     @contextmanager
     def hold_open_side(self) -> Iterator[MigrationSide]:
-        """Yield the open database, and keep it so. A switch that was interrupted is undone first."""
+        """Yield the database that is open to clients, and block any cut-over or roll-back meanwhile.
+
+        If an interrupted cut-over or roll-back left both databases closed, it is undone first.
+        """
         with self._lock_both():
             side = self._find_last_writer()
             if closure := side.gate.read_closure():
@@ -75,7 +94,11 @@ class Migration:
             yield side
 
     def switch_to(self, wanted: MigrationSide, window_s: float = inf) -> dict[str, Any]:
-        """Make `wanted` the open database, with every commit of the other. The downtime must begin in `window_s`."""
+        """Cut over or roll back: close the other database to clients, copy its last commits, and open `wanted`.
+
+        Returns the row counts and the downtime, or {} if `wanted` was already the database in use. Raises FlowProblem
+        if the downtime cannot begin within `window_s` seconds.
+        """
         deadline = time.monotonic() + window_s
         with self._lock_both():
             current = self._find_last_writer()
@@ -106,6 +129,10 @@ class Migration:
             yield
 
     def _find_last_writer(self) -> MigrationSide:
+        """Return the database that is open to clients or, if neither is, the one that was closed last.
+
+        Raises FlowProblem if both are open.
+        """
         old, new = (side.gate.read_closure().get("turn", inf) for side in (self.old, self.new))
         if old == new:
             for side in (self.old, self.new):  # either one may now get rows that a resynchronisation must not remove
@@ -117,13 +144,17 @@ class Migration:
         return self.new if side is self.old else self.old
 
     def _reopen(self, side: MigrationSide) -> None:
-        # A former primary could show an outdated closure, but its commit would wait for a standby.
+        # Write to the other database first. A former primary could wrongly report that database as closed, but this
+        # commit would then block, waiting for a synchronous standby.
         self._get_other(side).gate.finalise_closure()
         side.gate.open_database()
 
 
 def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[dict[str, Any], FlowLayout]:
-    """Do all that needs no downtime; return the number of rows compared and the layout of the reverse flow."""
+    """Do the parts of a cut-over or roll-back that need no downtime, such as comparing all rows.
+
+    Returns the row counts, and the table definitions for the data flow that will run in the reverse direction.
+    """
     flow, reverse = current.outflow, wanted.outflow
     require_same_objects(flow.source, flow.target)
     rows = count_rows(flow.compare_tables())
@@ -139,7 +170,10 @@ def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[dict
 
 
 def _finish_copy(flow: Replicator, reverse: Replicator, layout: FlowLayout, closed_at: float) -> None:
-    """With both databases closed, make them equal and set the start of the reverse flow."""
+    """Copy the last changes while both databases are closed, and record the LSN at which the reverse flow starts.
+
+    Raises FlowProblem if the downtime since `closed_at` exceeds the wave's `max_downtime`.
+    """
     require_same_objects(flow.source, flow.target)
     with flow.take_turn():
         flow.apply_changes()
@@ -152,7 +186,10 @@ def _finish_copy(flow: Replicator, reverse: Replicator, layout: FlowLayout, clos
 
 @contextmanager
 def open_migration(flow: FlowSpec, *, is_starting: bool = False) -> Iterator[Migration]:
-    """Connect to both databases. The old server is not contacted before the wave starts."""
+    """Connect to the old and the new database, and yield their migration.
+
+    Before `govcloud wave start`, which sets `is_starting`, this raises FlowProblem without contacting the old server.
+    """
     with closing(flow.target.connect()) as target:
         create_records(target)
         if not is_starting and read_record(target, "gate") is None:

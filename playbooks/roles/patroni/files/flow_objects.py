@@ -35,7 +35,7 @@ LARGE_OBJECTS = "SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata"
 
 
 def copy_schema(source: FlowEndpoint, target: FlowEndpoint) -> None:
-    """Create the source's objects at the target, in one transaction and with only the rights of its owner."""
+    """Copy the schema with pg_dump and pg_restore, in one transaction that runs as the target database's owner."""
     omitted = ("--no-owner", "--no-privileges", "--no-publications", "--no-subscriptions", "--no-tablespaces")
     with TemporaryDirectory() as folder:
         dump, contents = Path(folder, "dump"), Path(folder, "contents")
@@ -48,11 +48,13 @@ def copy_schema(source: FlowEndpoint, target: FlowEndpoint) -> None:
 
 
 def require_same_objects(source: Connection, target: Connection) -> None:
+    """Raise FlowProblem if a schema object, such as an index or a function, exists in only one of the databases."""
     if differing := set(source.execute(OBJECTS)) ^ set(target.execute(OBJECTS)):
         raise FlowProblem("objects-differ", ", ".join(sorted(name for (name,) in differing)))
 
 
 def refresh_views(source: Connection, target: Connection) -> None:
+    """Refresh each materialized view at the target that is populated at the source."""
     populated = set(source.execute(RELATIONS, ["m"]))
     # pg_restore has created the views in the order of their dependencies.
     for view in target.execute(RELATIONS.replace(" AND relispopulated", ""), ["m"]):
@@ -81,6 +83,7 @@ def copy_large_objects(source: Connection, target: Connection) -> None:
 
 
 def _run_client(endpoint: FlowEndpoint, program: str, *options: str) -> bytes:
+    """Run a PostgreSQL client program against a database, and return its output. Raises FlowProblem if it fails."""
     argv = [str(PROGRAMS / program), "--no-password", f"--dbname={endpoint.build_conninfo()}", *options]
     environ = {"PGPASSWORD": endpoint.password}
     done = subprocess.run(argv, env=environ, capture_output=True, timeout=SCHEMA_TIMEOUT_S, check=False)

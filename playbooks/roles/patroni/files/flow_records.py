@@ -1,4 +1,9 @@
-"""The records that a flow keeps in its two databases, so that they fail over and are restored with the rows."""
+"""Stores a data flow's state as JSON records in the table `govcloud_flows.records` of its source and its target.
+
+The state therefore fails over and is restored together with the replicated rows. A heartbeat is an increasing timestamp
+that the flow commits at the source and then records at the target. If the source's heartbeat is older than the
+target's, the source has lost commits.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from psycopg.types.json import Jsonb
 from flow_settings import FlowProblem, fetch_value
 from patroni_limits import Connection
 
-# The grants let the database's owner keep running pg_dump. The records hold no secret and no row.
+# The grants let the database's owner keep running pg_dump. The records hold no secrets or application data.
 SCHEMA = """
 CREATE SCHEMA IF NOT EXISTS govcloud_flows;
 CREATE TABLE IF NOT EXISTS govcloud_flows.records (name text PRIMARY KEY, value jsonb NOT NULL);
@@ -31,10 +36,11 @@ RETURNING value, (pg_logical_emit_message(true, 'govcloud', '') - '0/0')::bigint
 
 @dataclass(frozen=True)
 class FlowProgress:
-    """The target's record of a flow. It has every commit before `position`, and none after `heartbeat`.
+    """The record, stored in a data flow's target database, of how far the flow has replicated.
 
-    `origins` says where each table's rows came from. `stopped` has the arguments of a FlowProblem that needs an
-    operator.
+    The target has every source commit before the LSN `position`, and none that came after the heartbeat `heartbeat`.
+    `fingerprint` and `origins` are those of the FlowLayout with which replication last started. If the flow is stopped
+    until an operator resynchronises it, `stopped` holds the code, detail and row count of the FlowProblem.
     """
 
     position: int = 0
@@ -45,6 +51,7 @@ class FlowProgress:
 
 
 def create_records(connection: Connection) -> None:
+    """Create the table that holds the data flows' state in this database, unless it exists."""
     if not fetch_value(connection, "SELECT to_regclass('govcloud_flows.records')"):
         with hold_lock(connection, "records"):
             connection.execute(SCHEMA)
@@ -60,24 +67,30 @@ def write_record(connection: Connection, name: str, value: object) -> None:
 
 
 def has_heartbeat(source: Connection, slot: str, heartbeat: int) -> bool:
-    """Return whether the source still has a heartbeat, and therefore every commit before it."""
+    """Return whether the source has this heartbeat or a later one, which shows that it lost no earlier commit."""
     return 0 < heartbeat <= (read_record(source, f"{slot} heartbeat") or 0)
 
 
 def forget_heartbeat(source: Connection, slot: str) -> None:
-    """Make the flow compare its rows before it continues, and stop if the target has any that the source lacks."""
+    """Reset the source's heartbeat, so that the data flow treats the source as if it had lost commits.
+
+    The flow then compares all rows before it continues, and stops if the target has any that the source lacks.
+    """
     write_record(source, f"{slot} heartbeat", 0)
 
 
 def commit_heartbeat(source: Connection, slot: str) -> tuple[int, int]:
-    """Return a new heartbeat and its position, once the source's synchronous standby has both."""
+    """Commit a new heartbeat at the source, waiting for its synchronous standby. Return the heartbeat and its LSN."""
     [(heartbeat, position)] = source.execute(HEARTBEAT, [f"{slot} heartbeat"])
     return heartbeat, position
 
 
 @contextmanager
 def hold_lock(connection: Connection, name: str) -> Iterator[None]:
-    """Hold an advisory lock in the session that also writes, so that a process that lost it can write nothing."""
+    """Hold a PostgreSQL advisory lock during the block. Raises FlowProblem if waiting for the lock times out.
+
+    Pass the connection that makes the writes. A process that loses the lock has then also lost the means to write.
+    """
     key = int.from_bytes(sha256(f"govcloud_flows {name}".encode()).digest()[:7])
     try:
         connection.execute("SELECT pg_advisory_lock(%s)", [key])

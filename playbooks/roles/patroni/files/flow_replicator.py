@@ -45,7 +45,12 @@ FROM pg_publication p WHERE pubname = %s
 
 @dataclass(frozen=True)
 class FlowLayout:
-    """The source's tables, and a fingerprint of everything that must not change while one slot is in use."""
+    """The definitions of a data flow's source tables, with the values that reveal later changes to them.
+
+    `origins` identifies where each target table's rows come from: the table's OID in both databases, and the row
+    filter. `fingerprint` is a hash of everything that must not change while one replication slot is in use: the tables,
+    the filter, the publication, the enum labels and the source's timeline.
+    """
 
     tables: dict[str, FlowTable]
     origins: dict[str, str]
@@ -54,7 +59,7 @@ class FlowLayout:
 
 @dataclass(frozen=True)
 class Replicator:
-    """A flow with its open sessions."""
+    """Replicates, compares and resynchronises the tables of one data flow, over connections to its two databases."""
 
     flow: FlowSpec
     source: Connection
@@ -62,7 +67,10 @@ class Replicator:
     slot: FlowSlot
 
     def catch_up(self) -> None:
-        """Give the target every commit that the source had acknowledged before this call, or raise FlowProblem."""
+        """Apply every commit that the source had acknowledged before this call to the target, or raise FlowProblem.
+
+        If the replication slot cannot supply the changes, the flow is resynchronised.
+        """
         with self.take_turn():
             try:
                 self.apply_changes()
@@ -71,7 +79,10 @@ class Replicator:
                 self.resynchronise(overwrite=False)
 
     def apply_changes(self) -> None:
-        """Catch up from the slot alone, or raise StreamBroken. The caller holds the lock."""
+        """Apply the replication slot's pending changes. Raises StreamBroken if the flow must be resynchronised.
+
+        The caller must hold the flow's lock (see `take_turn`).
+        """
         progress = self._read_progress()
         if progress.stopped:
             code, detail, rows = progress.stopped
@@ -83,9 +94,10 @@ class Replicator:
         self._apply_until(self.read_layout(), heartbeat, end)
 
     def resynchronise(self, *, overwrite: bool) -> dict[str, TableDifference]:
-        """Start from a new slot, and make the target equal to its snapshot; return what differed.
+        """Re-create the replication slot, make the target equal to its snapshot, and return the differences by table.
 
-        Without `overwrite`, rows are removed only if they came from the same table of a source that has lost nothing.
+        Without `overwrite`, rows are deleted from a target table only if the source has lost no commits, and the table
+        was last filled from the same source table with the same filter. Otherwise, extra rows stop the flow.
         """
         with self.take_turn():
             progress = self._read_progress()
@@ -106,7 +118,10 @@ class Replicator:
         return found
 
     def compare_tables(self) -> dict[str, TableDifference]:
-        """Compare a snapshot of the source with the target at the same position. A difference stops the flow."""
+        """Compare a snapshot of the source with the target at the same LSN, and return the result by table.
+
+        If any row differs, this stops the data flow and raises FlowProblem.
+        """
         with self.take_turn(), closing(self.flow.source.connect()) as reader:
             self.catch_up()
             with self.slot.open_snapshot(reader, temporary=True) as position:
@@ -119,6 +134,10 @@ class Replicator:
             return found
 
     def read_layout(self) -> FlowLayout:
+        """Read the table definitions in both databases. Raises FlowProblem if the tables cannot be replicated.
+
+        If the problem is at the source, the replication slot and the publication are dropped first.
+        """
         source, target = read_tables(self.source, self.flow), read_tables(self.target, self.flow)
         try:
             check_source_tables(self.flow, source)
@@ -132,7 +151,7 @@ class Replicator:
         return FlowLayout(tables, origins, sha256(repr((source, target, origins, stream)).encode()).hexdigest())
 
     def reset_publication(self) -> FlowLayout:
-        """Drop the slot and publish the current tables. The next slot must be created after this."""
+        """Drop the replication slot and re-create the publication. Create the new slot only after this call."""
         self.slot.check_server()
         tables = self.read_layout().tables
         self.slot.drop()
@@ -142,7 +161,7 @@ class Replicator:
         return layout
 
     def record_start(self, layout: FlowLayout, position: int) -> None:
-        """Record that the target equals the source at `position`."""
+        """Record that the target equals the source at the LSN `position`, so that replication continues from there."""
         self._require_layout(layout)
         heartbeat, _ = commit_heartbeat(self.source, self.flow.slot)
         self._write_progress(FlowProgress(position, heartbeat, layout.fingerprint, layout.origins))
@@ -153,7 +172,10 @@ class Replicator:
 
     @contextmanager
     def take_turn(self) -> Iterator[None]:
-        """Hold the flow's lock, and stop the flow if the block finds rows that differ."""
+        """Hold the data flow's advisory lock at the target, so that only one process works on the flow at a time.
+
+        If the block raises a FlowProblem about differing rows, the flow is recorded as stopped and its slot is dropped.
+        """
         with hold_lock(self.target, self.flow.slot):
             try:
                 yield
@@ -167,6 +189,7 @@ class Replicator:
                 raise
 
     def _apply_until(self, layout: FlowLayout, heartbeat: int, end: int) -> None:
+        """Apply the source's changes up to the LSN `end` in batches, each committed together with the new position."""
         progress = self._read_progress()
         if progress.fingerprint != layout.fingerprint or progress.position > end:
             raise StreamBroken("the source's timeline, the tables or the publication changed")
@@ -190,6 +213,7 @@ class Replicator:
             raise StreamBroken("the slot is missing, invalid or ahead of the target")
 
     def _require_layout(self, layout: FlowLayout) -> None:
+        """Raise FlowProblem if the tables, the publication or the timeline have changed since `layout` was read."""
         # A table that was rewritten after a snapshot was taken looks empty in that snapshot.
         if self.read_layout() != layout:
             raise FlowProblem("tables-changed")
@@ -221,6 +245,7 @@ def open_replicator(flow: FlowSpec) -> Iterator[Replicator]:
 
 
 def prepare_target_session(target: Connection) -> None:
+    """Check that the session does not fire ordinary triggers, and make the server end it if this host is lost."""
     # Otherwise triggers would run a second time, and replacing a row would cascade to the rows that refer to it.
     if fetch_value(target, "SHOW session_replication_role") != "replica":
         raise FlowProblem("setting-required", "ALTER ROLE ... SET session_replication_role = replica")
@@ -229,5 +254,6 @@ def prepare_target_session(target: Connection) -> None:
 
 
 def _require_no_rows(code: str, counts: Mapping[str, int]) -> None:
+    """Raise FlowProblem with `code` if any table has differing rows. `counts` gives their number by table."""
     if total := sum(counts.values()):
         raise FlowProblem(code, ", ".join(f"{name} ({count})" for name, count in counts.items() if count), total)

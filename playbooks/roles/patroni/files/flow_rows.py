@@ -1,4 +1,4 @@
-"""Compares a table's rows at both ends of a flow, and copies those that differ.
+"""Compares a table's rows in the source and the target of a data flow, and copies those that differ.
 
 Rows are grouped into 65,536 buckets by their hash, so memory does not grow with the table, and no key is needed.
 """
@@ -26,7 +26,11 @@ FROM (SELECT {} AS hash FROM ONLY {} WHERE {} OFFSET 0) hashes GROUP BY 1
 
 @dataclass(frozen=True)
 class TableDifference:
-    """The number of rows at the source, only at the source, and only at the target. A changed row is both."""
+    """The result of comparing one table in a data flow's source and target.
+
+    `rows` counts the source's rows, `missing` those that only the source has, and `extra` those that only the target
+    has. A changed row is both missing and extra. `buckets` are the hash prefixes of the groups of rows that differ.
+    """
 
     rows: int
     missing: int
@@ -36,7 +40,10 @@ class TableDifference:
 
 @dataclass(frozen=True)
 class TablePair:
-    """One table at both ends. The filter applies only to the source, so a row outside it counts as extra."""
+    """Compares and repairs one table that exists in both the source and the target of a data flow.
+
+    `row_filter` is an SQL condition that applies only to the source, so a target row that fails it counts as extra.
+    """
 
     source: Connection
     target: Connection
@@ -53,6 +60,7 @@ class TablePair:
         return TableDifference(rows, rows - (target_rows - extra), extra, buckets)
 
     def replace_buckets(self, buckets: Iterable[str]) -> None:
+        """Delete the target's rows in the given hash buckets, and copy the source's rows of those buckets."""
         name, columns, chosen = self.table.quoted_name, quote_names(self.table.columns), self._match_buckets(buckets)
         self.source.execute("SET LOCAL tcp_user_timeout = 0")  # it would also end a reader that waits for the target
         self.target.execute(f"DELETE FROM ONLY {name} WHERE {chosen}")
@@ -71,13 +79,16 @@ class TablePair:
         return f"md5(convert_to(ROW({quote_names(self.table.columns)})::text, 'UTF8')) COLLATE \"C\""
 
     def _match_buckets(self, buckets: Iterable[str]) -> str:
+        """Return the SQL condition that selects the rows in the given hash buckets."""
         return f"left({self._row_hash}, 4) IN (SELECT unnest({sql.quote(list(buckets))}::text[]))"
 
     def _read_checksums(self, connection: Connection, where: str) -> dict[str, tuple[int, str]]:
+        """Return the row count and the checksum of each hash bucket."""
         rows = connection.execute(CHECKSUMS.format(self._row_hash, self.table.quoted_name, where)).fetchall()
         return {bucket: (count, checksum) for bucket, count, checksum in rows}
 
     def _count_extra_rows(self, buckets: Iterable[str]) -> int:
+        """Return how many rows in the given hash buckets exist only at the target."""
         chosen = self._match_buckets(buckets)
         with (
             closing(self._stream_hashes(self.source, f"{self.row_filter} AND {chosen}", -1)) as wanted,
@@ -87,6 +98,7 @@ class TablePair:
             return sum(max(0, sum(weight for _, weight in group)) for _, group in groups)
 
     def _stream_hashes(self, connection: Connection, where: str, weight: int) -> Generator[tuple[str, int]]:
+        """Yield the row hashes in order, each with `weight`: -1 at the source and 1 at the target, so pairs cancel."""
         with connection.transaction(), connection.cursor("hashes") as cursor:
             cursor.itersize = 10_000
             cursor.execute(f"SELECT {self._row_hash} FROM ONLY {self.table.quoted_name} WHERE {where} ORDER BY 1")

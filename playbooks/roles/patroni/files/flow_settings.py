@@ -30,7 +30,10 @@ CLIENT = (
 
 
 class FlowProblem(Exception):
-    """The reason why a flow cannot proceed. The controller has a message for each `code`."""
+    """An error that keeps a data flow from proceeding. health/probes/data_flows.py has the message for each `code`.
+
+    `rows` is the number of rows that differ between source and target. If it is not 0, the flow stops.
+    """
 
     def __init__(self, code: str, detail: str = "", rows: int = 0) -> None:
         super().__init__(f"{code}: {detail}")
@@ -39,7 +42,12 @@ class FlowProblem(Exception):
 
 @dataclass(frozen=True)
 class FlowEndpoint:
-    """The login to one end of a flow. A database in the cloud has an `owner`, and as a source also a `superuser`."""
+    """The connection settings for the source or the target database of a data flow.
+
+    `conninfo` is the libpq connection string for reading and writing rows, and `owner` is the role that those sessions
+    switch to. `superuser` is a second connection string, for managing replication slots and ending clients' sessions.
+    An external database has neither `owner` nor `superuser`, so its one account does everything.
+    """
 
     conninfo: str
     password: str = field(repr=False)
@@ -48,7 +56,10 @@ class FlowEndpoint:
     superuser_password: str = field(default="", repr=False)
 
     def build_conninfo(self, *, privileged: bool = False) -> str:
-        """Return the connection string, without the password. A privileged session must never touch a table."""
+        """Return the libpq connection string, without the password.
+
+        A `privileged` session must never access a table, because the owner's functions could then run as a superuser.
+        """
         role = self.owner if self.owner and not privileged else "none"
         settings = (*SESSION.split(), r"default_transaction_isolation=read\ committed", f"role={role}")
         login = self.superuser if privileged and self.superuser else self.conninfo
@@ -64,7 +75,11 @@ class FlowEndpoint:
 
 @dataclass(frozen=True)
 class FlowSpec:
-    """One data flow. `slot` also names its publication and its records. Without `tables`, it has all tables."""
+    """The settings of one data flow, which replicates tables from the database `source` to the database `target`.
+
+    `slot` is the name of its replication slot, its publication and its state records. Empty `tables` means all tables.
+    `where` is the row filter: the allowed values by column.
+    """
 
     name: str
     slot: str
@@ -74,11 +89,14 @@ class FlowSpec:
     tables: Sequence[str] = ()
     where: Mapping[str, Sequence[str]] = field(default_factory=dict)
     max_downtime_s: int | None = None
-    """Set only for a database of a wave, whose flow runs in either direction."""
+    """Set only for a database that a migration wave moves. Its data flow reverses direction at the cut-over."""
 
 
 def load_settings() -> tuple[list[FlowSpec], list[dict[str, str]]]:
-    """Return the flows, and the accounts of flows in this cluster, each with `user`, `database` and `password`."""
+    """Return the data flows that this cluster runs, and the login accounts that any data flow needs in this cluster.
+
+    Each account has the keys `user`, `database` and `password`.
+    """
     settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
     passwords = settings["passwords"]
     for flow in settings["flows"]:
@@ -96,7 +114,7 @@ def fetch_value(connection: Connection, query: str, *parameters: object) -> Any:
 
 
 def convert_error(error: Exception) -> FlowProblem:
-    """Return an error as a problem, without PostgreSQL's DETAIL and CONTEXT, which quote rows."""
+    """Convert an exception to a FlowProblem, omitting PostgreSQL's DETAIL and CONTEXT, which can contain row data."""
     if isinstance(error, FlowProblem):
         return error
     if not isinstance(error, psycopg.Error):

@@ -1,4 +1,4 @@
-"""Creates, reads and advances the logical replication slot of a flow."""
+"""Creates, reads and advances the logical replication slot of a data flow."""
 
 from __future__ import annotations
 
@@ -15,18 +15,22 @@ from patroni_limits import Connection
 
 BATCH_MESSAGES = 100_000
 _LOCAL_WAL_SENDER = Lock()
-"""Creating a slot occupies a WAL sender. Flows take turns, so that the standbys always find a free one."""
+"""Creating a slot occupies a WAL sender. Only one flow does so at a time, which leaves enough for the standbys."""
 
 
 @dataclass(frozen=True)
 class FlowSlot:
-    """A slot at a flow's source, with a privileged session there. Positions are LSNs as integers."""
+    """The logical replication slot in a data flow's source database.
+
+    `session` is a connection to that database with the right to manage slots. Positions are LSNs as integers.
+    """
 
     name: str
     endpoint: FlowEndpoint
     session: Connection
 
     def check_server(self) -> None:
+        """Raise FlowProblem unless the source server allows logical decoding and limits the WAL that a slot retains."""
         if fetch_value(self.session, "SHOW wal_level") != "logical":
             raise FlowProblem("setting-required", "wal_level = logical")
         if fetch_value(self.session, "SHOW max_slot_wal_keep_size") == "-1":
@@ -39,7 +43,10 @@ class FlowSlot:
         return bool(fetch_value(self.session, query, position, self.name))
 
     def peek_messages(self, end: int) -> Generator[bytes]:
-        """Yield whole transactions up to `end`, but none after BATCH_MESSAGES is reached. Nothing is consumed."""
+        """Yield the slot's pgoutput messages up to the LSN `end`, without advancing the slot.
+
+        After BATCH_MESSAGES messages, the output stops at the end of the current transaction.
+        """
         query = """COPY (SELECT data FROM pg_logical_slot_peek_binary_changes(
             %s, %s, %s, 'proto_version', '1', 'publication_names', %s)) TO STDOUT (FORMAT binary)"""
         with self.session.cursor().copy(query, [self.name, _format_lsn(end), BATCH_MESSAGES, self.name]) as reader:
@@ -55,7 +62,10 @@ class FlowSlot:
 
     @contextmanager
     def open_snapshot(self, reader: Connection, *, temporary: bool) -> Iterator[int]:
-        """Create the slot, or a temporary one, and yield its position. `reader` sees exactly the commits before it."""
+        """Create this replication slot, or a separate temporary one, and yield the LSN at which it starts.
+
+        During the block, `reader` uses the slot's exported snapshot, so it sees exactly the commits before that LSN.
+        """
         slot = f"govcloud_{token_hex(8)} TEMPORARY" if temporary else self.name
         with reader.transaction():
             with (

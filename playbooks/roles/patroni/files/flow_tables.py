@@ -1,4 +1,4 @@
-"""Reads the definitions of a flow's tables, checks that they can be replicated, and publishes them."""
+"""Reads the definitions of a data flow's tables, checks that they can be replicated, and publishes them."""
 
 from __future__ import annotations
 
@@ -28,9 +28,13 @@ WHERE relkind = 'r' AND {USER_SCHEMA} AND (%s OR nspname || '.' || relname = ANY
 
 @dataclass(frozen=True)
 class FlowTable:
-    """A table at one end of a flow. `columns` has the types by name, without generated columns.
+    """The definition of a table in a data flow's source or target database.
 
-    `file` and `column_numbers` reveal the changes that alter rows without a record in the replication stream.
+    `columns` maps column names to types, without generated columns. `key` lists the columns of the replica identity
+    index or primary key, and `identity_columns` those that are GENERATED ALWAYS AS IDENTITY.
+
+    `file` (the relfilenode) and `column_numbers` reveal a table rewrite or a re-created column. Both can alter rows
+    without appearing in the replication stream.
     """
 
     quoted_name: str
@@ -70,6 +74,7 @@ def check_source_tables(flow: FlowSpec, tables: Mapping[str, FlowTable]) -> None
 
 
 def check_target_tables(source: Mapping[str, FlowTable], target: Mapping[str, FlowTable]) -> None:
+    """Raise FlowProblem if a source table is missing at the target, or is unlogged or has other columns there."""
     for name, table in source.items():
         if name not in target:
             raise FlowProblem("target-table-missing", name)
@@ -80,6 +85,7 @@ def check_target_tables(source: Mapping[str, FlowTable], target: Mapping[str, Fl
 
 
 def build_row_filter(flow: FlowSpec) -> str:
+    """Return a data flow's `where` setting as an SQL condition."""
     tests = (
         f"{quote_names([column])} IN ({', '.join(map(sql.quote, values))})" for column, values in flow.where.items()
     )

@@ -17,6 +17,10 @@ from patroni_limits import CONNINFO
 
 
 def run_action(action: str, name: str = "", window_s: str = "inf") -> dict[str, Any]:
+    """Run `compare`, `resync`, `start`, `cut-over` or `roll-back` on the data flow `name`, and return the result.
+
+    `window_s` is the time left in the cut-over window. The action `role` only reports whether this host is the primary.
+    """
     if action == "role":
         with psycopg.connect(CONNINFO) as connection:
             return {"is_primary": not fetch_value(connection, "SELECT pg_is_in_recovery()")}

@@ -46,7 +46,11 @@ def start_page(
     *,
     scans: bool = False,
 ) -> str:
-    """Return the start page with `fields` filled in. The form has an idempotency key, so resending it is harmless."""
+    """Return the HTML of the home page, which has the form for applying for a certificate.
+
+    `fields` pre-fills the form. `refused` and `notice` are the keys of the validation errors and the notice to show.
+    `scans` adds the file upload. The form has an idempotency key, so submitting it twice creates only one application.
+    """
     filled = {"kind": "", "applicant": "", "contact": "", "key": secrets.token_urlsafe(18), "number": ""} | dict(
         fields or {}
     )
