@@ -64,7 +64,11 @@ class StockSite:
     def census(self) -> census.Census:
         """Return everything that exists there, counted through the API without any of this project's code."""
         with self.connect() as cloud:
-            return census.take(cloud)
+            found = census.take(cloud)
+        # Neutron creates this group for Nova's own project when the first guest asks Nova for its metadata.
+        return {
+            kind: [one for one in entries if not one.startswith("service/default")] for kind, entries in found.items()
+        }
 
 
 @pytest.fixture(scope="session")
