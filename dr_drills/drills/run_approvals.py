@@ -134,7 +134,7 @@ def authorize_break_glass(connection: CloudConnection, folder: Path, name: str, 
     if quorum is None or not name or Path(name).name != name:
         raise InputInvalid(
             Text(
-                "--break-glass needs the name of a run and a cloud that has etcd",
+                "--break-glass needs a run name, and works only on a cloud that has etcd",
                 "--break-glass 需要指定演练名称，且该云须部署有 etcd",
             ),
             code="break-glass-unusable",

@@ -49,7 +49,8 @@ BILLING_CHECKS = (
         needs_all=True,
     ),
     TopologyCheck(
-        ValidationRule("T415", Text("No owner is above itself.", "主管单位不得是自身的上级。")), _find_owner_cycles
+        ValidationRule("T415", Text("The hierarchy of owners has no cycle.", "主管单位不得是自身的上级。")),
+        _find_owner_cycles,
     ),
     TopologyCheck(
         ValidationRule(

@@ -59,7 +59,7 @@ def _find_unverified_objectives(context: ReviewContext) -> Iterator[Problem]:
             "没有每年至少执行一次的实际切换演练，RTO 与 RPO 从未得到实测",
         )
         fix = Text(
-            'give a drill such as site-network-loss a schedule such as "Sat *-*-1..7 02:00", and not `level: tabletop`',
+            'schedule a site-network-loss drill (schedule: "Sat *-*-1..7 02:00"); tabletop drills do not count',
             '请为 site-network-loss 等演练设置时间，如 "Sat *-*-1..7 02:00"，且不使用 `level: tabletop`',
         )
         yield Problem(("drills",), message, fix)

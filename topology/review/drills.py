@@ -144,7 +144,7 @@ def _find_inactive_target_sites(context: ReviewContext) -> Iterator[Problem]:
         known = SCENARIO_REQUIREMENTS.get(drill.scenario)
         if known and "site" in known.gone and drill.site and drill.site not in context.active_sites:
             message = Text(
-                f"{drill.scenario} targets an active site, but {drill.site} is not active",
+                f"{drill.scenario} requires an active site, but {drill.site} is not active",
                 f"{drill.scenario} 针对生产中心，而 {drill.site} 不是",
             )
             names = ", ".join(context.active_sites)

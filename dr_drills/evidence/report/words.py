@@ -127,7 +127,7 @@ CHANGES = {
     "start": Text("copy and follow {flow}", "复制并持续同步 {flow}"),
     "cut-over": Text("switch {flow} to the cloud", "将 {flow} 割接上云"),
     "roll-back": Text("switch {flow} back to the old server", "将 {flow} 回退到原服务器"),
-    "compare": Text("compare both ends of {flow}", "比对 {flow} 的两端"),
+    "compare": Text("compare the rows at both ends of data flow {flow}", "比对 {flow} 的两端"),
     "rebuild-cluster": Text(
         "rebuild all members of {database} from {repository}; writes after {until} are lost",
         "从 {repository} 重建 {database} 的所有节点；{until} 之后写入的数据将丢失",
