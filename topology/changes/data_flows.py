@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from topology.changes.change import Harm, TopologyChange
+from topology.changes.change import Harm, TopologyChange, pair_entries
 from topology.changes.rules import WEAKER_OBJECTIVE, WEAKER_REPLICATION, WIDER_EXPOSURE
 from topology.language.model_data_flows import DataFlow
 
@@ -30,8 +30,32 @@ def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:
                 f"{new.target} 将收到 {new.source} 中此前未提供的行",
             )
             yield Harm(WIDER_EXPOSURE, ("data_flows", name), message)
+    yield from _find_other_servers(change)
+    yield from _find_changed_waves(change)
+
+
+def _find_other_servers(change: TopologyChange) -> Iterator[Harm]:
+    for name, old, new in pair_entries(change.before.external_systems, change.after.external_systems):
+        was, now = old.postgresql, new.postgresql
+        if was and now and (now.port != was.port or set(now.hosts) - set(was.hosts)):
+            message = Text(
+                f"rows for or from {name} are exchanged with another database server than before",
+                f"与 {name} 之间的数据将改为同另一台数据库服务器交换",
+            )
+            yield Harm(WIDER_EXPOSURE, ("external_systems", name, "postgresql"), message)
+
+
+def _find_changed_waves(change: TopologyChange) -> Iterator[Harm]:
+    for name, old, new in pair_entries(change.before.waves, change.after.waves):
+        if new.max_downtime > old.max_downtime or (old.schedule and (not new.schedule or new.window > old.window)):
+            message = Text(
+                f"the wave {name} allows a longer downtime or a wider cut-over window",
+                f"迁移批次 {name} 允许的停机时间变长或割接窗口变宽",
+            )
+            yield Harm(WEAKER_OBJECTIVE, ("waves", name), message)
     for name, wave in change.before.waves.items():
-        kept = change.after.waves[name].databases if name in change.after.waves else {}
+        successor = change.after.waves.get(name)
+        kept = successor.databases if successor and successor.to == wave.to else {}
         for database, source in sorted(wave.databases.items() - kept.items()):
             message = Text(
                 f"{database} and {source} are no longer replicated, so a cut-over cannot be rolled back",

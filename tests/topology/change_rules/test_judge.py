@@ -33,7 +33,7 @@ AFFECTING_FAILURES = {
 }  # fmt: skip
 KEYS_WITHOUT_CASE = {
     # Display text, and the entries that explain something to reviewers.
-    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand",
+    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
     "ProbeStep": "get post put patch delete sql command headers body json_body form keep contains",
@@ -46,6 +46,8 @@ KEYS_WITHOUT_CASE = {
     "Rehearsals": "*", "RehearsalWindow": "*", "Blackout": "*", "DrillConsent": "stop_if_down",
     # These have their cases in test_network_flows.py.
     "ExternalSystem": "*", "NetworkFlow": "*",
+    # These have their cases in checks/test_data_flows.py.
+    "DataFlow": "*", "Wave": "*", "ExternalPostgresql": "*",
     # These have their cases in test_billing.py.
     "Billing": "*", "PriceList": "*", "Owner": "*", "DemandRequest": "*", "Department": "owner",
     # These are compared together with another key of the same object, which has a case.

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.topology.flow_town import build_flow_topology
+from tests.topology.flow_town import PROVINCE, build_flow_topology
 from topology.changes.data_flows import find_changed_data_flows
 from topology.checks.data_flows import DATA_FLOW_CHECKS
 from topology.model import Cloud
@@ -53,3 +53,25 @@ def test_changed_rows_or_lag_need_review(change, rules):
 def test_migrating_database_has_no_other_writer(wave, rules):
     """A flow's account could still write to a database that is closed to its clients."""
     assert list_violated_rules(build_flow_topology(a={}) | {"waves": {"first": wave}}) == rules
+
+
+@pytest.mark.parametrize(
+    ("wave", "server", "rules"),
+    [
+        ({"schedule": "Sun 01:00", "max_downtime": "5s"}, {"user": "other"}, []),
+        ({"max_downtime": "5m"}, {}, ["T721"]),
+        ({"window": "9h"}, {}, ["T721"]),
+        ({"schedule": None}, {}, ["T721"]),
+        ({"databases": {"one": "province/other"}}, {}, ["T722"]),
+        ({"to": "other"}, {}, ["T722"]),
+        ({}, {"hosts": ["192.0.2.9"]}, ["T726"]),
+        ({}, {"port": 5433}, ["T726"]),
+    ],
+)
+def test_changed_wave_or_external_server_needs_review(wave, server, rules):
+    """Another day, a shorter downtime and another account are routine."""
+    old = {"databases": {"one": "province/db"}, "schedule": "Sat 22:00"}
+    systems = {"province": PROVINCE | {"postgresql": PROVINCE["postgresql"] | server}}
+    before = Cloud.model_validate(build_flow_topology() | {"waves": {"first": old}})
+    after = Cloud.model_validate(build_flow_topology() | {"waves": {"first": old | wave}, "external_systems": systems})
+    assert [harm.rule.id for harm in find_changed_data_flows(SimpleNamespace(before=before, after=after))] == rules
