@@ -46,7 +46,7 @@ def isolation_tables(report: IsolationReport) -> Iterator[Table]:
         flow = result.path.flow
         label = Text(f"flow {flow}", f"访问关系 {flow}") if flow else Text("closed between tenants", "租户之间应关闭")
         counts.setdefault(label, Counter())[result.verdict] += 1
-    rows = ((label, *(str(count[one]) for one in ("pass", "fail", "unknown"))) for label, count in counts.items())
+    rows = ((label, str(one["pass"]), str(one["fail"]), str(one["unknown"])) for label, one in counts.items())
     yield Table(_SUMMARY_COLUMNS, tuple(rows) or ((Text("none to probe", "没有可探测的路径"), "0", "0", "0"),))
     yield Table(_PATH_COLUMNS, tuple(_build_path_row(one) for one in report.results if one.verdict == "fail"))
     by_reason: dict[Text, list[str]] = {}

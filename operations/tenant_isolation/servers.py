@@ -74,7 +74,8 @@ class TenantServer:
 
 def list_tenant_servers(workspace: Workspace, outputs: ReadStackOutputs) -> tuple[list[TenantServer], list[str]]:
     """Return the deployed servers of the topology, and the labels of those that are not deployed."""
-    servers, missing = [], []
+    servers: list[TenantServer] = []
+    missing: list[str] = []
     for shard in workspace.shards:
         if not isinstance(inputs := shard.typed, DepartmentInputs):
             continue

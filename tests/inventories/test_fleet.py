@@ -12,6 +12,7 @@ from inventories.derive import derive_inventory
 from inventories.fleet import Fleet, Host
 from tests.inventories import application_clouds, clouds
 from tests.inventories.recorded import quanzhou
+from tests.topology.flow_town import PROVINCE
 
 BUNDLE = Path("/cache/bundle")
 VIEWS = {
@@ -44,6 +45,8 @@ def full_fleet() -> Fleet:
     )
     topology["tiers"]["critical"]["full_backup"] = "daily"
     topology["departments"]["roads"]["applications"]["tracker"]["run"] = "one"
+    topology["external_systems"] = {"province": PROVINCE}
+    topology["data_flows"] = {"reports": {"source": "roads_tracker_db", "target": "province/db", "tables": ["roads"]}}
     inventory = derive_inventory(clouds.hosts(topology), BUNDLE, {"citizen-db-east-1": "volume-1"})
     return Fleet.from_variables(inventory.variables)
 

@@ -78,7 +78,7 @@ def test_hangzhou_has_hundreds_of_hosts_and_a_database_for_each_system() -> None
     assert count_servers("hangzhou") + count_servers("hangzhou", "postgresql") > 200
 
 
-def test_zhoushan_has_four_databases_and_two_zones_at_one_site() -> None:
+def test_zhoushan_has_four_shared_databases_and_two_zones_at_one_site() -> None:
     """Applications run in both zones at the only active site."""
     cloud = load_example("zhoushan")
     used = {
@@ -90,6 +90,7 @@ def test_zhoushan_has_four_databases_and_two_zones_at_one_site() -> None:
         "legal-persons",
         "economy",
         "geography",
+        "health-db",  # the target of the first migration wave
     ]
     assert used == {"extranet", "private"}
     assert [name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE] == ["base"]

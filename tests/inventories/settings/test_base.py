@@ -23,7 +23,7 @@ def variables(host: str, *, repositories: bool = True, **site: Any) -> dict[str,
 
 def sources(host_vars: dict[str, Any]) -> list[str]:
     """Return the time sources in a host's chrony configuration."""
-    context = {"ansible_managed": "", "base_time_servers": [], **host_vars}
+    context = {"ansible_managed": "", "base_time_servers": [], "base_floating_networks": [], **host_vars}
     text = Environment(trim_blocks=True, keep_trailing_newline=True).from_string(CHRONY.read_text()).render(context)
     return [line for line in text.splitlines() if line.startswith(("server", "peer"))]
 
