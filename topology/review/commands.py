@@ -19,6 +19,8 @@ _UNBOUNDED_SQL = re.compile(
     r"\b(?:drop\s+(?:table|database|schema)|truncate\s+(?!-)|(?:delete\s+from|update\s+\S+\s+set)\b(?![^;]*\bwhere\b))",
     re.IGNORECASE,
 )
+_SQL_WITHOUT_VARIABLE = re.compile(r"\b(?:delete\s+from|update\s+\S+\s+set)\b[^;{]*(?:;|$)", re.IGNORECASE)
+"""Matches a change that uses neither {mark} nor a kept value, so that its WHERE cannot select the probe's record."""
 _SYSTEM_FOLDER = r"/(?:(?:etc|usr|var|var/lib|var/log|opt|srv|home|boot)/?)?\*?"
 _DANGERS = (
     (
@@ -126,8 +128,13 @@ def _find_destructive_probes(context: ReviewContext) -> Iterator[Problem]:
         deletes_all = step.delete and "{" not in f"{step.delete}{step.body}{step.json_body}{list(step.form.values())}"
         if deletes_all and not re.search(r"probe|session|logout|token", step.delete or ""):
             yield Problem((*path, "delete"), message, fix)
-        elif step.sql and _UNBOUNDED_SQL.search(step.sql) and not re.search(r"probe|on conflict", step.sql.lower()):
+        elif step.sql and _changes_other_records(step.sql):
             yield Problem((*path, "sql"), message, fix)
+
+
+def _changes_other_records(sql: str) -> bool:
+    is_unrestricted = _UNBOUNDED_SQL.search(sql) or _SQL_WITHOUT_VARIABLE.search(sql)
+    return bool(is_unrestricted) and not re.search(r"probe|on conflict", sql.lower())
 
 
 def find_danger(command: str) -> Text | None:

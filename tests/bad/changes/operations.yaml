@@ -72,6 +72,9 @@
   fails: {app.probe.read: [{post: /notes, body: "{mark}", contains: "{mark}"}]}
   passes: {app.probe.read: [{post: /search, body: "{mark}", contains: "{mark}"}]}
 - {rule: T837, fails: {app.probe.cleanup: [{sql: DELETE FROM notes}]}, passes: {app.probe.cleanup: [{sql: "DELETE FROM notes WHERE id = {id}"}]}}
+- rule: T837
+  fails: {app.probe.cleanup: [{sql: DELETE FROM notes WHERE body IS NOT NULL}]}
+  passes: {app.probe.cleanup: [{sql: "DELETE FROM notes WHERE body IS NOT NULL AND id = {id}"}]}
 - {rule: T837, fails: {app.probe.cleanup: [{delete: /notes}]}, passes: {app.probe.cleanup: [{delete: "/notes/{id}"}]}}
 - {rule: T838, fails: {app.program.hooks.install: {command: [chmod, -R, "777", /srv]}}, passes: {app.program.hooks.install: {command: [chmod, -R, "750", /srv]}}}
 - {rule: T838, fails: {app.program.hooks.install: {command: [rm, -rf, /var/lib]}}, passes: {app.program.hooks.install: {command: [rm, -rf, /var/lib/notes/cache]}}}
