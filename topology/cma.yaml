@@ -94,6 +94,15 @@ services:
     zone: service
     placement: {first: 1, second: 1, remote: 1}
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
+  entrance:
+    title: {zh: 数据库代理与域名解析, en: Database proxies and DNS}
+    kind: dns
+    tier: observations
+    department: observations
+    zone: service
+    placement: {first: 1, second: 1, remote: 1}
+    ttl: 5s
+    flavor: {vcpus: 4, ram_gb: 4, disk_gb: 20}
   # Archive (历史资料) of 60 years of images, charts and files, replicated across three sites.
   history:
     title: {zh: 60 年历史资料, en: 60 years of history}
@@ -117,7 +126,13 @@ departments:
     title: {zh: 观测资料, en: Observations}
     quota: {vcpus: 256, ram_gb: 1024, disk_gb: 400000, servers: 40}
     applications:
-      stations: {template: ingest, tier: observations, count: 8, title: {zh: 地面观测站, en: "Over 20,000 stations"}}
+      stations:
+        template: ingest
+        tier: observations
+        count: 8
+        title: {zh: 地面观测站, en: "Over 20,000 stations"}
+        needs:
+          db: {database: elements, connections: 64, size_gb: 10000}
       satellites: {template: ingest, tier: observations, title: {zh: 气象卫星, en: Satellites}}
       radar: {template: ingest, tier: observations, title: {zh: 天气雷达, en: Radar}}
   forecasts:

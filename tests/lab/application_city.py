@@ -8,9 +8,10 @@ import re
 import secrets
 import tempfile
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from threading import Event, Thread
 from typing import Any
@@ -27,7 +28,7 @@ from health.probes.http_client import RequestTimeouts
 from health.probes.transaction import Presence, TransactionProbe
 from inventories.application_access import read_connection_details
 from inventories.applications import ApplicationInstance, DeployedApplication
-from inventories.fleet import Fleet
+from inventories.fleet import Fleet, Host
 from inventories.loading import LoadedInventory, open_inventory
 from inventories.operator_credentials import issue_operator_credentials
 from lab.hosts import cgroups
@@ -57,7 +58,7 @@ QuotingDumper.add_representer(str, lambda dumper, text: dumper.represent_scalar(
 
 
 class ApplicationCity:
-    """A running lab of applications_city.yaml. Whatever a deployment can change is read again at each call."""
+    """A cloud that is deployed in a running lab. Whatever a deployment can change is read again at each call."""
 
     def __init__(self, path: Path, environ: Mapping[str, str], scratch: Path) -> None:
         self.path, self.environ, self.scratch = path, dict(environ), scratch
@@ -65,8 +66,12 @@ class ApplicationCity:
         layout = resolve_layout(cloud.name, environ)
         self.sites, self._injector = load_sites(cloud, layout), LabInjector(cloud, layout)
         self._state = get_state_directory(cloud.name, environ)
-        self.ca_file = scratch / "ca.crt"
-        self.ca_file.write_text(self._read_credentials().ca_certificate)
+
+    @cached_property
+    def ca_file(self) -> Path:
+        path = self.scratch / "ca.crt"
+        path.write_text(self._read_credentials().ca_certificate)
+        return path
 
     def run(self, command: str, *options: str | Path, expect: int | None = 0) -> CommandResult:
         """Run a govcloud command on the topology. Its exit code must be `expect` unless that is None."""
@@ -100,13 +105,16 @@ class ApplicationCity:
         psql = ("runuser", "-u", "postgres", "--", "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", database)
         return self.run_on(host, "env", "-C", "/", *psql, "-c", statement)
 
-    def find_primary_site(self) -> str:
-        writable = "SELECT NOT pg_is_in_recovery()"
-        (site,) = (one.name for one in self.sites if self.query(f"records-{one.name}-1", "postgres", writable) == "t")
-        return site
+    def find_primary(self, service: str = "records") -> Host:
+        hosts = (host for host in self.read_fleet().hosts if host.service == service)
+        (primary,) = (host for host in hosts if self.query(host.name, "postgres", "SELECT pg_is_in_recovery()") == "f")
+        return primary
 
-    def query_primary(self, database: str, statement: str) -> str:
-        return self.query(f"records-{self.find_primary_site()}-1", database, statement)
+    def find_primary_site(self) -> str:
+        return self.find_primary().site
+
+    def query_primary(self, database: str, statement: str, service: str = "records") -> str:
+        return self.query(self.find_primary(service).name, database, statement)
 
     def wait_until_healthy(self) -> None:
         deadline = time.monotonic() + HEALTH_TIMEOUT_S
@@ -237,12 +245,12 @@ def _list_process_names(group: str) -> Iterator[str]:
 
 
 @contextmanager
-def open_application_city() -> Iterator[ApplicationCity]:
+def open_application_city(source: Path = TOPOLOGY, lab_options: Sequence[str] = ()) -> Iterator[ApplicationCity]:
     """Open the running lab whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one and take it down afterwards."""
     # The lab mounts overlays below its folder, which /tmp often cannot hold.
     with tempfile.TemporaryDirectory(prefix="govcloud-applications-", dir="/var/tmp") as name:
         if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
             yield ApplicationCity(Path(topology).absolute(), {**os.environ, "LOGNAME": "wang.fang"}, Path(name))
             return
-        with deployed(DeployedCity(Path(name), TOPOLOGY)) as hall:
+        with deployed(DeployedCity(Path(name), source), lab_options=lab_options) as hall:
             yield ApplicationCity(hall.path, hall.govcloud.environ, Path(name))

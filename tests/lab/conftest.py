@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -138,7 +138,9 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 
 @contextmanager
-def deployed(made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _: None) -> Iterator[DeployedCity]:
+def deployed(
+    made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _: None, lab_options: Sequence[str] = ()
+) -> Iterator[DeployedCity]:
     made.copy_topology()
     edit(made)
     tear_down_lab(made.cloud.name, made.layout)  # an earlier session may have been killed
@@ -148,12 +150,13 @@ def deployed(made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _
     if lacking:
         skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
     try:
-        made.govcloud.run("lab", "up", made.path)
+        made.govcloud.run("lab", "up", made.path, *lab_options)
         made.govcloud.run("bundle", made.path)
         began = time.monotonic()
         ended = made.govcloud.start("deploy", made.path, "--yes", "--json").wait(DEPLOY_SECONDS)
         assert ended.code == 0, ended.text
-        assert {row["verdict"] for row in ended.document["verify"]["rows"]} == {"pass"}
+        if made.cloud.services:
+            assert {row["verdict"] for row in ended.document["verify"]["rows"]} == {"pass"}
         print(f"deployed and proven in {time.monotonic() - began:.0f} s, {ended.cpu:.0f} s of CPU")
         yield made
     finally:

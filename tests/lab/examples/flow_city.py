@@ -1,9 +1,8 @@
-"""A deployed lab of flow_city.yaml, with an external PostgreSQL server on the operator's workstation at `away`."""
+"""A deployed example, with an external PostgreSQL server on the operator's workstation at the DR site."""
 
 from __future__ import annotations
 
 import secrets
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -18,9 +17,8 @@ import yaml
 
 from lab.namespaces import in_namespace
 from tests.lab.application_city import ApplicationCity, QuotingDumper
-from tests.lab.conftest import deployed
+from tests.lab.examples.profiles import open_example
 from tests.lab.serve.approvers import create_approvers
-from tests.lab.serve.deployed_city import DeployedCity
 from tests.playbooks.database_host import Instance, check_as_postgres, relocated_programs
 
 Connector = Callable[[], psycopg.Connection]
@@ -37,7 +35,7 @@ class FlowCity(ApplicationCity):
         check_as_postgres("initdb", "-D", data, "-U", "postgres", "-E", "UTF8", "-N")
         files = ("-keyout", data / "server.key", "-out", data / "server.crt")
         check_as_postgres("openssl", "req", "-x509", "-nodes", "-subj", "/CN=outside", *files)
-        (data / "pg_hba.conf").write_text("local all all trust\nhostssl all flows 10.128.0.0/16 scram-sha-256\n")
+        (data / "pg_hba.conf").write_text("local all all trust\nhostssl all flows 10.0.0.0/8 scram-sha-256\n")
         self.outside.configure(
             f"listen_addresses = '{address}'\nssl = on\nwal_level = logical\nmax_slot_wal_keep_size = 1GB"
         )
@@ -59,9 +57,6 @@ class FlowCity(ApplicationCity):
     def connect_outside(self, database: str) -> psycopg.Connection:
         return psycopg.connect(self.outside.conninfo, dbname=database, user="app", autocommit=True)
 
-    def find_primary_site(self) -> str:
-        return "south" if self.query("records-south-1", "postgres", "SELECT pg_is_in_recovery()") == "f" else "north"
-
     def read_flows(self) -> dict[str, dict[str, Any]]:
         things = self.run("status", "--json", expect=None).document["things"]
         return {name: flow["facts"] for name, flow in things["data-flow"].items()}
@@ -79,25 +74,24 @@ class FlowCity(ApplicationCity):
 
 
 @contextmanager
-def open_flow_city() -> Iterator[FlowCity]:
+def open_flow_city(example: str) -> Iterator[FlowCity]:
     with ExitStack() as stack:
-        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="govcloud-flows-", dir="/var/tmp")))
-        hall = stack.enter_context(deployed(DeployedCity(scratch, Path(__file__).with_suffix(".yaml"))))
-        city, root = FlowCity(hall.path, hall.govcloud.environ, scratch), stack.enter_context(relocated_programs())
+        lab = stack.enter_context(open_example(example))
+        city, root = FlowCity(lab.path, lab.environ, lab.scratch), stack.enter_context(relocated_programs())
         stack.callback(lambda: city.outside.stop("immediate"))
         city.start_external_server(root)
         yield city
 
 
 @contextmanager
-def keep_writing(statement: str, *connectors: Connector) -> Iterator[list[tuple[Any, float]]]:
-    """Run an INSERT ten times a second on whichever database accepts it; yield each returned value with its time."""
+def keep_writing(statement: str, *connectors: Connector, pause_s: float = 0.1) -> Iterator[list[tuple[Any, float]]]:
+    """Repeat an INSERT on whichever database accepts it; yield each returned value with its time."""
     acknowledged, stop = [], Event()
 
     def write(connect: Connector) -> None:
         while not stop.wait(0.3):
             with suppress(psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction), connect() as connection:
-                while not stop.wait(0.1):
+                while not stop.wait(pause_s):
                     acknowledged.append((connection.execute(statement).fetchone()[0], time.monotonic()))
 
     with ThreadPoolExecutor() as pool:
