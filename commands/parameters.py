@@ -14,8 +14,8 @@ def choose_help(en: str, zh: str) -> str:
     return Text(en, zh).say(LANG)
 
 
-def build_option(name: str, en: str, zh: str, metavar: str | None = None) -> Any:
-    return typer.Option(name, metavar=metavar, help=choose_help(en, zh))
+def build_option(name: str, en: str, zh: str, metavar: str | None = None, **limits: Any) -> Any:
+    return typer.Option(name, metavar=metavar, help=choose_help(en, zh), **limits)
 
 
 def build_argument(metavar: str, en: str, zh: str) -> Any:

@@ -9,7 +9,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
-from commands.usage_output import UsageCell, UsageTable, UsageView, get_title
+from commands.usage_output import UsageCell, UsageTable, UsageView
 from govcloud.errors import OutcomeUnknown
 from govcloud.text import Text, make_printable
 from topology.derived.prices import METERS, get_billing_zone, list_owners_of, round_half_up
@@ -99,7 +99,7 @@ def _label_group(cloud: Cloud, by: str, name: str) -> Text:
         return Text("(no owner)", "（无主管单位）") if by == "owner" else Text("(replicated data)", "（多副本数据）")
     entry = None if by == "month" else getattr(cloud, f"{by}s").get(name)
     shown = cloud.current_names.translate_department(name) if by == "department" else name
-    return get_title(entry.title if entry else Titles(), shown)
+    return (entry.title if entry else Titles()).to_text(shown)
 
 
 def _group_lines(bill: Bill, by: str) -> list[tuple[Text, list[BillLine]]]:

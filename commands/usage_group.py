@@ -6,12 +6,13 @@ import os
 import shlex
 from datetime import datetime
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 
 import typer
 
 from commands import options as o
-from commands.registration import LANG, command, create_group
+from commands.parameters import build_option
+from commands.registration import command, create_group
 from govcloud.console import Console, Table
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
@@ -19,40 +20,34 @@ from govcloud.text import Text
 usage = create_group("usage")
 
 
-def _define_option(name: str, metavar: str | None, en: str, zh: str, **limits: Any) -> Any:
-    return typer.Option(name, metavar=metavar, help=Text(en, zh).say(LANG), **limits)
-
-
 Period = Annotated[
     str | None,
-    _define_option("--period", "YYYY[-MM]", "a month or a year (default: this month)", "月份或年份（默认本月）"),
+    build_option("--period", "a month or a year (default: this month)", "月份或年份（默认本月）", "YYYY[-MM]"),
 ]
 Grouping = Annotated[
     Literal["department", "owner", "site", "month"],
-    _define_option("--by", None, "what the table's rows are", "表格的汇总方式"),
+    build_option("--by", "what the table's rows are", "表格的汇总方式"),
 ]
 CsvFile = Annotated[
     Path | None,
-    _define_option("--csv", "FILE", "also write the details as CSV for Excel", "同时把明细写成可用 Excel 打开的 CSV"),
+    build_option("--csv", "also write the details as CSV for Excel", "同时把明细写成可用 Excel 打开的 CSV", "FILE"),
 ]
 Year = Annotated[
     int | None,
-    _define_option("--year", "YYYY", "the year (default: this year)", "年份（默认今年）", min=2000, max=2999),
+    build_option("--year", "the year (default: this year)", "年份（默认今年）", "YYYY", min=2000, max=2999),
 ]
-Minutes = Annotated[
-    int, _define_option("--every", "MINUTES", "time between readings", "采集间隔（分钟）", min=1, max=60)
-]
+Minutes = Annotated[int, build_option("--every", "time between readings", "采集间隔（分钟）", "MINUTES", min=1, max=60)]
 Days = Annotated[
-    int, _define_option("--days", "N", "use the load of this many days", "采用最近多少天的负载", min=1, max=3660)
+    int, build_option("--days", "use the load of this many days", "采用最近多少天的负载", "N", min=1, max=3660)
 ]
 MinHours = Annotated[
     int,
-    _define_option("--min-hours", "N", "hours of measurement that advice needs", "给出建议所需的最少测量小时数", min=0),
+    build_option("--min-hours", "hours of measurement that advice needs", "给出建议所需的最少测量小时数", "N", min=0),
 ]
 PatchFile = Annotated[
     Path | None,
-    _define_option(
-        "--patch", "FILE", "write the advice as a patch for `git apply`", "把建议写成供 `git apply` 使用的补丁"
+    build_option(
+        "--patch", "write the advice as a patch for `git apply`", "把建议写成供 `git apply` 使用的补丁", "FILE"
     ),
 ]
 

@@ -13,7 +13,7 @@ from typing import Any, Literal, NamedTuple
 
 from govcloud.console import Console, Table, strip_control_characters
 from govcloud.text import Text
-from topology.model import Cloud, Titles
+from topology.model import Cloud
 
 UsageCell = Text | str | Decimal | int | None
 _FORMULA_STARTS = ("=", "+", "-", "@")
@@ -43,10 +43,6 @@ class UsageView:
     charts: Sequence[UsageTable]
     details: UsageTable
     document: Mapping[str, Any]
-
-
-def get_title(titles: Titles, name: str) -> Text:
-    return Text(titles.say("en", name), titles.say("zh", name))
 
 
 def format_cell(cell: UsageCell) -> Text | str:
@@ -112,7 +108,7 @@ def render_usage_page(cloud: Cloud, view: UsageView, lang: str) -> str:
         css=css,
         style_hash=compute_style_hash(css),
         lang=lang,
-        name=get_title(cloud.title, cloud.name),
+        name=cloud.title.to_text(cloud.name),
         view=view,
         charts=[(chart, top) for chart in view.charts if (top := _find_largest_number(chart))],
         format_cell=format_cell,

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from decimal import Decimal
 
-from commands.usage_output import UsageCell, UsageTable, UsageView, get_title
+from commands.usage_output import UsageCell, UsageTable, UsageView
 from govcloud.errors import AnswerNo
 from govcloud.text import Text
 from topology.derived.prices import compute_yearly_cost, find_prices
@@ -76,10 +76,10 @@ def _tabulate_requests(cloud: Cloud, requests: Mapping[str, DemandRequest]) -> U
     rows: list[tuple[UsageCell, ...]] = []
     for name, one in requests.items():
         department = cloud.departments[cloud.current_names.reverse.translate_department(one.department)]
-        parties = [get_title(cloud.duties.supervise[party].title, party) for party in one.approved_by]
+        parties = [cloud.duties.supervise[party].title.to_text(party) for party in one.approved_by]
         approvers = Text(", ".join(party.en for party in parties), "、".join(party.zh for party in parties))
         status = Text("delivered", "已交付") if one.delivered else _APPROVED if parties else Text("pending", "待审批")
-        head = get_title(one.title, name), get_title(department.title, one.department), one.site, str(one.since)
+        head = one.title.to_text(name), department.title.to_text(one.department), one.site, str(one.since)
         rows.append((*head, one.vcpus, one.ram_gb, one.disk_gb, _price_request(cloud, one), status, approvers))
     columns = (
         Text("request", "申请"), Text("department", "部门"), _SITE, Text("from", "起始日期"), *RESOURCES.values(),

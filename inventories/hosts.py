@@ -11,8 +11,8 @@ from typing import Any
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from stacks.fixed_ips import fixed_addresses
-from stacks.shard_inputs import service_zone
 from topology.addressing.addresses import AddressPlan
+from topology.derived.application_traffic import get_service_zone
 from topology.derived.hostnames import server_name
 from topology.derived.program_files import ProgramFile
 from topology.model import Cloud, Service, SiteRole
@@ -106,7 +106,7 @@ def build_host_registry(cloud: Cloud, addresses: AddressPlan) -> HostRegistry:
 
 def _plan_service_hosts(cloud: Cloud, addresses: AddressPlan, name: str) -> Iterator[PlannedHost]:
     service = cloud.services[name]
-    zone = service_zone(cloud, service)
+    zone = get_service_zone(cloud, name)
     for site in cloud.sites:
         count = service.placement.get(site, 0)
         if not count:

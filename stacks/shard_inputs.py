@@ -27,7 +27,7 @@ from stacks.inputs import (
 )
 from topology.addressing.addresses import AddressPlan, allocation_pool, gateway_address
 from topology.addressing.server_slots import name_address_owner
-from topology.derived.application_traffic import department_zones
+from topology.derived.application_traffic import department_zones, get_service_zone
 from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.hostnames import server_name
 from topology.kinds import MANAGED_APPLICATION
@@ -113,11 +113,6 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
     )
 
 
-def service_zone(cloud: Cloud, service: Service) -> str:
-    """Return a service's network zone: the one that it declares, else the first tenant zone in the topology."""
-    return service.zone or next(name for name, zone in cloud.zones.items() if zone.kind == "tenant")
-
-
 def _find_department_services(cloud: Cloud, department: str) -> dict[str, Service]:
     return {name: service for name, service in cloud.services.items() if service.department == department}
 
@@ -166,12 +161,12 @@ def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department
         needs = ingress_rules.application_ingress(cloud, application)
         if rules := ingress_rules.resolve_ingress_rules(needs, cloud, addresses, location):
             yield SecurityGroup(application.name, rules)
-    for name, service in sorted(_find_department_services(cloud, department).items()):
+    for name in sorted(_find_department_services(cloud, department)):
         rules = ingress_rules.resolve_ingress_rules(
             ingress_rules.service_ingress(cloud, name),
             cloud,
             addresses,
-            ServerLocation(site, department, service_zone(cloud, service)),
+            ServerLocation(site, department, get_service_zone(cloud, name)),
         )
         if rules:
             yield SecurityGroup(_service_group_name(name), rules)
@@ -226,7 +221,7 @@ def _application_sets(
 def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Service], site: str) -> Iterator[ServerSet]:
     for name, service in sorted(services.items()):
         count = service.placement.get(site, 0)
-        zone = service_zone(cloud, service)
+        zone = get_service_zone(cloud, name)
         opened = (_service_group_name(name),) if ingress_rules.service_ingress(cloud, name) else ()
         planned = fixed_addresses(cloud, addresses, service.department, zone, site)
         hosts = [server_name(f"{name}-{site}", n) for n in range(1, count + 1)]

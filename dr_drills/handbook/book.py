@@ -17,7 +17,7 @@ from dr_drills.handbook.workflow import list_workflow_blocks
 from dr_drills.papers.paper import FieldTable, Paper, PaperSection, SignatureLines, StyledText
 from dr_drills.papers.plan_paper import build_basics_table
 from dr_drills.papers.runs import StoredRun
-from dr_drills.papers.wording import get_title, join_names, label_value
+from dr_drills.papers.wording import join_names, label_value
 from dr_drills.papers.writing import load_stored_runs
 from dr_drills.papers.year_plan import build_year_plan
 from govcloud.home import get_state_directory
@@ -62,7 +62,7 @@ def build_handbook(
     ]
     title = Text("Management Handbook", "管理手册")
     footer = Text(f"{cloud.name} · handbook · {today}", f"{cloud.name} · 管理手册 · {today}")
-    issuer = get_title(cloud.title, cloud.name)
+    issuer = cloud.title.to_text(cloud.name)
     return Paper(issuer, title, footer, list(_list_notices(runs)), sections, is_landscape=True), runs
 
 

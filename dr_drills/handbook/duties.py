@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from dr_drills.papers.paper import BlankSpace, GridTable, PaperBlock, PaperCell, Subheading
 from dr_drills.papers.participants import list_party_titles, name_department
-from dr_drills.papers.wording import NOT_DECLARED, get_title, join_names
+from dr_drills.papers.wording import NOT_DECLARED, join_names
 from govcloud.text import Text
 from stacks.duties import role_for_duty
 from topology.derived.applications import list_applications
@@ -43,7 +43,7 @@ def list_duty_blocks(cloud: Cloud) -> Iterator[PaperBlock]:
     for application in list_applications(cloud):
         owned[application.department].append(application.title)
     for name, service in cloud.declared_services.items():
-        owned[service.department].append(get_title(service.title, name))
+        owned[service.department].append(service.title.to_text(name))
     rows = [
         [
             name_department(cloud, name),

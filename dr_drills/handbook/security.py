@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText, Subheading
 from dr_drills.papers.verification import RESULT_LABELS
-from dr_drills.papers.wording import NOT_DECLARED, RESULT, capitalize, get_title, join_names, label_value, name_site
+from dr_drills.papers.wording import NOT_DECLARED, RESULT, capitalize, join_names, label_value, name_site
 from govcloud.text import Text
 from topology.assess.report import AssessmentReport
 from topology.model import Cloud, Service, Template
@@ -52,7 +52,7 @@ def list_security_blocks(report: AssessmentReport) -> Iterator[PaperBlock]:
 
 def _build_network_table(cloud: Cloud) -> GridTable:
     access = Text("Operators' source addresses", "运维接入源地址")
-    networks = [(get_title(zone.title, name), cloud.ranges_of(name)) for name, zone in cloud.zones.items()]
+    networks = [(zone.title.to_text(name), cloud.ranges_of(name)) for name, zone in cloud.zones.items()]
     networks += [(label_value(access, name_site(cloud, site)), cloud.management_at(site)) for site in cloud.sites]
     rows: list[list[PaperCell]] = [
         [title, join_names(map(str, ranges)) if ranges else NOT_DECLARED] for title, ranges in networks
@@ -61,15 +61,15 @@ def _build_network_table(cloud: Cloud) -> GridTable:
 
 
 def _build_ingress_table(cloud: Cloud) -> GridTable:
-    sources = {name: get_title(zone.title, name) for name, zone in cloud.zones.items()}
+    sources = {name: zone.title.to_text(name) for name, zone in cloud.zones.items()}
     sources |= {"any": Text("Any address", "任意地址"), "department": Text("The same department", "本部门")}
     servers: list[tuple[str, Template | Service]] = [*cloud.templates.items(), *cloud.declared_services.items()]
     rows: list[list[PaperCell]] = [
-        [get_title(one.title, name), f"{rule.port}/{rule.protocol}", sources.get(rule.source, rule.source)]
+        [one.title.to_text(name), f"{rule.port}/{rule.protocol}", sources.get(rule.source, rule.source)]
         for name, one in servers
         for rule in one.openings
     ]
-    systems = {name: get_title(system.title, name) for name, system in cloud.external_systems.items()}
+    systems = {name: system.title.to_text(name) for name, system in cloud.external_systems.items()}
     rows += [
         [flow.target, f"{', '.join(flow.ports)}/{flow.protocol}", systems.get(flow.source, flow.source)]
         for flow in cloud.network_flows.values()

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dr_drills.papers.coverage_tables import list_coverage_blocks
 from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText, Subheading
 from dr_drills.papers.plan_paper import list_run_blocks
-from dr_drills.papers.wording import NOT_DECLARED, format_date, get_title, join_names, label_value, make_sentence
+from dr_drills.papers.wording import NOT_DECLARED, format_date, join_names, label_value, make_sentence
 from dr_drills.papers.year_plan import YearPlan
 from govcloud.text import Text
 from topology.validate import Checked
@@ -33,7 +33,7 @@ def list_supervision_blocks(plan: YearPlan, review: Checked) -> Iterator[PaperBl
     # An archive's URL is not printed, because it may hold a password.
     rows: list[list[PaperCell]] = [
         [
-            get_title(one.title, name),
+            one.title.to_text(name),
             *(Text("Declared", "已声明") if key else NOT_DECLARED for key in (one.keys, one.evidence)),
         ]
         for name, one in plan.cloud.duties.supervise.items()

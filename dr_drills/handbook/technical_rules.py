@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, Subheading
-from dr_drills.papers.wording import NOT_DECLARED, format_limit, get_title, join_names, label_value, name_site
+from dr_drills.papers.wording import NOT_DECLARED, format_limit, join_names, label_value, name_site
 from govcloud.text import Text
 from topology.derived.rehearsal_intervals import get_rehearsal_interval_s
 from topology.model import Cloud, Service, Template
@@ -70,7 +70,7 @@ def _build_template_table(cloud: Cloud) -> GridTable:
     counts = Text("Servers per active site / DR site", "每个生产中心 / 灾备中心的台数")
     columns = [(Text("Template", "模板"), 38), (Text("Image", "镜像"), 14), (counts, 24), _SIZE]
     rows: list[list[PaperCell]] = [
-        [get_title(one.title, name), one.image, f"{one.count} / {one.dr_count}", _format_size(one)]
+        [one.title.to_text(name), one.image, f"{one.count} / {one.dr_count}", _format_size(one)]
         for name, one in cloud.templates.items()
     ]
     return GridTable(columns, rows or [[NOT_DECLARED]])
@@ -81,7 +81,7 @@ def _build_service_table(cloud: Cloud) -> GridTable:
     groups: dict[tuple[str, Text, str], list[Text]] = {}
     for name, one in cloud.declared_services.items():
         counts = (label_value(name_site(cloud, site), Text(str(n), str(n))) for site, n in one.placement.items() if n)
-        groups.setdefault((one.kind, join_names(counts), _format_size(one)), []).append(get_title(one.title, name))
+        groups.setdefault((one.kind, join_names(counts), _format_size(one)), []).append(one.title.to_text(name))
     columns = [(Text("Service", "服务"), 38), (Text("Kind", "类型"), 14), (Text("Servers", "台数"), 24), _SIZE]
     rows: list[list[PaperCell]] = [[join_names(titles), *cells] for cells, titles in groups.items()]
     return GridTable(columns, rows or [[NOT_DECLARED]])

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from dr_drills.papers.wording import get_title
 from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.language.model_oversight import Party
@@ -20,8 +19,8 @@ def list_owning_departments(cloud: Cloud, names: Collection[str]) -> list[Text]:
 
 def name_department(cloud: Cloud, name: str) -> Text:
     current_name = str(cloud.current_names.translate_path(("departments", name))[1])
-    return get_title(cloud.departments[name].title, current_name)
+    return cloud.departments[name].title.to_text(current_name)
 
 
 def list_party_titles(parties: Mapping[str, Party]) -> list[Text]:
-    return [get_title(party.title, name) for name, party in parties.items()]
+    return [party.title.to_text(name) for name, party in parties.items()]

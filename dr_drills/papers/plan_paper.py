@@ -32,7 +32,6 @@ from dr_drills.papers.wording import (
     format_date,
     format_limit,
     format_time,
-    get_title,
     join_names,
     label_value,
     make_sentence,
@@ -98,7 +97,7 @@ def build_plan_paper(plan: YearPlan) -> Paper:
         PaperSection(Text("Approval", "审批"), [approval, STANDARD_NOTE, SignatureLines(roles)]),
     ]
     return Paper(
-        get_title(cloud.title, cloud.name),
+        cloud.title.to_text(cloud.name),
         Text(f"Disaster Recovery Drill Plan for {year}", f"{year}年度灾难恢复应急演练计划"),
         Text(f"{cloud.name} · drill plan for {year}", f"{cloud.name} · {year}年度演练计划"),
         list(_list_notices(plan)),
@@ -282,7 +281,7 @@ def _list_restrictions(plan: YearPlan) -> Iterator[tuple[Text, PaperCell]]:
         blackouts: list[CellPart] = []
         for one in rehearsals.blackouts:
             if one.start.year <= plan.year <= one.until.year:
-                first, last, reason = format_date(one.start), format_date(one.until), get_title(one.reason, "")
+                first, last, reason = format_date(one.start), format_date(one.until), one.reason.to_text("")
                 days = Text(f"{first.en} to {last.en}", f"{first.zh}至{last.zh}")
                 blackouts.append(label_value(days, reason) if reason.en else days)
         yield Text("Blackouts", "禁演期"), blackouts or NONE

@@ -34,7 +34,6 @@ from dr_drills.papers.wording import (
     SERIAL_NUMBER,
     describe_time_zone,
     format_period,
-    get_title,
     join_names,
     make_sentence,
 )
@@ -114,7 +113,7 @@ _BY, _DATE = Text("By whom, when", "确认人及时间"), Text("Due date", "完�
 
 def build_run_papers(run: StoredRun) -> dict[str, Paper]:
     """Return a run's printable `record` and `summary`. If its evidence is invalid, they only list the problems."""
-    issuer, account = get_title(run.cloud.title, run.cloud.name), run.account
+    issuer, account = run.cloud.title.to_text(run.cloud.name), run.account
     terms = _RECOVERY_TERMS if account and account.kind is RunKind.RECOVERY else _DRILL_TERMS
     if account is None:
         footer, notices = Text(run.name, run.name), [StyledText(_INVALID_NOTICE, "fail")]

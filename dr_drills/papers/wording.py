@@ -9,7 +9,6 @@ from typing import Any
 from govcloud.text import Text
 from topology.language.labels import TARGETS
 from topology.language.time_zones import to_local_time
-from topology.language.values import Titles
 from topology.model import Cloud
 
 NONE = Text("None", "无")
@@ -89,13 +88,9 @@ def read_text(stored: Mapping[str, Any]) -> Text:
     return Text(str(stored["en"]), str(stored["zh"]))
 
 
-def get_title(titles: Titles, name: str) -> Text:
-    return Text(titles.say("en", name), titles.say("zh", name))
-
-
 def name_site(cloud: Cloud, site: str) -> Text:
     """Return a site's title, or its name if it has no title or is no longer in the topology."""
-    return get_title(cloud.sites[site].title, site) if site in cloud.sites else Text(site, site)
+    return cloud.sites[site].title.to_text(site) if site in cloud.sites else Text(site, site)
 
 
 def name_target(cloud: Cloud, kind: str, name: str) -> Text:

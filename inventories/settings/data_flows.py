@@ -9,7 +9,7 @@ from math import ceil
 from typing import Any
 
 from inventories.hosts import HostRegistry
-from topology.derived.data_flows import FlowDatabase, ResolvedFlow, list_service_flows
+from topology.derived.data_flows import FlowDatabase, ResolvedDataFlow, list_service_flows
 from topology.model import Cloud
 
 SLOT_ROLE_SUFFIX = "-slot"
@@ -66,7 +66,7 @@ def derive_flow_passwords(cloud: Cloud, service: str, known: Mapping[str, str]) 
     return passwords
 
 
-def _list_roles(flow: ResolvedFlow, end: FlowDatabase) -> list[str]:
+def _list_roles(flow: ResolvedDataFlow, end: FlowDatabase) -> list[str]:
     """Return the PostgreSQL roles that a data flow needs in the database `end`.
 
     The first reads or writes the rows. If `end` is the source and another service runs the flow, the second is a
@@ -82,12 +82,12 @@ def _build_password_key(end: FlowDatabase, role: str, holder: str) -> str:
     return role if end.service == holder else f"{end.service}/{role}"
 
 
-def _build_slot_name(cloud: Cloud, flow: ResolvedFlow) -> str:
+def _build_slot_name(cloud: Cloud, flow: ResolvedDataFlow) -> str:
     identity = "/".join((cloud.name, flow.name, *(f"{end.system}/{end.name}" for end in flow.ends)))
     return f"govcloud_{sha256(identity.encode()).hexdigest()[:24]}"
 
 
-def _describe_flow(registry: HostRegistry, flow: ResolvedFlow) -> dict[str, Any]:
+def _describe_flow(registry: HostRegistry, flow: ResolvedDataFlow) -> dict[str, Any]:
     return {
         "name": flow.name,
         "slot": _build_slot_name(registry.cloud, flow),
@@ -98,7 +98,7 @@ def _describe_flow(registry: HostRegistry, flow: ResolvedFlow) -> dict[str, Any]
     }
 
 
-def _describe_contents(cloud: Cloud, flow: ResolvedFlow) -> dict[str, Any]:
+def _describe_contents(cloud: Cloud, flow: ResolvedDataFlow) -> dict[str, Any]:
     """Return a data flow's tables and row filter or, for a migration of a whole database, its downtime limit."""
     if flow.wave:
         return {"max_downtime_s": cloud.waves[flow.wave].max_downtime}
@@ -109,7 +109,7 @@ def _describe_contents(cloud: Cloud, flow: ResolvedFlow) -> dict[str, Any]:
     }
 
 
-def _describe_end(registry: HostRegistry, flow: ResolvedFlow, end: FlowDatabase) -> dict[str, Any]:
+def _describe_end(registry: HostRegistry, flow: ResolvedDataFlow, end: FlowDatabase) -> dict[str, Any]:
     """Return the agent's connection settings for a data flow's source or target database."""
     if end.system and (server := registry.cloud.external_systems[end.system].postgresql):
         login = f"host={','.join(map(str, server.hosts))} port={server.port} dbname={end.name} user={server.user}"

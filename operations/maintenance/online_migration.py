@@ -13,17 +13,17 @@ from operations.data_flows.waves import measure_open_window
 from operations.maintenance.migrate import MigrationResult
 from operations.restore.report import record_restore_run
 from operations.restore.service import NoteCallback
-from topology.derived.data_flows import ResolvedFlow, list_data_flows
+from topology.derived.data_flows import ResolvedDataFlow, list_data_flows
 from topology.model import Cloud
 
 
-def find_migration_flow(cloud: Cloud, database: str, services: set[str]) -> ResolvedFlow | None:
+def find_migration_flow(cloud: Cloud, database: str, services: set[str]) -> ResolvedDataFlow | None:
     """Return the data flow of the migration wave that moves `database` between the two `services`, or None."""
     flows = (flow for flow in list_data_flows(cloud) if flow.wave and flow.target.name == database)
     return next((flow for flow in flows if {end.service for end in flow.ends} == services), None)
 
 
-def choose_actions(flow: ResolvedFlow, to: str, *, cut_over: bool, cancel: bool) -> list[str]:
+def choose_actions(flow: ResolvedDataFlow, to: str, *, cut_over: bool, cancel: bool) -> list[str]:
     """Return the wave actions, such as `start` and `cut-over`, that the options of `govcloud migrate` stand for.
 
     `to` is the destination service. Once the application uses the wave's target, `to` is the wave's source, so
@@ -37,7 +37,7 @@ def choose_actions(flow: ResolvedFlow, to: str, *, cut_over: bool, cancel: bool)
     return ["roll-back" if cut_over else "compare"]
 
 
-def migrate_online(path: Path, flow: ResolvedFlow, actions: list[str], note: NoteCallback) -> MigrationResult:
+def migrate_online(path: Path, flow: ResolvedDataFlow, actions: list[str], note: NoteCallback) -> MigrationResult:
     """Run the wave actions for one database under one journal and report. Re-raises the error if an action fails."""
     failure: BaseException | None = None
     with open_flow_hosts(path, flow.wave, note) as service, record_restore_run(service, actions[-1]) as report:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import islice
 
 from operations.tenant_isolation.servers import Admission, TenantServer
-from topology.derived.network_flows import ResolvedFlow, subtract_port_ranges
+from topology.derived.network_flows import ResolvedNetworkFlow, subtract_port_ranges
 
 MAX_PEERS = 64
 """Each server probes the closed ports of at most this many others, so that the work grows linearly."""
@@ -60,7 +60,7 @@ def find_undeclared_paths(
 
 
 def list_flow_paths(
-    flows: Iterable[ResolvedFlow], servers: Sequence[TenantServer], actual: Mapping[str, Collection[Admission]]
+    flows: Iterable[ResolvedNetworkFlow], servers: Sequence[TenantServer], actual: Mapping[str, Collection[Admission]]
 ) -> Iterator[NetworkPath]:
     """Yield the paths that network flows within the cloud need open, from each source subnet to each target server."""
     for flow in flows:
@@ -73,7 +73,7 @@ def list_flow_paths(
                     yield NetworkPath(source, target, flow.spec.protocol, ports, flow.name, is_configured=not is_closed)
 
 
-def _is_source(flow: ResolvedFlow, server: TenantServer) -> bool:
+def _is_source(flow: ResolvedNetworkFlow, server: TenantServer) -> bool:
     own_names = {"department": server.department, "application": server.workload}
     return server.floating_ip is None and own_names.get(flow.source.kind) == flow.source.name
 

@@ -11,7 +11,7 @@ from topology.changes.rules import LOST_ACCESS, WIDER_EXPOSURE
 from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.network_flows import (
     FlowEnd,
-    ResolvedFlow,
+    ResolvedNetworkFlow,
     find_flow_ends,
     list_network_flows,
     subtract_port_ranges,
@@ -33,12 +33,12 @@ def find_changed_network_flows(change: TopologyChange) -> Iterator[Harm]:
             yield Harm(LOST_ACCESS, flow.path, message)
 
 
-def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedFlow, DeclaredApplication]]:
+def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedNetworkFlow, DeclaredApplication]]:
     """Yield each network flow of the revision `cloud` that allows a connection that the flows of `other` do not.
 
     Each flow comes with one affected target application that exists in both revisions.
     """
-    by_target: dict[str, list[ResolvedFlow]] = {}
+    by_target: dict[str, list[ResolvedNetworkFlow]] = {}
     for flow in list_network_flows(other):
         for application in flow.target.applications:
             by_target.setdefault(application.name, []).append(flow)
@@ -49,7 +49,7 @@ def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedFlow, 
                 break
 
 
-def _is_covered(flow: ResolvedFlow, others: Iterable[ResolvedFlow]) -> bool:
+def _is_covered(flow: ResolvedNetworkFlow, others: Iterable[ResolvedNetworkFlow]) -> bool:
     """Return whether the network flows `others` together open all ports of `flow` to its source."""
     matching = (one for one in others if one.spec.protocol == flow.spec.protocol and _includes(one.source, flow.source))
     ranges = [ports for one in matching for ports in one.spec.port_ranges]

@@ -102,12 +102,12 @@ class DeclaredApplication:
 
     @property
     def title(self) -> Text:
-        return Text(self.spec.title.say("en", self.current_name), self.spec.title.say("zh", self.current_name))
+        return self.spec.title.to_text(self.current_name)
 
     @property
     def deployed_title(self) -> Text:
         """The application's title for Ansible variables, which ignores renames so that no host is reconfigured."""
-        return Text(self.spec.title.say("en", self.name), self.spec.title.say("zh", self.name))
+        return self.spec.title.to_text(self.name)
 
     @property
     def is_managed(self) -> bool:

@@ -25,7 +25,7 @@ class FlowDatabase:
 
 
 @dataclass(frozen=True)
-class ResolvedFlow:
+class ResolvedDataFlow:
     """A data flow with the locations of its source and target databases.
 
     Each database that a migration wave moves also has a data flow, which is named WAVE/DATABASE and has `wave` set.
@@ -56,20 +56,20 @@ def map_database_services(cloud: Cloud) -> dict[str, str]:
     return {need.storage_name: need.service or "" for need in needs}
 
 
-def list_data_flows(cloud: Cloud) -> list[ResolvedFlow]:
+def list_data_flows(cloud: Cloud) -> list[ResolvedDataFlow]:
     """Return the flows declared under `data_flows`, and one for each database of a migration wave."""
     services = map_database_services(cloud) if cloud.data_flows or cloud.waves else {}
     return [
-        ResolvedFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
+        ResolvedDataFlow(name, _resolve_end(flow.source, services), _resolve_end(flow.target, services), flow.max_lag)
         for name, flow in cloud.data_flows.items()
     ] + [
-        ResolvedFlow(f"{name}/{new}", *_resolve_wave_ends(old, new, wave.to, services), WAVE_MAX_LAG_S, name)
+        ResolvedDataFlow(f"{name}/{new}", *_resolve_wave_ends(old, new, wave.to, services), WAVE_MAX_LAG_S, name)
         for name, wave in cloud.waves.items()
         for new, old in wave.databases.items()
     ]
 
 
-def list_service_flows(cloud: Cloud, service: str) -> list[ResolvedFlow]:
+def list_service_flows(cloud: Cloud, service: str) -> list[ResolvedDataFlow]:
     """Return the data flows whose source or target is in a database service."""
     return [flow for flow in list_data_flows(cloud) if service in {end.service for end in flow.ends}]
 

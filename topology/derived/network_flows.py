@@ -35,7 +35,7 @@ class FlowEnd:
 
 
 @dataclass(frozen=True)
-class ResolvedFlow:
+class ResolvedNetworkFlow:
     """An entry of `network_flows`, with its source and target resolved to applications or networks."""
 
     name: str
@@ -77,13 +77,13 @@ def find_flow_ends(cloud: Cloud, text: str) -> list[FlowEnd]:
 
 
 @cache_per_cloud
-def list_network_flows(cloud: Cloud) -> tuple[ResolvedFlow, ...]:
+def list_network_flows(cloud: Cloud) -> tuple[ResolvedNetworkFlow, ...]:
     """Return the network flows in file order, except those whose source or target is unknown or ambiguous."""
     flows = []
     for name, spec in cloud.network_flows.items():
         sources, targets = find_flow_ends(cloud, spec.source), find_flow_ends(cloud, spec.target)
         if len(sources) == len(targets) == 1:
-            flows.append(ResolvedFlow(name, spec, sources[0], targets[0]))
+            flows.append(ResolvedNetworkFlow(name, spec, sources[0], targets[0]))
     return tuple(flows)
 
 

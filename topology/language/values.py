@@ -20,6 +20,8 @@ from pydantic import (
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticCustomError
 
+from govcloud.text import Text
+
 NAME_PATTERN = r"^[a-z][a-z0-9-]{0,30}$"
 DURATION_PATTERN = r"^[0-9]{1,6}(s|m|h|d)$"
 NETWORK_PATTERN = r"^[0-9.]{7,15}/[0-9]{1,2}$"
@@ -173,3 +175,7 @@ class Titles(Strict):
         """Return the title in `lang`, else in the other language, else `default`."""
         first, second = (self.zh, self.en) if lang == "zh" else (self.en, self.zh)
         return first or second or default
+
+    def to_text(self, default: str) -> Text:
+        """Return the title in both languages, with the same fallbacks as `say`."""
+        return Text(self.say("en", default), self.say("zh", default))
