@@ -25,6 +25,8 @@ from topology.model import Cloud, SiteRole
 S3_REGION = "us-east-1"
 CONNECT_TIMEOUT_SECONDS = 3
 """The `connect_timeout` in database URLs. Without it, a client waits minutes for a failed site's address."""
+DEAD_PEER_OPTIONS = {"keepalives_idle": 5, "keepalives_interval": 1, "keepalives_count": 5, "tcp_user_timeout": 10_000}
+"""libpq options that end an open session after 10 s if its proxy is lost. Linux would wait for 15 minutes or longer."""
 
 
 def build_connection_details(
@@ -88,7 +90,7 @@ def _describe_database(
     host, port = f"{need.service}.{service_domain(cloud)}", proxies[0]["port"]
     addresses = [proxy["address"] for proxy in proxies]
     tls = {"sslmode": "verify-full", "sslrootcert": ca_file}
-    libpq = {**tls, "connect_timeout": CONNECT_TIMEOUT_SECONDS}
+    libpq = {**tls, "connect_timeout": CONNECT_TIMEOUT_SECONDS, **DEAD_PEER_OPTIONS}
     # libpq connects to `hostaddr` and verifies `host`. The database's certificate does not name the proxies' addresses.
     # The proxies route only to the primary. `target_session_attrs=read-write` would lock a department out of a database
     # that is read-only because it is over its size limit, and clients older than libpq 14 do not know `primary`.

@@ -63,6 +63,7 @@ def test_details_hold_only_the_applications_own_values(loaded: LoadedInventory) 
     details, secrets = access.read_connection_details(loaded, "roads-portal"), read_secrets(loaded)
     options = conninfo_to_dict(details["db"]["multi_host_url"])
     assert "target_session_attrs" not in options, "a database that is over its size limit must still accept logins"
+    assert 0 < int(options["tcp_user_timeout"]) <= 10_000, "a session must end soon after its proxy's site is lost"
 
     assert {name for name, value in secrets.passwords.items() if value in json.dumps(details)} == {
         "application/roads_portal_db",
