@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from govcloud.text import Text
+from topology.derived.application_traffic import get_service_zone
 from topology.diagnostics.rules import Path, Problem
 from topology.review.acceptance import MAX_ACCEPTANCE_YEARS
 from topology.review.capacity import is_nearly_private
@@ -38,6 +39,24 @@ def _find_wide_management(context: ReviewContext) -> Iterator[Problem]:
                 f"请只填写运维网或跳板机的网段，不大于 /{least}",
             )
             yield Problem(path, message, fix)
+
+
+def _find_floating_access_across_subnets(context: ReviewContext) -> Iterator[Problem]:
+    cloud = context.cloud
+    subnets = {
+        (site, service.department, get_service_zone(cloud, name))
+        for name, service in cloud.services.items()
+        for site, count in service.placement.items()
+        if count
+    }
+    message = Text(
+        "service hosts would connect to other subnets from their floating IPs, which those hosts do not admit",
+        "服务主机将以浮动地址连接其他子网，而对方主机不接受这些地址",
+    )
+    fix = Text("use a jump host instead: access: {jump: [USER@HOST]}", "请改用跳板机：access: {jump: [USER@HOST]}")
+    for site in sorted({site for site, _, _ in subnets}):
+        if cloud.sites[site].access.floating and len(subnets) > 1:
+            yield Problem(("sites", site, "access", "floating"), message, fix)
 
 
 def _find_root_logins(context: ReviewContext) -> Iterator[Problem]:
@@ -192,5 +211,11 @@ ACCESS_REVIEWS = (
         "Servers use private addresses, or those of the national e-government extranet.",
         "服务器使用私有地址，或国家电子政务外网的地址。",
         _find_public_tenant_ranges,
+    ),
+    warning_rule(
+        "T819",
+        "Operators use floating IPs to reach service hosts only if all these hosts share one subnet.",
+        "仅当全部服务主机位于同一子网时，才可通过浮动地址访问它们。",
+        _find_floating_access_across_subnets,
     ),
 )
