@@ -116,8 +116,7 @@ class HostFaultInjector:
             if fault == servers.SERVER_FAULT:
                 self._stop_server(key, prepared)
             else:
-                self._set_on_hosts(key, prepared, renewer)
-                self._verify(key, prepared)
+                self._set_and_verify(key, prepared, renewer)
         except GovcloudError:
             with suppress(GovcloudError):  # A host that does not answer undoes the fault when its lease runs out.
                 self._remove(key, owner=self._owner, retry_s=0.0)
@@ -208,7 +207,9 @@ class HostFaultInjector:
             raise errors.build_unverifiable_error(fault)
         return baseline
 
-    def _set_on_hosts(self, fault: ActiveFault, prepared: _PreparedFault, renewer: LeaseRenewer) -> None:
+    def _set_and_verify(self, fault: ActiveFault, prepared: _PreparedFault, renewer: LeaseRenewer) -> None:
+        """The recovery plan waits for this method while clients are already down, so its steps overlap."""
+
         def set_and_renew(host: str) -> None:
             began_s = time.monotonic()
             self._set_on_host(fault, prepared.effects.get(host, HostEffect()), self._lease_s, host)
@@ -217,7 +218,9 @@ class HostFaultInjector:
         notes = BackgroundCalls({host: partial(set_and_renew, host) for host in prepared.record_hosts})
         if failures := _list_failures(_call_hosts(prepared.effects, set_and_renew, self._request_timeout_s)):
             raise errors.build_not_set_error(fault, failures)
-        notes.collect(SLOW_HOST_GRACE_S)
+        grace_ends_s = time.monotonic() + SLOW_HOST_GRACE_S
+        self._verify(fault, prepared)
+        notes.collect(max(0.0, grace_ends_s - time.monotonic()))
 
     def _set_on_host(self, fault: ActiveFault, effect: HostEffect, lease_s: float, host: str) -> None:
         fault_id, connection = compute_fault_id(fault), self._connections[host]

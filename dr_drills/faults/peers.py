@@ -18,6 +18,7 @@ CONTROLLER = "(controller)"
 SSH_PORT = 22
 BASELINE_TIMEOUT_S, MIN_TIMEOUT_S, SLOWDOWN_FACTOR = 1.0, 0.3, 3.0
 ANSWER_TIMEOUT_S = 10.0
+BASELINE_ROUNDS = 2
 
 
 @dataclass(frozen=True)
@@ -36,8 +37,12 @@ class PeerBaseline:
         if with_controller:
             addresses = {host.address for hosts in probes.values() for host in hosts}
             endpoints[CONTROLLER] = [end for address in addresses if (end := sessions.locate(address, SSH_PORT))]
-        results = _probe(sessions, endpoints, BASELINE_TIMEOUT_S)
-        return cls(sessions, {peer: found for peer, found in results.items() if isinstance(found, dict) and found})
+        # The first round's times include resolving neighbours, and would lengthen the wait in `find_leaks`.
+        for _ in range(BASELINE_ROUNDS):
+            results = _probe(sessions, endpoints, BASELINE_TIMEOUT_S)
+            reached = {peer: found for peer, found in results.items() if isinstance(found, dict) and found}
+            endpoints = {peer: list(times) for peer, times in reached.items()}
+        return cls(sessions, reached)
 
     def count_endpoints(self) -> dict[str, int]:
         return {peer: len(endpoints) for peer, endpoints in self.reached.items()}
