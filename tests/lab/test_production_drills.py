@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from govcloud.polling import wait_until
+from lab.injector import LabInjector
 from tests.lab.command import CommandResult, Govcloud, RunningCommand
 from tests.lab.serve.background_clients import BackgroundClients
 from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, DeployedCity
@@ -24,6 +25,7 @@ pytestmark = [*LAB, pytest.mark.timeout(1200)]
 
 SITE_LOSS = ("site-network-loss-fast", "--site", "north")
 DRILLS = (SITE_LOSS, ("city-partition",), ("host-crash",))
+NORTH_DATABASE = "records-north-1"
 EXPIRY_S = 30.0
 LIMIT_S = 600.0
 
@@ -36,9 +38,14 @@ def production(stage: DeployedCity) -> Iterator[Govcloud]:
 
 
 def move_primary_north(stage: DeployedCity) -> None:
-    """The proxies and applications are at south, so north is the site that a drill may take away."""
-    ended = stage.govcloud.run("switchover", stage.path, "--to", "north", "--yes", "--json", expect=None)
-    assert ended.code == 0 or ended.document["error"]["code"] == "already-primary", ended.text
+    """The proxies and applications are at south, so north is the site that a drill may take away.
+
+    Patroni's own command takes a quarter of the time of `govcloud switchover`, which also measures the outage.
+    """
+    if stage.web.get(f"https://{stage.fleet.get_host(NORTH_DATABASE).address}:8008/primary").status != 200:
+        switchover = ("patronictl", "switchover", "--force", "--candidate", NORTH_DATABASE)
+        assert "Successfully" in LabInjector(stage.cloud, stage.layout).enter(NORTH_DATABASE, switchover, 60.0)
+        stage.wait_until_healthy()
 
 
 def start_drill(command: Govcloud, stage: DeployedCity, until: str, name: str, *options: str) -> RunningCommand:

@@ -33,7 +33,7 @@ from tests.lab.test_production_drills import move_primary_north
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(900)]
 
-EXPIRY_LIMIT_S, RECOVERY_LIMIT_S = 30.0, 240.0
+EXPIRY_LIMIT_S = 30.0
 DATABASE, DR_DATABASE, DNS = "records-north-1", "records-away-1", "entrance-away-1"
 APPLICATION = f"{THIRD_PARTY_APPLICATION}-away-1"
 TRACES_SCRIPT = """
@@ -66,13 +66,6 @@ def read_traces(city: DeployedCity, host: str, unit: str = "ssh") -> str:
     return run_on(city, host, f'{TRACES_SCRIPT}systemctl is-active --quiet "$1" || echo "stopped:$1"', unit).strip()
 
 
-def require_healthy(city: DeployedCity) -> None:
-    def is_healthy() -> bool:
-        return city.govcloud.run("status", city.path, expect=None).code == 0
-
-    assert wait_until(is_healthy, RECOVERY_LIMIT_S, 5.0), city.govcloud.run("status", city.path, expect=None).text
-
-
 @contextmanager
 def run_controller(city: DeployedCity, *faults: str) -> Iterator[None]:
     """Keep faults in force from another process, and kill that process with SIGKILL afterwards."""
@@ -94,7 +87,7 @@ def injector(stage: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> Iterator[H
     inventory = open_inventory(stage.path, {**os.environ, **stage.govcloud.environ}, lambda _: None)
     with build_host_fault_injector(inventory) as made:
         yield made
-    require_healthy(stage)
+    stage.wait_until_healthy()
 
 
 @pytest.mark.parametrize("case", FAULTS)
@@ -121,7 +114,7 @@ def test_fault_ends_by_itself_after_the_controller_is_killed(
             assert read_traces(stage, host, unit) == ""
             assert gone_s <= EXPIRY_LIMIT_S
             assert fence_table_name("nowhere") in run_on(stage, host, "nft list tables")
-            require_healthy(stage)
+            stage.wait_until_healthy()
     finally:
         run_on(stage, host, f"nft delete table inet {fence_table_name('nowhere')}")
     impact = clients.measure_impact()
@@ -179,7 +172,7 @@ def test_reboot_ends_the_fault_and_is_reported(stage: DeployedCity, injector: Ho
 
     assert wait_until(injector.list_lapses, 2 * EXPIRY_LIMIT_S, 0.5)
     assert [lapse.host for lapse in injector.list_lapses()] == [DNS]
-    require_healthy(stage)
+    stage.wait_until_healthy()
     injector.heal("power", "host", DNS)
     assert read_traces(stage, DNS, "pdns") == ""
 

@@ -100,10 +100,6 @@ def read_report(controller: TimerController) -> dict[str, Any]:
     return dict(json.loads(file.read_text(encoding="utf-8")))
 
 
-def wait_until_healthy(city: DeployedCity) -> None:
-    assert wait_until(lambda: not city.govcloud.run("status", city.path, expect=None).code, 180, 5)
-
-
 def stop_during_fault(controller: TimerController, unit: str) -> None:
     assert wait_until(lambda: "== detect" in controller.read_log(unit) or has_ended(controller, unit), 180, 1)
     controller.run("systemctl", "stop", unit)
@@ -136,7 +132,7 @@ def test_unit_that_is_stopped_heals_its_fault(stage: DeployedCity, controller: T
     assert [fault["healed"] for fault in read_report(controller)["faults"]] == [True], controller.read_log(unit)
     (run,) = read_scheduled_runs(StateDirectory(controller.files / ".govcloud", stage.cloud.name))
     assert (run.drill, run.outcome, run.code) == (name, "failed", "interrupted")
-    wait_until_healthy(stage)
+    stage.wait_until_healthy()
 
 
 @pytest.mark.last
@@ -155,7 +151,7 @@ def test_alerts_of_a_drill_name_its_run(city: DeployedCity, controller: TimerCon
         None,
         None,
     ]
-    wait_until_healthy(city)
+    city.wait_until_healthy()
 
 
 @pytest.mark.last

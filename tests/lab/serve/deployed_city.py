@@ -13,6 +13,7 @@ import openstack
 import topology
 from dr_drills.drills import scenarios
 from govcloud.home import get_state_directory
+from govcloud.polling import poll
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
@@ -30,6 +31,7 @@ THIRD_PARTY_APPLICATION = "network-office-zones"
 """The managed application that the fixture `stage` adds to STAGE."""
 SCENARIOS = Path(scenarios.__file__).parent
 DEPLOY_SECONDS = 900.0
+HEALTH_TIMEOUT_S = 240.0
 
 
 @dataclass(frozen=True)
@@ -77,6 +79,12 @@ class DeployedCity:
         path = self.folder / f"{name}.yaml"
         path.write_text((SCENARIOS / path.name).read_text().replace("hold: 10s", "hold: 3s"))
         return path
+
+    def wait_until_healthy(self) -> None:
+        for _ in poll(HEALTH_TIMEOUT_S, 5.0):
+            if not (status := self.govcloud.run("status", self.path, expect=None)).code:
+                return
+        raise AssertionError(status.text)
 
     @cached_property
     def fleet(self) -> Fleet:
