@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from application_runtime.checks import BackgroundCheck, find_missing_need, find_readiness_problem
+from application_runtime.checks import BackgroundCheck, DatabaseWatch, find_missing_need, find_readiness_problem
 from application_runtime.coordinator import Coordinator, LeaseView
 from application_runtime.fence import notify_systemd, take_agent_lock
 from application_runtime.health import Health, HealthServer
@@ -82,7 +82,9 @@ def _build_supervised_host(
 ) -> SupervisedHost:
     """Start the background checks, and return the supervisor's interfaces to systemd, HAProxy and the lease."""
     proxy = ProxyControl(paths.proxy_socket)
-    readiness = BackgroundCheck(partial(find_readiness_problem, settings.instance))
+    # A single instance has no other address for its clients, and loses its lease together with the database.
+    databases = DatabaseWatch([] if settings.is_single_instance else settings.list_needs("database"))
+    readiness = BackgroundCheck(lambda: databases.find_problem() or find_readiness_problem(settings.instance))
     needs = BackgroundCheck(partial(find_missing_need, settings, proxy))
     for check in (readiness, needs):
         _start_thread(partial(check.run, stop))

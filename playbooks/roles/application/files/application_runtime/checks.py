@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import http.client
+import math
 import socket
 import ssl
+import struct
 import threading
-from collections.abc import Callable
-from contextlib import closing
+import time
+from collections.abc import Callable, Sequence
+from contextlib import closing, suppress
 
 from application_runtime.proxy import ProxyControl, backend_name
-from application_runtime.records import DatabaseUnavailable, PostgresRecords, build_conninfo
+from application_runtime.records import TIMEOUT_S, DatabaseUnavailable, PostgresRecords, build_conninfo
 from application_runtime.settings import LOOPBACK, Instance, Need, Settings
 
 HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
 TOLERATED_FAILURES = 1
 """The number of consecutive failures that are ignored for a check that was passing."""
+DATABASE_INTERVAL_S, DATABASE_GRACE_S = 5.0, 10.0
+"""The grace period is longer than a fast failover or a switchover, during which all instances stay in service."""
+SSL_REQUEST = struct.pack("!II", 8, 80877103)
 
 
 def find_readiness_problem(instance: Instance) -> str:
@@ -45,9 +51,52 @@ def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:
     if not instance.tls:
         return http.client.HTTPConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout)
     # The program's own certificate cannot be verified, and the connection never leaves the host.
+    context = _create_unverified_context()
+    return http.client.HTTPSConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout, context=context)
+
+
+def _create_unverified_context() -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    return http.client.HTTPSConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout, context=context)
+    return context
+
+
+def is_database_reachable(port: int) -> bool:
+    """Return whether PostgreSQL responds behind a local port.
+
+    The check does not log in, so it sends no secret and works when the application has used up its connections.
+    """
+    answer = b""
+    with suppress(OSError), socket.create_connection((LOOPBACK, port), TIMEOUT_S) as connection:
+        connection.sendall(SSL_REQUEST)
+        if (answer := connection.recv(1)) == b"S":
+            # PostgreSQL would log a handshake that is abandoned.
+            with _create_unverified_context().wrap_socket(connection) as session:
+                session.unwrap()
+    return bool(answer)
+
+
+class DatabaseWatch:
+    """Notices that this host has lost its path to a primary, which the program's readiness path may not show.
+
+    In a partition between the active sites, DNS would otherwise keep sending clients to the site without the primary.
+    """
+
+    def __init__(self, needs: Sequence[Need], clock: Callable[[], float] = time.monotonic) -> None:
+        self._names, self._clock = {need.port: need.name for need in needs}, clock
+        self._due_at, self._failing_since = 0.0, math.inf
+
+    def find_problem(self) -> str:
+        """Return a message if a database has been unreachable for DATABASE_GRACE_S, else ""."""
+        if (now := self._clock()) < self._due_at:
+            return ""
+        for port, name in self._names.items():
+            if not is_database_reachable(port):
+                self._failing_since = min(self._failing_since, now)
+                is_lost = self._clock() - self._failing_since >= DATABASE_GRACE_S
+                return f"this host cannot reach the database {name}" if is_lost else ""
+        self._due_at, self._failing_since = now + DATABASE_INTERVAL_S, math.inf
+        return ""
 
 
 def find_database_error(settings: Settings, need: Need) -> str:
