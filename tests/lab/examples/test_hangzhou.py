@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from functools import partial
 from itertools import pairwise
 
+import psycopg
 import pytest
 
 from tests.lab.examples.flow_city import keep_writing
@@ -22,10 +23,14 @@ def city():
         yield opened
 
 
-def test_all_databases_fail_over_together_and_the_handbook_has_the_result(city, tmp_path):
-    """Every system writes throughout, first to one server and then to the other."""
+@pytest.fixture(scope="module")
+def systems(city):
     departments = load_cloud(city.path).departments
-    systems = city.read_values(*(f"{name}-{key}" for name, one in departments.items() for key in one.applications))
+    return city.read_values(*(f"{name}-{key}" for name, one in departments.items() for key in one.applications))
+
+
+def test_all_databases_fail_over_together_and_the_handbook_has_the_result(city, systems, tmp_path):
+    """Every system writes throughout, first to one server and then to the other."""
     for values in systems:
         with city.connect(values) as session:
             session.execute("CREATE TABLE IF NOT EXISTS cases (id uuid, server text)")
@@ -45,3 +50,14 @@ def test_all_databases_fail_over_together_and_the_handbook_has_the_result(city, 
         assert len({row.split()[1] for row, _ in written}) == 2
     for language in ("zh", "en"):
         assert report["run"] in (tmp_path / f"handbook.{language}.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.last
+def test_no_system_can_open_the_database_of_another(city, systems):
+    """The catalogue is checked for every pair, and a real login for each neighbour."""
+    openable = "SELECT datname FROM pg_database WHERE datname ~ '_db$' AND has_database_privilege(oid, 'CONNECT')"
+    for values, neighbour in pairwise([*systems, systems[0]]):
+        with city.connect(values) as session:
+            assert session.execute(openable).fetchall() == [(values["db"]["name"],)]
+        with pytest.raises(psycopg.OperationalError, match=r"pg_hba\.conf|permission denied"):
+            city.connect(values, dbname=neighbour["db"]["name"])
