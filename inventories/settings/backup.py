@@ -9,6 +9,7 @@ from inventories.clusters import patroni_scope
 from inventories.dependencies import find_dependency
 from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.backup_sites import explain_no_backup_site, find_backup_sites
+from topology.derived.data_flows import list_hosted_databases
 from topology.language.time_zones import add_time_zone
 from topology.review.context import get_data_capacity_gb
 
@@ -24,6 +25,7 @@ The days differ because only one repository can back up a cluster at a time.
 DAILY_FULL_SCHEDULE, DAILY_KEEP_DAYS = "*-*-* 01:30", 7
 INCREMENTAL_SCHEDULE = "*-*-* 02:30"
 MAX_PROCESSES = 8
+DATABASES_PER_PROCESS, MAX_PROCESSES_FOR_SMALL_FILES = 5, 4
 MIN_QUEUE_GB = 16
 
 
@@ -121,6 +123,13 @@ def count_processes(registry: HostRegistry, database: PlannedHost) -> int:
     return max(1, min(MAX_PROCESSES, registry.service(database).flavor.vcpus // 2))
 
 
+def _count_backup_processes(registry: HostRegistry, database: PlannedHost, repository: PlannedHost) -> int:
+    """Every database has 300 small files, and a process waits for the WAN on each, so many need more processes."""
+    by_cpus = min(count_processes(registry, database), registry.service(repository).flavor.vcpus)
+    databases = len(list_hosted_databases(registry.cloud, database.service))
+    return max(by_cpus, min(MAX_PROCESSES_FOR_SMALL_FILES, databases // DATABASES_PER_PROCESS))
+
+
 def _stanza_settings(registry: HostRegistry, host: PlannedHost, members: list[PlannedHost]) -> dict[str, Any]:
     tier = registry.cloud.tiers.get(registry.service(members[0]).tier or "")
     daily = {
@@ -134,7 +143,7 @@ def _stanza_settings(registry: HostRegistry, host: PlannedHost, members: list[Pl
         "family": list(
             dict.fromkeys(patroni_scope(registry, host) for host in registry.of_service(members[0].service))
         ),
-        "processes": min(count_processes(registry, members[0]), registry.service(host).flavor.vcpus),
+        "processes": _count_backup_processes(registry, members[0], host),
         **(
             {"schedule_full": add_time_zone(registry.cloud, SECOND_FULL_SCHEDULE)}
             if host != list_repositories(registry, members[0])[0]

@@ -7,6 +7,7 @@ import pytest
 from govcloud.errors import InputInvalid
 from inventories.derive import derive_inventory
 from tests.inventories import clouds
+from tests.playbooks.application_databases import build_topology
 
 
 def test_each_cluster_backs_up_to_another_city() -> None:
@@ -116,3 +117,14 @@ def test_parallelism_and_queue_follow_flavor_and_volume() -> None:
 
     assert [variables["citizen-db-east-1"][name] for name in ("backup_processes", "backup_queue_max")] == [6, "100GiB"]
     assert variables["files-far-1"]["backup_stanzas"][0]["processes"] == 4
+
+
+@pytest.mark.parametrize(("databases", "processes"), [(3, 1), (10, 2), (42, 4)])
+def test_small_host_with_many_databases_is_backed_up_in_parallel(databases: int, processes: int) -> None:
+    """One process would copy their small files one at a time across the WAN."""
+    data = build_topology({f"db{number}": {} for number in range(databases)})
+    data["services"]["citizen-db"]["flavor"] = {"vcpus": 1, "ram_gb": 2, "disk_gb": 20}
+
+    variables = derive_inventory(clouds.hosts(data), None).variables
+
+    assert variables["files-far-1"]["backup_stanzas"][0]["processes"] == processes
