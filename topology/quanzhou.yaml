@@ -567,7 +567,7 @@ duties:
   use:
     city-departments: {title: {zh: 全市各委办局, en: The city's departments}}
 
-# Drills (演练): the scenario, schedule and maximum duration of each. `schedule` is a systemd calendar expression (check
+# Drills (演练): the scenario, schedule and latest start of each. `schedule` is a systemd calendar expression (check
 # it with `systemd-analyze calendar "Sat 02:00"`). Tabletop drills are walkthroughs; full drills execute the scenario.
 # `govcloud drill list` lists the available scenarios; `govcloud drill schedule` creates timers from these entries.
 drills:

@@ -7,11 +7,12 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, pair_entries
 from topology.changes.rules import WEAKER_OBJECTIVE, WEAKER_REPLICATION, WIDER_EXPOSURE
+from topology.derived.applications import list_applications
 from topology.language.model_data_flows import DataFlow
 
 
 def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:
-    """Yield a warning for each data flow that delivers different rows, may lag more, or newly leaves the cloud."""
+    """Yield a warning for each data flow that delivers different rows, may lag more, or newly leaves a department."""
     before, after = change.before.data_flows, change.after.data_flows
     for name, old in before.items():
         if not any(_includes_rows(new, old) for new in after.values()):
@@ -23,8 +24,11 @@ def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:
         if name in after and after[name].max_lag > old.max_lag:
             message = Text(f"the data flow {name} may lag more than before", f"数据流 {name} 允许的延迟变大")
             yield Harm(WEAKER_OBJECTIVE, ("data_flows", name, "max_lag"), message)
+    applications = list_applications(change.after) if after else ()
+    owners = {need.storage_name: one.department for one in applications for need in one.list_needs("database")}
     for name, new in after.items():
-        if (name in before or "/" in new.target) and not any(_includes_rows(old, new) for old in before.values()):
+        is_shared = new.source in owners and owners[new.source] != owners.get(new.target)
+        if (name in before or is_shared) and not any(_includes_rows(old, new) for old in before.values()):
             message = Text(
                 f"{new.target} receives rows of {new.source} that it did not receive before",
                 f"{new.target} 将收到 {new.source} 中此前未提供的行",

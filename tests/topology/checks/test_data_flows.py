@@ -75,3 +75,18 @@ def test_changed_wave_or_external_server_needs_review(wave, server, rules):
     before = Cloud.model_validate(build_flow_topology() | {"waves": {"first": old}})
     after = Cloud.model_validate(build_flow_topology() | {"waves": {"first": old | wave}, "external_systems": systems})
     assert [harm.rule.id for harm in find_changed_data_flows(SimpleNamespace(before=before, after=after))] == rules
+
+
+@pytest.mark.parametrize(
+    ("flow", "rules"),
+    [({}, []), ({"source": "province/db"}, []), ({"target": "province/db"}, ["T726"]), ({"target": "four"}, ["T726"])],
+)
+def test_new_flow_needs_review_if_it_leaves_its_department(flow, rules):
+    """The database `four` belongs to another department."""
+    data = build_flow_topology(a=flow)
+    application = next(one for owner in data["departments"].values() for one in owner.get("applications", {}).values())
+    needs = {"db": {"database": "citizen-db", "name": "four"}}
+    quota = {"vcpus": 8, "ram_gb": 16, "disk_gb": 100}
+    data["departments"]["audit"] = {"quota": quota, "applications": {"copy": application | {"needs": needs}}}
+    before, after = Cloud.model_validate(data | {"data_flows": {}}), Cloud.model_validate(data)
+    assert [harm.rule.id for harm in find_changed_data_flows(SimpleNamespace(before=before, after=after))] == rules
