@@ -23,6 +23,8 @@ HOUR = 3600.0
 MAX_BACKUP_AGE_S = 48 * HOUR
 """Maximum age of the latest backup of any type. Backups run daily, and a full backup can take a day."""
 MAX_BACKUP_FAILURES = 2
+FIRST_BACKUP_TIMEOUT_FACTOR = 5.0
+"""The first backup runs in the background, and takes minutes for a cluster with many databases."""
 HIGH_WATER = 0.9
 """Fraction of its disk budget above which a backup repository deletes old backups early.
 
@@ -236,7 +238,7 @@ def _list_backup_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
             if any(server.patroni.is_dr_standby for server in clusters.get(stanza.name, ())):
                 continue  # a standby cluster is covered by the backups of its primary cluster
             run = partial(_verify_backup, tools, host, stanza.name)
-            yield SmokeTest("V08", host.service, f"{host.name} {stanza.name}", run)
+            yield SmokeTest("V08", host.service, f"{host.name} {stanza.name}", run, FIRST_BACKUP_TIMEOUT_FACTOR)
 
 
 def _verify_backup(tools: SmokeTestContext, host: Host, stanza: str) -> Text:

@@ -50,16 +50,16 @@ class SmokeTest:
     subject: str
     where: str
     run: Callable[[], Text]
+    timeout_factor: float = 1.0
 
 
 def run_smoke_tests(tests: tuple[SmokeTest, ...], seconds: float) -> tuple[CheckResult, ...]:
-    """Run all smoke tests in parallel, retrying each until it passes; return their results within about `seconds`."""
-    deadline = time.monotonic() + seconds
-    results = call_parallel(
-        {number: partial(_retry_until_pass, test, deadline) for number, test in enumerate(tests)}, seconds + GRACE_S
-    )
+    """Run all smoke tests in parallel, retrying each until it passes, for `seconds` times its `timeout_factor`."""
+    began, limits = time.monotonic(), [seconds * test.timeout_factor for test in tests]
+    calls = {number: partial(_retry_until_pass, test, began + limits[number]) for number, test in enumerate(tests)}
+    results = call_parallel(calls, max(limits, default=0.0) + GRACE_S)
     return tuple(
-        _build_result(test, Verdict.UNKNOWN, result.reason, seconds)
+        _build_result(test, Verdict.UNKNOWN, result.reason, limits[number])
         if isinstance(result := results[number], Unknown)
         else result
         for number, test in enumerate(tests)

@@ -74,3 +74,12 @@ def test_hanging_smoke_test_is_unknown_and_blocks_no_other() -> None:
 
     assert [result.verdict for result in results] == [Verdict.UNKNOWN, Verdict.PASS]
     assert time.monotonic() - started < 5
+
+
+def test_timeout_factor_extends_only_its_own_test() -> None:
+    """Both tests would pass at their tenth attempt."""
+    runs = {factor: PassesLater(10, SmokeTestFailed("not yet", "尚未")) for factor in (1, 100)}
+
+    results = run_smoke_tests(tuple(SmokeTest("V99", "db", "here", run, factor) for factor, run in runs.items()), 0.2)
+
+    assert [result.verdict for result in results] == [Verdict.FAIL, Verdict.PASS]
