@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -22,12 +23,15 @@ from dr_drills.workloads.applications import ApplicationWorkload
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory, get_state_directory
+from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
+from health.probes.http_client import ProbeClient
+from health.probes.patroni import PatroniReading, read_patroni
 from inventories.components import Component
 from inventories.derive import derive_inventory
 from inventories.fences import SiteNetworks, site_networks
-from inventories.fleet import Fleet
+from inventories.fleet import Fleet, Host
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.operator_credentials import issue_operator_credentials
@@ -35,6 +39,7 @@ from topology.addressing.ledger import load_address_plan
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
+ROLE_TIMEOUT_S = 5.0
 _DEPLOY_HINT = Text("deploy it first: govcloud deploy", "请先部署：govcloud deploy")
 
 
@@ -66,13 +71,31 @@ class CloudConnection:
     """Verified power-off attestations, by site."""
 
     def map_database_hosts(self) -> dict[tuple[str, str], str]:
-        """Return the name of the first database server for each (service, site) pair."""
-        entries = [
-            ((name, host.site), host.name)
-            for name, database in self.observer.databases.items()
-            for host in database.servers
-        ]
-        return dict(reversed(entries))
+        """Return the database server that a fault targets, for each (service, site) pair."""
+        servers: dict[tuple[str, str], list[Host]] = {}
+        for name, database in self.observer.databases.items():
+            for host in database.servers:
+                servers.setdefault((name, host.site), []).append(host)
+        rivals = [host for hosts in servers.values() if len(hosts) > 1 for host in hosts]
+        readings = call_parallel({host.name: partial(self._read_patroni, host) for host in rivals}, ROLE_TIMEOUT_S + 1)
+        return {key: choose_target_server([host.name for host in hosts], readings) for key, hosts in servers.items()}
+
+    def _read_patroni(self, host: Host) -> PatroniReading:
+        return read_patroni(ProbeClient(self.credentials, ROLE_TIMEOUT_S), host.address)
+
+
+def choose_target_server(names: Sequence[str], readings: Mapping[str, PatroniReading | Unknown]) -> str:
+    """Return the primary among a site's database servers, else a synchronous standby, else the first server.
+
+    A server that did not respond may be the primary, so it is preferred to every known standby.
+    """
+
+    def rank(name: str) -> tuple[bool, bool, bool]:
+        if isinstance(reading := readings.get(name), PatroniReading):
+            return reading.role == "primary", False, reading.synchronous
+        return False, True, False
+
+    return max(names, key=rank)
 
 
 def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]) -> CloudConnection:

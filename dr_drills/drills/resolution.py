@@ -151,6 +151,8 @@ def resolve_scenario(scenario: Scenario, context: ResolutionContext, level: Dril
     """
     _validate_target_options(scenario, context)
     _validate_site_option(scenario, context)
+    if len(_list_active_sites(context)) == 1:
+        scenario = scenario.adapt_to_one_site()
     services = (context.choice.service,) if context.choice.service else tuple(context.states)
     if level == "functional":
         services = services[:1]
@@ -342,8 +344,8 @@ def _resolve_other_site(context: ResolutionContext) -> tuple[str, ...]:
             code="active-pair-required",
             where=mine[0],
             fix=Text(
-                f"add --site, one of: {', '.join(_list_active_sites(context))}",
-                f"请加上 --site：{', '.join(_list_active_sites(context))}",
+                "name an active site with --site, or drill the loss of a host, such as host-crash",
+                "请用 --site 指定一个生产中心，或改做主机故障演练（如 host-crash）",
             ),
         )
     return others

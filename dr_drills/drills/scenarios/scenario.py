@@ -156,6 +156,12 @@ class Scenario(Strict):
     hold: Duration = 10
     mends: bool = False
 
+    def adapt_to_one_site(self) -> Scenario:
+        """Return the scenario for a cloud with one active site, where a host's failure needs no plan between sites."""
+        if self.recovery.by == "lease" and all(KIND_BY_TARGET[fault.target] == "host" for fault in self.faults):
+            return self.model_copy(update={"recovery": ScenarioRecovery(by="none")})
+        return self
+
     @property
     def is_recovery(self) -> bool:
         """Whether the scenario is a real recovery or switchover instead of a drill (`mends: true` in its file)."""

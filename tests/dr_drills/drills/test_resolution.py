@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import yaml
 
 import topology
-from dr_drills.drills.resolution import ResolutionContext, TargetSelection, resolve_scenario
+from dr_drills.drills.cloud import choose_target_server
+from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.scenarios.scenario import Scenario
 from govcloud.errors import WrongUsage
+from health.probes.patroni import parse_patroni_status
 from tests.dr_drills.error_codes import raises_code
 from topology.load import load_cloud
 
@@ -61,3 +65,28 @@ def test_host_target_accepts_any_existing_host() -> None:
         resolve_scenario(
             scenario, ResolutionContext(cloud, {}, {}, TargetSelection(host="quorum-anxi-2"), there), "full"
         )
+
+
+@pytest.mark.parametrize(("example", "site", "plans"), [("hangzhou", "platform", 0), ("cma", "first", 2)])
+def test_host_crash_has_plans_between_sites_only_with_two_active_sites(example: str, site: str, plans: int) -> None:
+    """With one active site, Patroni promotes a standby there and the drill only measures."""
+    cloud = load_cloud(Path(topology.__path__[0]) / f"{example}.yaml")
+    service = next(iter(cloud.of_kind("postgresql")))
+    states, hosts = {service: SimpleNamespace(holder=site)}, {(service, site): "primary"}
+
+    resolved = resolve_scenario(
+        load_named_scenario("host-crash"), ResolutionContext(cloud, states, hosts, TargetSelection()), "full"
+    )
+
+    assert [fault.id for fault in resolved.faults] == ["power/host/primary"]
+    assert len(resolved.courses + resolved.afterwards) == plans
+    assert ResolvedScenario.parse(resolved.document()) == resolved
+
+
+@pytest.mark.parametrize("second", [{"role": "primary"}, {"role": "replica", "sync_standby": True}, None])
+def test_fault_targets_a_server_by_its_role_and_not_by_its_order(second: dict | None) -> None:
+    """A fault on the first server, a plain replica, would pass without any failover."""
+    statuses = {"one": {"role": "replica"}, "two": second}
+    readings = {name: parse_patroni_status(status, datetime.now(UTC)) for name, status in statuses.items() if status}
+
+    assert choose_target_server(["one", "two"], readings) == "two"
