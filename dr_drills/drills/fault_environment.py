@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from enum import StrEnum
 
 from dr_drills.drills.cloud import CloudConnection
@@ -134,6 +134,17 @@ def list_untested(cloud: Cloud, resolved: ResolvedScenario, environment: FaultEn
     if environment is FaultEnvironment.LAB:
         return [LAB_NOT_TESTED, *texts]
     return list(dict.fromkeys((*texts, *_describe_fault_limits(cloud, resolved))))
+
+
+def describe_spared_primaries(resolved: ResolvedScenario, primary_sites: Mapping[str, str]) -> list[Text]:
+    """Return a statement for a drill's report if it takes away a site at which some databases have only a standby."""
+    lost = {fault.name for fault in resolved.faults if fault.kind == "site"} & set(resolved.lost_sites)
+    names = ", ".join(name for name, site in primary_sites.items() if name in resolved.services and site not in lost)
+    text = Text(
+        f"The primary of {names} was not at the lost site, so the promotion of a standby was not tested.",
+        f"{names} 的主库不在失效的中心，因此未检验备库的提升。",
+    )
+    return [text] if lost and names else []
 
 
 def _describe_fault_limits(cloud: Cloud, resolved: ResolvedScenario) -> Iterator[Text]:

@@ -11,7 +11,12 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
-from dr_drills.drills.fault_environment import FaultEnvironment, choose_environment, list_untested
+from dr_drills.drills.fault_environment import (
+    FaultEnvironment,
+    choose_environment,
+    describe_spared_primaries,
+    list_untested,
+)
 from dr_drills.drills.forecast import PredictedStep, predict_steps
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
@@ -59,6 +64,7 @@ class PlannedDrill:
     steps: tuple[PredictedStep, ...]
     digest: str
     approvers_sha256: str = ""
+    primary_sites: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def predicted_s(self) -> float:
@@ -71,6 +77,7 @@ class PlannedDrill:
     def describe_environment(self) -> dict[str, Any]:
         """Return where the drill runs and what it does not test, as JSON values."""
         untested = list_untested(self.connection.cloud, self.resolved, self.environment)
+        untested += describe_spared_primaries(self.resolved, self.primary_sites)
         return {"environment": str(self.environment), "not_tested": [text._asdict() for text in untested]}
 
     @property
@@ -131,7 +138,8 @@ def plan_resolved_scenario(
     steps = predict_steps(resolved, states, measured_s)
     approvers = get_signed_approvers_digest(connection.path, connection.cloud, connection.state_directory.folder)
     digest = compute_plan_digest(resolved, [predicted.document() for predicted in steps], connection.digest, approvers)
-    return PlannedDrill(connection, resolved, steps, digest, approvers)
+    primary_sites = {name: state.holder for name, state in states.items() if state.holder in connection.cloud.sites}
+    return PlannedDrill(connection, resolved, steps, digest, approvers, primary_sites)
 
 
 def describe_operator() -> dict[str, str]:

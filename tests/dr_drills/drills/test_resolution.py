@@ -11,6 +11,7 @@ import yaml
 
 import topology
 from dr_drills.drills.cloud import choose_target_server
+from dr_drills.drills.fault_environment import describe_spared_primaries
 from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.scenarios.scenario import Scenario
@@ -90,3 +91,13 @@ def test_fault_targets_a_server_by_its_role_and_not_by_its_order(second: dict | 
     readings = {name: parse_patroni_status(status, datetime.now(UTC)) for name, status in statuses.items() if status}
 
     assert choose_target_server(["one", "two"], readings) == "two"
+
+
+@pytest.mark.parametrize(("primary_site", "statements"), [("donghai", 0), ("anxi", 1)])
+def test_loss_of_the_standbys_site_is_reported_as_no_test_of_a_failover(primary_site: str, statements: int) -> None:
+    """A scheduled drill names a fixed site, wherever the primary is on that day."""
+    cloud, states = load_cloud(Path(topology.__path__[0]) / "quanzhou.yaml"), {"citizen-db": None}
+    context = ResolutionContext(cloud, states, {}, TargetSelection(site="donghai"))
+    resolved = resolve_scenario(load_named_scenario("site-network-loss"), context, "full")
+
+    assert len(describe_spared_primaries(resolved, {"citizen-db": primary_site})) == statements
