@@ -45,7 +45,7 @@ sites:
 #     external: {edge: {network: public}}      its external network, by name or id   已有的外部网络
 #     images: {debian-12: Debian 12}           an image that is already in Glance    已有的镜像
 #     roles: {manager: member}                 Keystone before 2023.2 has no manager 旧版 Keystone 没有 manager 角色
-#     access: {jump: [ops@192.0.2.10]}         if its subnets are not routed         子网无路由可达时使用跳板机
+#     access: {jump: [bastion]}                if its subnets are not routed         子网无路由可达时使用跳板机
 
 # Servers accept SSH from operators and govcloud only from this network. 仅允许从该网段登录服务器。
 management: 10.250.0.0/16

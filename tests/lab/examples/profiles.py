@@ -28,7 +28,7 @@ def read_example(name: str) -> Document:
     """Return an example as plain data, in which no two entries share a YAML anchor."""
     folder = EXAMPLES / name
     files = sorted(folder.rglob("*.yaml")) if folder.is_dir() else [folder.with_suffix(".yaml")]
-    parts = [yaml.load(file.read_bytes(), yaml.CSafeLoader) for file in files]
+    parts = [yaml.safe_load(file.read_bytes()) for file in files]
     departments = {key: one for part in parts for key, one in part.get("departments", {}).items()}
     return json.loads(json.dumps(parts[0] | {"departments": departments}))
 
