@@ -87,6 +87,7 @@ def _unmount(layout: LabLayout) -> None:
     """Unmount everything below the lab's directories, deepest first."""
     lines = Path("/proc/self/mounts").read_text().splitlines()
     points = [line.split()[1].encode().decode("unicode_escape") for line in lines]
-    below = [point for point in points if point.startswith((f"{layout.root}/", f"{layout.run}/"))]
+    # The kernel lists real paths, and the lab's directories may be behind a symbolic link.
+    below = [point for point in points if point.startswith((f"{layout.root.resolve()}/", f"{layout.run.resolve()}/"))]
     for point in sorted(below, reverse=True):
         run_command("umount", "-l", point)

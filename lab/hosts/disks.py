@@ -62,7 +62,7 @@ def detach_loop_devices_under(folder: Path) -> None:
     """Detach the loop devices of all files under the directory."""
     rows = run_command("losetup", "--list", "--noheadings", "--raw", "--output", "NAME,BACK-FILE").splitlines()
     named = [row.split(" ", 1) for row in rows]
-    for name in [name for name, *file in named if file and file[0].startswith(f"{folder}/")]:
+    for name in [name for name, *file in named if file and file[0].startswith(f"{folder.resolve()}/")]:
         with contextlib.suppress(OutsideFailed):  # already detached by its last unmount
             run_command("losetup", "--detach", name)
 
