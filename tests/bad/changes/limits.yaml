@@ -182,3 +182,4 @@
 - {rule: T608, fails: {drills: ~}, passes: {drills: {first: {scenario: clock-step}}}}
 - {rule: T609, fails: {drills.weekly-site-loss.schedule: "Fri 16:59"}, passes: {drills.weekly-site-loss.schedule: "Fri 17:00"}}
 - {rule: T611, fails: {images.debian-12.file: images/debian-99.yaml}, passes: {images.debian-12.file: elsewhere/debian-99.yaml}}
+- {rule: T819, fails: {sites.anxi.access: {floating: true}}, passes: {sites.anxi.access: {jump: [bastion]}}}

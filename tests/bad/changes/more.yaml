@@ -39,4 +39,3 @@
 - {what: backups in the city of their database, rule: T539, set: {services.files.placement: {donghai: 1, anxi: 1}}}
 - {what: the DR site is drilled as an active one, rule: T607, set: {drills.weekly-site-loss.site: changle}}
 - {what: every site is active, rule: T515, set: {sites.changle.role: active}}
-- {what: floating IPs for hosts that replicate to other sites, rule: T819, set: {sites.anxi.access: {floating: true}}}
