@@ -40,7 +40,7 @@ def production(stage: DeployedCity) -> Iterator[Govcloud]:
 def move_primary_north(stage: DeployedCity) -> None:
     """The proxies and applications are at south, so north is the site that a drill may take away.
 
-    Patroni's own command takes a quarter of the time of `govcloud switchover`, which also measures the outage.
+    Patroni's own command is quicker than `govcloud switchover`, which also measures the outage.
     """
     if stage.web.get(f"https://{stage.fleet.get_host(NORTH_DATABASE).address}:8008/primary").status != 200:
         switchover = ("patronictl", "switchover", "--force", "--candidate", NORTH_DATABASE)

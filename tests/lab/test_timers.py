@@ -28,6 +28,7 @@ WATCH = {"kind": "monitoring", "department": "town-hall", "placement": {"south":
 TABLETOP = {"scenario": "switchover-and-back", "level": "tabletop", "schedule": "*:*:0/20 UTC", "window": "1m"}
 SITE_LOSS = {"scenario": "site-network-loss", "site": "north", "schedule": "*:*:0/5 UTC", "window": "30m"}
 ALERT_DELAY_S = 180.0
+RECOVERY_LIMIT_S = 180.0
 FIND_LEFTOVERS = ("find", "/run", "/dev/shm", "/tmp", "-user", ACCOUNT)
 
 
@@ -132,7 +133,7 @@ def test_unit_that_is_stopped_heals_its_fault(stage: DeployedCity, controller: T
     assert [fault["healed"] for fault in read_report(controller)["faults"]] == [True], controller.read_log(unit)
     (run,) = read_scheduled_runs(StateDirectory(controller.files / ".govcloud", stage.cloud.name))
     assert (run.drill, run.outcome, run.code) == (name, "failed", "interrupted")
-    stage.wait_until_healthy()
+    stage.wait_until_healthy(RECOVERY_LIMIT_S)
 
 
 @pytest.mark.last
@@ -151,7 +152,7 @@ def test_alerts_of_a_drill_name_its_run(city: DeployedCity, controller: TimerCon
         None,
         None,
     ]
-    city.wait_until_healthy()
+    city.wait_until_healthy(RECOVERY_LIMIT_S)
 
 
 @pytest.mark.last

@@ -1,4 +1,4 @@
-"""Reduces each example topology to a lab profile: a cloud with the same sites and objectives that fits one machine.
+"""Reduces each example topology to a lab profile: a cloud with the same sites that fits one machine.
 
 `python -m tests.lab.examples.profiles NAME FOLDER` writes a profile, ready for `govcloud lab up`.
 """
@@ -33,15 +33,15 @@ def read_example(name: str) -> Document:
     return json.loads(json.dumps(parts[0] | {"departments": departments}))
 
 
-def list_applications(document: Document) -> Iterator[tuple[str, Document]]:
+def list_applications(document: Document) -> Iterator[Document]:
     for department in document["departments"].values():
-        yield from department.get("applications", {}).items()
+        yield from department.get("applications", {}).values()
 
 
 def keep_departments(document: Document, *names: str) -> None:
     """Keep only these departments, with at most one server per application and site."""
     document["departments"] = {name: document["departments"][name] for name in names}
-    for entry in (*document["templates"].values(), *(one for _, one in list_applications(document))):
+    for entry in (*document["templates"].values(), *list_applications(document)):
         entry.update({key: min(entry[key], 1) for key in ("count", "dr_count") if key in entry})
 
 
@@ -56,7 +56,7 @@ def keep_services(document: Document, placements: Mapping[str, Mapping[str, int]
         service.pop("flavor", None)
         if "volume_gb" in service:
             service["volume_gb"] = VOLUME_GB * (5 if service["kind"] == "object-store" else 1)
-    for _, application in list_applications(document):
+    for application in list_applications(document):
         for need in application.get("needs", {}).values():
             need.pop("size_gb", None)
             if need["database"] not in placements:
@@ -73,7 +73,7 @@ def reduce_hangzhou(document: Document) -> None:
     """The example's 42 clusters have 84 hosts, so here all 42 systems have their database on one of the clusters."""
     for template in document["templates"].values():
         template["count"] = 0
-    for _, application in list_applications(document):
+    for application in list_applications(document):
         application["needs"] = {"db": {"database": "documents", "connections": 2}}
     document["services"]["entrance"] = {"kind": "dns", "department": "economy-it", "zone": "extranet"}
     single = {"entrance": {"platform": 1}, "packages": {"platform": 1}}

@@ -80,8 +80,8 @@ class DeployedCity:
         path.write_text((SCENARIOS / path.name).read_text().replace("hold: 10s", "hold: 3s"))
         return path
 
-    def wait_until_healthy(self) -> None:
-        for _ in poll(HEALTH_TIMEOUT_S, 5.0):
+    def wait_until_healthy(self, timeout_s: float = HEALTH_TIMEOUT_S) -> None:
+        for _ in poll(timeout_s, 5.0):
             if not (status := self.govcloud.run("status", self.path, expect=None)).code:
                 return
         raise AssertionError(status.text)
