@@ -12,6 +12,8 @@ from dr_drills.workloads.session import StatementRejected, StatementResult
 from govcloud.parallel import NoAnswer
 
 READ_QUERY = b"SELECT host(inet_server_addr())"
+MIN_STATEMENT_S = 0.5
+"""The time that a statement gets even if its session came late, so that a working session is not discarded."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +50,7 @@ class DatabaseClient:
             return AttemptOutcome.REFUSED, "", error.what.en
         try:
             parameters = [marker.encode()] if marker else []
-            reply = session.execute(self.statement, parameters, deadline_s - time.monotonic())
+            reply = session.execute(self.statement, parameters, max(deadline_s - time.monotonic(), MIN_STATEMENT_S))
         except NoAnswer as error:
             self.pool.discard(session)
             outcome = AttemptOutcome.REFUSED if isinstance(error, StatementRejected) else self.kind.unclear_outcome

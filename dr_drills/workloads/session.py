@@ -143,7 +143,11 @@ def _wait_for_socket(fd: int, events: int, deadline_s: float) -> None:
     poll.register(fd, events)
     left_s = deadline_s - time.monotonic()
     if left_s <= 0 or not poll.poll(left_s * 1000):
-        raise NoAnswer(Text("the database did not respond in time", "数据库未在时限内响应"), code="sql-session-timeout")
+        raise build_timeout_error()
+
+
+def build_timeout_error() -> NoAnswer:
+    return NoAnswer(Text("the database did not respond in time", "数据库未在时限内响应"), code="sql-session-timeout")
 
 
 def _classify_failure(result: PGresult, *, is_alive: bool) -> NoAnswer:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from threading import Event, Thread, Timer
 from typing import Any, cast
@@ -13,12 +14,13 @@ import pytest
 from dr_drills.workloads.connection_pool import POOL_SIZE, ConnectionPool
 from dr_drills.workloads.session import DatabaseNotAccepting, DatabaseSession
 from govcloud.parallel import NoAnswer
+from govcloud.polling import wait_until
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
 from tests.dr_drills.pretence import KEYS
 
-CALL_S = 0.6
+CALL_S = 1.0
 LOGINS = tuple(DatabaseLogin(f"10.9.{number}.1", "records", "app") for number in range(3))
 
 
@@ -140,3 +142,29 @@ def test_pool_is_filled_after_first_success() -> None:
     kept = [take(pool) for _ in range(POOL_SIZE)]
 
     assert len(set(map(id, kept))) == POOL_SIZE
+
+
+def test_waiting_requests_share_slow_connections_and_do_not_abandon_them() -> None:
+    """A server that needs longer for a login than a request waits still ends the outage."""
+    proxies, slow = FakeProxies(set()), Event()
+    pool, proxies.held = build_pool(proxies), dict.fromkeys(LOGINS, slow)
+    with ThreadPoolExecutor(20) as threads:
+        requests = [threads.submit(pool.acquire, time.monotonic() + 0.3) for _ in range(20)]
+
+    assert all(isinstance(request.exception(), NoAnswer) for request in requests)
+    assert len(proxies.dialled) <= 2 * len(LOGINS)
+    proxies.dark = set(LOGINS)
+    slow.set()
+    assert not take(pool).closed
+
+
+def test_connection_that_opens_after_closing_is_closed() -> None:
+    """It would otherwise hold one of the database's connections until the command ends."""
+    session, slow = FakeSession(LOGINS[0]), Event()
+    pool = ConnectionPool(LOGINS, KEYS, writes=True, connect=lambda *_, **__: slow.wait(5) and session)
+    with pytest.raises(NoAnswer):
+        pool.acquire(time.monotonic() + 0.2)
+    pool.close()
+    slow.set()
+
+    assert wait_until(lambda: session.closed, 5, 0.01)

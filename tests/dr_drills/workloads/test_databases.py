@@ -149,7 +149,7 @@ def test_writer_skips_proxy_that_refuses_connections(server: Server) -> None:
 
 
 def test_writer_bypasses_silent_proxy(server: Server, silent: int) -> None:
-    """While one attempt hangs, the next uses another proxy."""
+    """While one attempt hangs, the next uses another proxy, whose session then serves both."""
     one = writer(silent, server.port)
     result: list[Attempt] = []
     hanging = Thread(target=lambda: result.append(one.attempt("m1")))
@@ -158,10 +158,8 @@ def test_writer_bypasses_silent_proxy(server: Server, silent: int) -> None:
     beside = one.attempt("m2")
     hanging.join()
 
-    assert beside.outcome is AttemptOutcome.ACKNOWLEDGED
-    assert beside.ended_s < result[0].ended_s
-    assert result[0].outcome is AttemptOutcome.REFUSED
-    assert 0.9 < result[0].ended_s - result[0].began_s < 1.5
+    assert beside.outcome is result[0].outcome is AttemptOutcome.ACKNOWLEDGED
+    assert client(ClientKind.WRITER, silent).attempt("m3").outcome is AttemptOutcome.REFUSED
 
 
 def test_writer_rejects_untrusted_server(server: Server) -> None:
