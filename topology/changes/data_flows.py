@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, pair_entries
+from topology.changes.drills import is_less_frequent
 from topology.changes.rules import WEAKER_OBJECTIVE, WEAKER_REPLICATION, WIDER_EXPOSURE
 from topology.derived.applications import list_applications
-from topology.language.model_data_flows import DataFlow
+from topology.language.model_data_flows import DataFlow, Wave
 
 
 def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:
@@ -51,7 +52,7 @@ def _find_other_servers(change: TopologyChange) -> Iterator[Harm]:
 
 def _find_changed_waves(change: TopologyChange) -> Iterator[Harm]:
     for name, old, new in pair_entries(change.before.waves, change.after.waves):
-        if new.max_downtime > old.max_downtime or (old.schedule and (not new.schedule or new.window > old.window)):
+        if new.max_downtime > old.max_downtime or _has_wider_window(old, new):
             message = Text(
                 f"the wave {name} allows a longer downtime or a wider cut-over window",
                 f"迁移批次 {name} 允许的停机时间变长或割接窗口变宽",
@@ -66,6 +67,13 @@ def _find_changed_waves(change: TopologyChange) -> Iterator[Harm]:
                 f"{database} 与 {source} 之间不再复制，割接将无法回退",
             )
             yield Harm(WEAKER_REPLICATION, ("waves", name), message)
+
+
+def _has_wider_window(old: Wave, new: Wave) -> bool:
+    """Return whether the cut-over window is longer or opens more often. An unknown frequency counts as more often."""
+    if not old.schedule:
+        return False
+    return not new.schedule or new.window > old.window or is_less_frequent(new.schedule, old.schedule) is not False
 
 
 def _includes_rows(flow: DataFlow, other: DataFlow) -> bool:

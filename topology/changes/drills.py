@@ -66,7 +66,7 @@ def _compare_drills(name: str, old: Drill, new: Drill) -> Iterator[Harm]:
         return
     if now is None:
         yield Harm(FEWER_DRILLS, path, Text(f"the drill {name} is no longer scheduled", f"演练 {name} 不再定期执行"))
-    elif (is_rarer := _is_less_frequent(was, now)) is None:
+    elif (is_rarer := is_less_frequent(was, now)) is None:
         message = Text(
             f"it is unknown whether the drill {name} runs as often on the schedule '{now}' as on '{was}'",
             f"无法确定演练 {name} 按“{now}”执行是否与按“{was}”一样频繁",
@@ -81,7 +81,7 @@ def _compare_drills(name: str, old: Drill, new: Drill) -> Iterator[Harm]:
         yield Harm(FEWER_DRILLS, path, message)
 
 
-def _is_less_frequent(old: str, new: str) -> bool | None:
+def is_less_frequent(old: str, new: str) -> bool | None:
     """Return whether the new systemd calendar expression fires less often than the old one.
 
     Return None if the comparison needs systemd-analyze and it is not installed.

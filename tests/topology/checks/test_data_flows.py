@@ -62,6 +62,8 @@ def test_migrating_database_has_no_other_writer(wave, rules):
         ({"max_downtime": "5m"}, {}, ["T721"]),
         ({"window": "9h"}, {}, ["T721"]),
         ({"schedule": None}, {}, ["T721"]),
+        ({"schedule": "*-*-* 22:00"}, {}, ["T721"]),
+        ({"schedule": "Sat *-*-01..07 22:00"}, {}, []),
         ({"databases": {"one": "province/other"}}, {}, ["T722"]),
         ({"to": "other"}, {}, ["T722"]),
         ({}, {"hosts": ["192.0.2.9"]}, ["T726"]),
