@@ -11,7 +11,7 @@ from typing import Any
 
 from dr_drills.drills.application_selection import ApplicationSelection, DrilledApplication
 from dr_drills.drills.history import find_first_action_s, find_outage_start_s
-from dr_drills.drills.monitor import APPLICATION_PREFIX
+from dr_drills.drills.monitor import APPLICATION_PREFIX, compute_check_interval
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.run_log import RunLog
@@ -30,7 +30,7 @@ MIN_WAIT_S, RECOVERY_WAIT_S = 120.0, 60.0
 """How long to wait for an application that stays down: at least MIN_WAIT_S in a drill, else RECOVERY_WAIT_S."""
 MAX_WAIT_S = 900.0
 """The longest wait for an application, so that an RTO of hours does not keep the faults active for hours."""
-PROGRESS_GRACE_S, AGENT_INTERVAL_S, FINDINGS_INTERVAL_S = 30.0, 5.0, 2.0
+PROGRESS_GRACE_S, AGENT_INTERVAL_S = 30.0, 5.0
 HOLD_MARGIN_S = 1.0
 """Added to the hold time: requests end out of order, so the measured recovery can follow the first success."""
 AWAITED_FINDING = re.compile(rf"{APPLICATION_PREFIX}(?!S3[7-9] )")
@@ -200,7 +200,8 @@ class ApplicationWatch:
         gates = (event for event in self._log.events if event.kind == EventKind.GATE)
         known = {line.partition(": ")[0] for event in gates for line in event.data.get("remarks") or ()}
         start_s = max(application.start_timeout_s for application in self._declared.values())
-        until_s = self._clock.monotonic() + min(MAX_WAIT_S, max(MIN_WAIT_S, start_s + PROGRESS_GRACE_S))
+        began_s = self._clock.monotonic()
+        until_s = began_s + min(MAX_WAIT_S, max(MIN_WAIT_S, start_s + PROGRESS_GRACE_S))
         while new := [
             one for one in list_findings() if AWAITED_FINDING.match(one) and one.partition(": ")[0] not in known
         ]:
@@ -213,7 +214,7 @@ class ApplicationWatch:
                     )
                 )
                 return
-            self._clock.sleep(FINDINGS_INTERVAL_S)
+            self._clock.sleep(compute_check_interval(self._clock.monotonic() - began_s))
 
     def _wait_until_stable(self, deadlines: dict[TransactionClient, float], since_s: float) -> None:
         """Wait until each test client has succeeded for the hold time after `since_s`, or its deadline has passed.

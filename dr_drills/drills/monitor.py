@@ -53,6 +53,14 @@ def describe_findings(findings: Iterable[CheckResult], cloud: Cloud, fleet: Flee
     )
 
 
+def compute_check_interval(waited_s: float) -> float:
+    """Return the pause before the next health check: a tenth of the time waited so far, from 1 to 10 seconds.
+
+    Each check logs in to every service, which slows down the hosts that are catching up.
+    """
+    return min(max(waited_s / 10, 1.0), 10.0)
+
+
 def list_platform_findings(lines: Iterable[str]) -> list[str]:
     """Return the findings that do not concern a department's application."""
     return [line for line in lines if not line.startswith(APPLICATION_PREFIX)]

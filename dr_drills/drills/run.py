@@ -30,7 +30,7 @@ from dr_drills.drills.history import (
 )
 from dr_drills.drills.injection import inject_faults
 from dr_drills.drills.loss_count import LossCounter
-from dr_drills.drills.monitor import SiteObservers, list_platform_findings
+from dr_drills.drills.monitor import SiteObservers, compute_check_interval, list_platform_findings
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.run_errors import (
@@ -58,7 +58,6 @@ BASELINE_S = 5.0
 BASELINE_LIMIT_S = 30.0
 HOLD_LIMIT_S = 180.0
 REJOIN_LIMIT_S = 300.0
-POLL_INTERVAL_S = 1.0
 HANDOVER_CLEANUP_S = 5.0
 NON_DATABASE_FINDING = re.compile(r"S(?!0[1-5] )\d+ ")
 """Matches the findings of all status rules except those on the roles and replication of database servers."""
@@ -294,7 +293,7 @@ class RunController:
                     advanced_s = self._clock.monotonic()
                 if self._clock.monotonic() - advanced_s > REJOIN_LIMIT_S:
                     raise build_rejoin_error(findings, REJOIN_LIMIT_S, suggest_next_step(self._log.events))
-                self._clock.sleep(POLL_INTERVAL_S)
+                self._clock.sleep(compute_check_interval(self._clock.monotonic() - began))
             self._rejoin_s = round(self._clock.monotonic() - began, 3)
             if waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S):
                 self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
