@@ -18,6 +18,7 @@ CREATE_TABLES = "; ".join(
     for table in ("residents", "legal_persons", "quanzhou_reports")
 )
 INSERT = "INSERT INTO residents (county) SELECT (ARRAY['jinjiang', 'dehua', 'anxi'])[1 + floor(random() * 3)]"
+INSERT_REPORT = "INSERT INTO quanzhou_reports (county) VALUES ('all')"
 ROWS = "SELECT county || id FROM residents"
 
 
@@ -32,6 +33,7 @@ def declare_flows(city: FlowCity) -> None:
         connection.execute(f"{CREATE_TABLES}; {INSERT} FROM generate_series(1, 10000)")
     for database in DATABASES:
         query(city, database, f"SET ROLE {database}; {CREATE_TABLES}")
+    query(city, "shared", INSERT_REPORT)  # A drill cannot pass for a flow without rows.
     flows = read_example("quanzhou-data")["data_flows"]
     flows["handed-down"]["source"] = flows["reports"]["target"] = "outside/exchange"
     targets = {*DATABASES, "outside/exchange"}
@@ -51,7 +53,7 @@ def drill_under_writes(city: FlowCity, scenario: str, *options: str) -> None:
     city.wait_until_healthy()
     with keep_writing(f"{INSERT} RETURNING county || id", lambda: city.connect_outside("exchange")) as written:
         report = city.run_drill(scenario, "--service", "shared", *options)
-    query(city, "shared", "INSERT INTO quanzhou_reports (county) VALUES ('all')")
+    query(city, "shared", INSERT_REPORT)
     city.run("flow compare")
 
     (rule,) = (reason for reason in report["reasons"] if reason["rule"] == "R18")
