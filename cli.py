@@ -218,12 +218,17 @@ def recover(
 
 @command(app, "switchover")
 def switchover(
-    console: Console, path: o.Topology, to: o.TargetSite = "", plan_only: o.PlanOnly = False, yes: o.Yes = False
+    console: Console,
+    path: o.Topology,
+    to: o.TargetSite = "",
+    service: o.OneService = "",
+    plan_only: o.PlanOnly = False,
+    yes: o.Yes = False,
 ) -> int:
     from commands import recover as c
     from dr_drills.drills.planning import DrillOptions
 
-    return c.switchover(console, path, c.RecoverOptions(DrillOptions(), to, plan_only, yes=yes))
+    return c.switchover(console, path, c.RecoverOptions(DrillOptions(), to, plan_only, yes=yes), service)
 
 
 @command(app, "restore")

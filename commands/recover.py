@@ -78,7 +78,7 @@ class CloudDiagnosis:
 def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     """Repair a cloud and run the recovery plans it needs. Return 0 only if it ends up healthy."""
     from dr_drills.drills.cloud import connect_to_cloud
-    from dr_drills.drills.resolution import require_known_site
+    from dr_drills.drills.target_names import require_known_site
     from dr_drills.repair.observe import CloudInspector
 
     if options.watch and console.as_json:
@@ -301,15 +301,15 @@ class RecoverCommand:
         self._shown = diagnosis
 
 
-def switchover(console: Console, path: Path, options: RecoverOptions) -> int:
-    """Move the primary to another site in a planned switchover; return the exit code."""
+def switchover(console: Console, path: Path, options: RecoverOptions, service: str = "") -> int:
+    """Move the primary of one database service, or of all, to another site; return the exit code."""
     from dr_drills.drills.cloud import connect_to_cloud
     from dr_drills.drills.drill import start_run
     from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
     from dr_drills.repair.client_probes import probe_clients
 
     connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
-    planned = plan_switchover(connection, options.to)
+    planned = plan_switchover(connection, options.to, service=service)
     result.way_out = output.describe_plan(planned)
     console.print_table(planned_steps_table(planned.steps))
     if options.plan_only:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Self
 
 from dr_drills.drills.cloud import CloudConnection
-from dr_drills.drills.resolution import require_known_site
+from dr_drills.drills.target_names import require_known_site
 from dr_drills.evidence.approvals.approval import MAX_CLOCK_SKEW, Approval, read_approval, verify_signer
 from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import (

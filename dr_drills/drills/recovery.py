@@ -8,9 +8,10 @@ from dataclasses import dataclass, replace
 
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
-from dr_drills.drills.resolution import build_single_plan_scenario, require_known_site
+from dr_drills.drills.resolution import build_single_plan_scenario
 from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario, require_no_open_run
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
+from dr_drills.drills.target_names import require_known_site, require_known_target
 from dr_drills.evidence.approvals.approvers import strip_party
 from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import get_operator_names
@@ -85,9 +86,9 @@ def plan_recovery(
 
 
 def plan_switchover(
-    connection: CloudConnection, to: str = "", sleep: Callable[[float], None] = time.sleep
+    connection: CloudConnection, to: str = "", sleep: Callable[[float], None] = time.sleep, *, service: str = ""
 ) -> PlannedDrill:
-    """Plan a switchover of the databases to site `to`, by default the other active site.
+    """Plan a switchover of `service`, or of all databases, to site `to`, by default the other active site.
 
     Raises GateRefused if a database has no primary, and WrongUsage if all primaries are already there.
     """
@@ -100,7 +101,9 @@ def plan_switchover(
             code="database-service-missing",
             where=connection.cloud.name,
         )
-    leaders = {name: find_primary_site(state) for name, state in states.items()}
+    if service:
+        require_known_target(connection.cloud, "service", service, states)
+    leaders = {name: find_primary_site(states[name]) for name in ([service] if service else states)}
     lost = next((name for name, site in leaders.items() if site == NO_SITE), "")
     if lost:
         raise GateRefused(
@@ -109,12 +112,12 @@ def plan_switchover(
             where=lost,
             fix=RECOVER_HINT,
         )
-    first = next(iter(states))
+    first = next(iter(leaders))
     to = to or next((site for site in states[first].city if site != leaders[first]), "")
     moved = tuple(name for name, site in leaders.items() if site != to)
     if not to or not moved:
         raise WrongUsage(
-            Text(f"the primary of every database is already at {to}", f"所有数据库的主库均已在 {to}"),
+            Text(f"the primary of every chosen database is already at {to}", f"所选数据库的主库均已在 {to}"),
             code="already-primary",
             where=f"--to {to}",
         )

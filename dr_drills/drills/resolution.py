@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import Any, Self
 
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, DrillLevel, Scenario, ScenarioPlan, SymbolicTarget
+from dr_drills.drills.target_names import require_known_target
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, WrongUsage
@@ -231,7 +232,7 @@ def _validate_target_options(scenario: Scenario, context: ResolutionContext) -> 
                 code="drill-target-missing",
                 fix=Text(f"add --{need}", f"请加上 --{need}"),
             )
-    known: dict[str, Iterable[str]] = {
+    known: dict[str, Collection[str]] = {
         "site": cloud.sites,
         "link": link_names(cloud),
         "carrier": dict.fromkeys(link.carrier for link in cloud.links),
@@ -240,26 +241,7 @@ def _validate_target_options(scenario: Scenario, context: ResolutionContext) -> 
         "service": context.states,
     }
     for kind, name in named.items():
-        if name not in known[kind]:
-            names = ", ".join(known[kind])
-            raise WrongUsage(
-                Text(f"unknown {kind}: {name}", f"没有名为 {name} 的 {kind}"),
-                code="drill-target-unknown",
-                where=cloud.name,
-                fix=Text(f"choose one of: {names}", f"可选：{names}"),
-            )
-
-
-def require_known_site(cloud: Cloud, site: str, where: str) -> None:
-    """Raise WrongUsage for a site that the cloud does not have."""
-    if site not in cloud.sites:
-        names = ", ".join(cloud.sites)
-        raise WrongUsage(
-            Text(f"unknown site: {site}", f"没有名为 {site} 的数据中心"),
-            code="site-unknown",
-            where=where,
-            fix=Text(f"choose one of: {names}", f"可选：{names}"),
-        )
+        require_known_target(cloud, kind, name, known[kind])
 
 
 def _validate_site_option(scenario: Scenario, context: ResolutionContext) -> None:

@@ -70,12 +70,25 @@ def drill_under_writes(city: FlowCity, scenario: str, *options: str) -> None:
 
 def test_each_county_gets_its_rows_through_a_site_loss(city: FlowCity):
     """The primary that is lost is at one or both ends of every flow."""
+    city.wait_until_healthy()
     if city.find_primary("shared").site != "donghai":
         city.run("switchover", "--service", "shared", "--to", "donghai", "--yes")
 
     drill_under_writes(city, "site-network-loss", "--site", "donghai")
 
     assert city.find_primary("shared").site == "anxi"
+
+
+def test_flows_follow_a_switchover_of_one_cluster(city: FlowCity):
+    """The topic store has only one server, so it cannot take part."""
+    city.wait_until_healthy()
+    site = city.find_primary("shared").site
+
+    city.run("switchover", "--service", "shared", "--yes")
+
+    assert city.find_primary("shared").site != site
+    city.wait_until_healthy()
+    city.run("flow compare")
 
 
 def test_flows_follow_a_move_to_the_dr_site_and_back(city: FlowCity):
