@@ -88,7 +88,7 @@ def test_cloud_without_the_demo_recovers_from_a_lost_site(city: ApplicationCity)
 def test_example_writes_its_first_record_in_minutes(request: pytest.FixtureRequest, example: str) -> None:
     """The time runs from `app add`, and includes the bundle and the deployment.
 
-    The limit only catches a regression. It is twice the target of 300 s, which docs/benchmarks.md reports as missed.
+    The limit only catches a regression. It is twice the target of 300 s, which only an otherwise idle machine meets.
     """
     seconds = request.getfixturevalue(example)
     if seconds is None:
