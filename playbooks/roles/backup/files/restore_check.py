@@ -26,7 +26,7 @@ from restore_process import (
     run_while_progressing,
 )
 from restore_replay import replay_wal
-from restore_tables import REFUSE_VIEWS, literal
+from restore_tables import REFUSE_VIEWS, checksum_query, literal
 
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 # Materialized views are left out: they cannot be locked, and their content is derived from the tables.
@@ -51,22 +51,10 @@ def query(database: str, text: str, socket: Path | None = None) -> str:
     return run_while_progressing([*psql, "-d", database], measure, named + text).strip()
 
 
-SUM = """
-SELECT json_build_array({name}, coalesce(sum(rows), 0), md5(coalesce(string_agg(sum, '' ORDER BY head), '')))
-FROM (
-    SELECT left(sum, 2) AS head, count(*) AS rows, md5(string_agg(sum, '' ORDER BY sum)) AS sum
-    FROM (SELECT md5(ROW(t.*)::text) AS sum FROM {table} AS t) AS sums
-    GROUP BY 1
-) AS heads;
-"""
-
-
 def build_checksum_query(table: str) -> str:
-    """Return the query for a table's quoted name, row count and order-independent checksum.
-
-    Row hashes are first grouped by their first two digits, because a single string of all of them is limited to 1 GB.
-    """
-    return SUM.format(name=literal(table), table=table)
+    """Return the query for a table's quoted name, row count and order-independent checksum."""
+    columns = f"{literal(table)}, result -> 'rows', result -> 'checksum'"
+    return f"SELECT json_build_array({columns}) FROM ({checksum_query(table, {})}) AS results (result);"
 
 
 def build_mark_script(tables: list[str], point: str) -> str:
