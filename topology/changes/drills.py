@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
-from datetime import UTC, datetime
 
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange
 from topology.changes.rules import FEWER_DRILLS, UNKNOWN_OUTCOME
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Drill
-from topology.review.calendars import CalendarSchedule, evaluate_schedules
+from topology.review.calendars import is_less_frequent
 
 LEVELS = ("tabletop", "functional", "full")
-MAX_INTERVAL_GROWTH = 1.25
-"""Equivalent schedules differ a little in their mean interval, because months and years differ in length."""
-_TIME_OF_DAY = re.compile(r"(?<!\S)\d+:\d+(:\d+)?(?!\S)")
-_WEEKDAY = re.compile(r"(?<!\S)(mon|tue|wed|thu|fri|sat|sun)[a-z]*(?!\S)", re.IGNORECASE)
 
 
 def find_fewer_drills(change: TopologyChange) -> Iterator[Harm]:
@@ -79,28 +73,3 @@ def _compare_drills(name: str, old: Drill, new: Drill) -> Iterator[Harm]:
             f"演练 {name} 的频率降低：由“{was}”改为“{now}”",
         )
         yield Harm(FEWER_DRILLS, path, message)
-
-
-def is_less_frequent(old: str, new: str) -> bool | None:
-    """Return whether the new systemd calendar expression fires less often than the old one.
-
-    Return None if the comparison needs systemd-analyze and it is not installed.
-    """
-    if _strip_time_of_week(old) == _strip_time_of_week(new):
-        return False
-    schedules = evaluate_schedules((old, new), datetime.now(UTC))
-    if schedules is None:
-        return None
-    was, now = _compute_interval(schedules[old]), _compute_interval(schedules[new])
-    return now > was * MAX_INTERVAL_GROWTH or (bool(schedules[old].times) and not schedules[new].times)
-
-
-def _strip_time_of_week(expression: str) -> list[str]:
-    """Return the words of a systemd calendar expression without its time of day and its specific weekdays."""
-    return _WEEKDAY.sub("DAY", _TIME_OF_DAY.sub("", expression)).split()
-
-
-def _compute_interval(schedule: CalendarSchedule) -> float:
-    """Return the mean number of seconds between two runs; infinite for a schedule that does not repeat."""
-    times = schedule.times
-    return (times[-1] - times[0]).total_seconds() / (len(times) - 1) if len(times) > 1 else float("inf")

@@ -19,11 +19,11 @@ from tests.topology.change_rules.prefecture import (
     write_prefecture,
 )
 from tests.topology.change_rules.test_billing import BILLING_CASES
-from topology.changes import drills
 from topology.changes.rules import CHANGE_RULE_IDS, NOT_COMPARED_IDS
 from topology.language.descriptions import KEY_DESCRIPTIONS
 from topology.language.introspection import object_at
 from topology.load import read
+from topology.review import calendars
 
 HARMFUL, HARMLESS = load_table("harmful.yaml"), load_table("harmless.yaml")
 LAND = PREFECTURE["departments"]["land"]
@@ -212,7 +212,7 @@ def test_drill_schedules_are_compared_by_frequency(schedule: str, is_rarer: bool
 
 def test_other_schedule_without_systemd_is_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Another weekday or hour needs no systemd."""
-    monkeypatch.setattr(drills, "evaluate_schedules", lambda *_: None)
+    monkeypatch.setattr(calendars, "evaluate_schedules", lambda *_: None)
 
     assert name_findings(review_edits(tmp_path, {"drills.weekly.schedule": "yearly"})) == [
         "T731 drills.weekly.schedule"
