@@ -115,7 +115,17 @@ def plan_switchover(
     first = next(iter(leaders))
     to = to or next((site for site in states[first].city if site != leaders[first]), "")
     moved = tuple(name for name, site in leaders.items() if site != to)
-    if not to or not moved:
+    if not to:
+        raise WrongUsage(
+            Text("the database has no server at another active site", "该数据库在其他生产中心没有服务器"),
+            code="already-primary",
+            where=first,
+            fix=Text(
+                "choose a site with --to, or another database with --service",
+                "请用 --to 指定数据中心，或用 --service 选择其他数据库",
+            ),
+        )
+    if not moved:
         raise WrongUsage(
             Text(f"the primary of every chosen database is already at {to}", f"所选数据库的主库均已在 {to}"),
             code="already-primary",

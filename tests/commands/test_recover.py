@@ -278,16 +278,3 @@ def test_recover_stops_a_running_drill_only_when_it_acts(
 
     assert bool(inspector.drills or any(was_left_alone)) is not is_stopped
     assert bool(inspector.orders) is not ("plan_only" in options)
-
-
-@pytest.mark.parametrize(("service", "moved"), [("", ("cases", "payments")), ("payments", ("payments",))])
-def test_switchover_moves_the_chosen_databases(monkeypatch: pytest.MonkeyPatch, service: str, moved: tuple) -> None:
-    """An unknown service is a usage error."""
-    state = ModelCloud.from_truth(STATES["well"][0]).observe().worlds[SERVICE]
-    connection = SimpleNamespace(cloud=SimpleNamespace(name="city"))
-    monkeypatch.setattr(recovery, "observe_stable_states", lambda *_: {"cases": state, "payments": state})
-    monkeypatch.setattr(recovery, "_plan_request", lambda _connection, _states, services, _request: services)
-
-    assert recovery.plan_switchover(connection, service=service) == moved
-    with pytest.raises(WrongUsage):
-        recovery.plan_switchover(connection, service="other")

@@ -1,12 +1,15 @@
-"""How `recover` observes the state of a cloud."""
+"""How `recover` observes the state of a cloud, and which databases `switchover` moves."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
+from dr_drills.drills import recovery
 from dr_drills.drills.recovery import observe_stable_states
+from govcloud.errors import WrongUsage
 from tests.topology.planning.sites import OPERATOR
 from tests.topology.planning.truth import SimulatedCloud
 from topology.planning.cluster_state import NodeRole, Tristate
@@ -39,3 +42,25 @@ def test_unreachable_host_does_not_indicate_fence(hosts, situation):
     connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": state}), fencer=borders)
 
     assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).situation == situation
+
+
+def list_moved_databases(monkeypatch, states, service):
+    monkeypatch.setattr(recovery, "observe_stable_states", lambda *_: states)
+    monkeypatch.setattr(recovery, "_plan_request", lambda _connection, _states, services, _request: services)
+    return recovery.plan_switchover(SimpleNamespace(cloud=SimpleNamespace(name="city")), service=service)
+
+
+@pytest.mark.parametrize(("service", "moved"), [("", ("cases", "payments")), ("payments", ("payments",))])
+def test_switchover_moves_the_chosen_databases(monkeypatch, service, moved):
+    states = dict.fromkeys(("cases", "payments"), SimulatedCloud().observe(OPERATOR))
+
+    assert list_moved_databases(monkeypatch, states, service) == moved
+
+
+@pytest.mark.parametrize(("service", "where"), [("other", "city"), ("cases", "cases")])
+def test_switchover_refuses_an_unknown_or_single_site_database(monkeypatch, service, where):
+    state = SimulatedCloud().observe(OPERATOR)
+
+    with pytest.raises(WrongUsage) as refusal:
+        list_moved_databases(monkeypatch, {"cases": replace(state, city=(state.holder,))}, service)
+    assert refusal.value.where == where
