@@ -39,7 +39,7 @@ class _ConnectAttempt:
 
 
 class ConnectionPool:
-    """A pool of database sessions. After a failure it drops that proxy's sessions and moves on to the next proxy.
+    """A pool of database sessions. After a failure it moves on to the next proxy.
 
     Concurrent requests connect through different proxies, so that one unreachable proxy does not block them all.
     Connections are opened in the background and serve whichever request is waiting. If each request opened its own and

@@ -159,7 +159,9 @@ def test_writer_bypasses_silent_proxy(server: Server, silent: int) -> None:
     hanging.join()
 
     assert beside.outcome is result[0].outcome is AttemptOutcome.ACKNOWLEDGED
-    assert client(ClientKind.WRITER, silent).attempt("m3").outcome is AttemptOutcome.REFUSED
+    alone = client(ClientKind.WRITER, silent).attempt("m3")
+    assert alone.outcome is AttemptOutcome.REFUSED
+    assert 0.9 < alone.ended_s - alone.began_s < 1.5
 
 
 def test_writer_rejects_untrusted_server(server: Server) -> None:
