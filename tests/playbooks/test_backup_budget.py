@@ -9,6 +9,7 @@ import pytest
 import backup_budget
 from backup_archive import find_last_segment_before_gap, list_last_batch
 from backup_report import list_due_backups
+from backup_run import OVER_BUDGET
 from backup_state import due_record_name, write_state
 from restore_process import count_bytes
 from tests.playbooks.backup_site import BackupSite, backup_site
@@ -133,3 +134,23 @@ def test_repository_over_budget_frees_itself_and_then_refuses(site: BackupSite) 
         site.pgbackrest("archive-push", str(next(site.data.glob("pg_wal/0*"))))
     site.pgbackrest("restore", f"--pg1-path={site.folder}/copy")
     assert back_up(site, "full") == 0
+
+
+def add_incompressible_rows(site: BackupSite) -> None:
+    """Add about 2 MB, after compression, to the next backup and to the WAL."""
+    site.sql("CREATE TABLE noise AS SELECT sha512(int4send(n)) FROM generate_series(1, 30000) n")
+
+
+@pytest.mark.slow
+def test_differential_is_estimated_only_from_one_since_the_last_full_backup(site: BackupSite) -> None:
+    """A large differential of an earlier full backup must not expire that backup for a nearly empty one."""
+    site.pgbackrest("backup", "--type=full")
+    add_incompressible_rows(site)
+    site.pgbackrest("backup", "--type=diff")
+    spare = site.backups()[-1]["info"]["repository"]["delta"] // 2
+    assert back_up(site, "diff", count_bytes(site.repository) + spare) == OVER_BUDGET
+    site.pgbackrest("backup", "--type=full")
+
+    assert back_up(site, "diff", int((count_bytes(site.repository) + spare) / backup_budget.HIGH_WATER)) == 0
+
+    assert list_kinds(site) == ["full", "diff", "full", "diff"]

@@ -51,10 +51,15 @@ class BackupRun:
     def find_missing_space(self) -> int:
         """Expire old backups to fit this backup into the disk budget; return the shortfall in bytes, or 0 if it fits.
 
-        The backup is assumed to be as large as the last backup of the same type.
+        The backup is assumed to be as large as the last backup of the same type. A differential holds the changes
+        since the last full backup, so earlier differentials say nothing about its size.
         """
-        same = [backup for backup in self.repository.list_backups(self.stanza) if backup["type"] == self.kind]
-        expected = same[-1]["info"]["repository"]["delta"] if same else 0
+        expected = 0
+        for backup in self.repository.list_backups(self.stanza):
+            if backup["type"] == self.kind:
+                expected = backup["info"]["repository"]["delta"]
+            elif backup["type"] == "full":
+                expected = 0
         need = max(0, expected - count_bytes(*self._list_unfinished()))
         usage = enforce_budget(self.repository, need)
         return max(0, usage.used + need - usage.budget)
@@ -87,8 +92,11 @@ class BackupRun:
                 with suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
         if outcome.code == OVER_BUDGET:
+            written = count_bytes(*self._list_unfinished())
             for folder in self._list_unfinished():
                 shutil.rmtree(folder, ignore_errors=True)
+            # The retry has the same low estimate, and a stanza's backups cannot expire while one of them is running.
+            enforce_budget(self.repository, written)
         if outcome.failover or outcome.code in {0, LOCKED, NO_PRIMARY, STOPPED, OVER_BUDGET}:
             return outcome
         until = time.monotonic() + FAILOVER_SECONDS
