@@ -298,3 +298,17 @@ def test_data_on_both_disks_are_left_to_the_operator(at: DataVolume) -> None:
     (at.path / "rows").write_text("which?")
     with pytest.raises(Refused, match="keep one, empty the other"):
         move_data(at, during)
+
+
+def test_mount_unit_is_flushed_with_its_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a power cut, a host without the unit would use the data directory on its root disk."""
+    events: list[str] = []
+    monkeypatch.setattr(data_disk, "UNITS", tmp_path)
+    monkeypatch.setattr(data_disk, "get_mount_unit", lambda _: tmp_path / "data.mount")
+    monkeypatch.setattr(data_disk, "run", lambda *argv: events.append(" ".join(argv)))
+    monkeypatch.setattr(os, "fsync", lambda fd: events.append(f"fsync {Path(f'/proc/self/fd/{fd}').readlink()}"))
+
+    data_disk.enable_mount_unit(DataVolume(VOLUME, tmp_path / "data", ()), tmp_path / "disk")
+
+    assert events[:2] == [f"fsync {tmp_path}/.data.mount.new", f"fsync {tmp_path}"]
+    assert events[-2:] == ["systemctl enable data.mount", f"sync --file-system {tmp_path}"]
