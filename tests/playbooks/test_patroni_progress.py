@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import os
 from collections.abc import Iterator
 from types import SimpleNamespace
 
@@ -36,3 +37,16 @@ def test_wait_ends_when_work_stands_still_or_keeps_restarting(clock: SimpleNames
     with pytest.raises(Refused, match=r"stuck.*3 MiB"):
         wait_with_progress("stuck", lambda: clock.now >= 3600, 180, lambda: {"{} MiB": next(copied)})
     assert 180 <= clock.now <= 200
+
+
+def test_flush_is_measured_by_the_writes_of_its_disk(tmp_path, monkeypatch) -> None:
+    """The kernel writes on behalf of `sync`, whose own counters stand still."""
+    device = tmp_path.stat().st_dev
+    stat = tmp_path / f"{os.major(device)}:{os.minor(device)}/stat"
+    stat.parent.mkdir()
+    stat.write_text("1 0 8 0 5 0 6144 0")
+    monkeypatch.setattr(patroni_progress, "DISKS", tmp_path)
+    monkeypatch.setattr(patroni_progress, "DATA", tmp_path / "main")
+    monkeypatch.setattr(patroni_progress, "list_processes", lambda: [(tmp_path, f"sync -f {tmp_path} {stat}")])
+
+    assert list(patroni_progress.measure_node(SimpleNamespace(status=dict)).values()) == [3]

@@ -8,6 +8,7 @@ only the standard library.
 from __future__ import annotations
 
 import json
+import os
 import pwd
 import re
 from collections.abc import Iterator, Sequence
@@ -23,7 +24,9 @@ PROGRAMS = {
     "cp": "copy",
     "diff": "verify",
     "initdb": "flush",
+    "sync": "flush",
 }
+DISKS = Path("/sys/dev/block")
 AWAITS_CHECKPOINT = re.compile(r"^postgres: .* (CHECKPOINT|BASE_BACKUP|waiting for checkpoint)\b")
 STATUS_LINE = 7
 
@@ -56,13 +59,24 @@ def list_activities(uid: int, status: str) -> Iterator[dict[str, Any]]:
         if kind := classify_process(title, status, list(titles.values())):
             with suppress(OSError):
                 io, state = _read_fields(process / "io"), _read_fields(process / "status")
+                flushed = measure_flush(title) if title.startswith("sync ") else 0
                 yield {
                     "kind": kind,
                     "pid": int(process.name),
-                    "bytes": max(int(io["rchar"]), int(io["wchar"])),
+                    "bytes": max(int(io["rchar"]), int(io["wchar"]), flushed),
                     "switches": int(state["voluntary_ctxt_switches"]),
                     "on_disk": state["State"].startswith("D"),
                 }
+
+
+def measure_flush(command: str) -> int:
+    """Return the bytes written to the disks that a `sync` command flushes. Its own I/O counters do not move."""
+    sectors = {}
+    for path in command.split()[1:]:
+        with suppress(OSError):  # an option, or a file system without a block device
+            device = Path(path).stat().st_dev
+            sectors[device] = int((DISKS / f"{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6])
+    return sum(sectors.values()) * 512
 
 
 def read_postmaster_status() -> str:

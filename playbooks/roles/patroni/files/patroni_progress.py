@@ -12,6 +12,7 @@ from pathlib import Path
 from patroni_rest import DATA, PatroniNode, Refused
 
 PROC = Path("/proc")
+DISKS = Path("/sys/dev/block")
 MEASURE_SECONDS = 5.0
 WORKERS = {
     "pg_basebackup": "base backup: {:,} MiB read and written",
@@ -37,6 +38,16 @@ def measure_io(process: Path) -> int:
         return sum(map(int, re.findall(r"^[rw]char: (\d+)", (process / "io").read_text(), re.MULTILINE))) >> 20
     except OSError:
         return 0
+
+
+def measure_flush(command: str) -> int:
+    """Return the bytes written to the disks that a `sync` command flushes. Its own I/O counters do not move."""
+    sectors = {}
+    for path in command.split()[1:]:
+        with suppress(OSError):  # an option, or a file system without a block device
+            device = Path(path).stat().st_dev
+            sectors[device] = int((DISKS / f"{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6])
+    return sum(sectors.values()) * 512
 
 
 def find_recovery() -> tuple[Path, str] | None:
@@ -69,6 +80,8 @@ def measure_node(node: PatroniNode) -> Measures:
         for worker, message in WORKERS.items():
             if command.startswith(worker):
                 measures[message] = measures.get(message, 0) + measure_io(process)
+        if command.startswith("sync ") and str(DATA.parent) in command:
+            measures["flushing to disk: {:,} MiB written since boot"] = measure_flush(command) >> 20
     # The title names the segment before the server accepts connections.
     if (recovery := find_recovery()) and (segment := re.search(r"\b[0-9A-F]{8}([0-9A-F]{16})\b", recovery[1])):
         measures["replaying WAL segment {:016X}"] = int(segment[1], 16)

@@ -177,3 +177,18 @@ def test_rolling_change_waits_for_a_replica_only_while_it_advances():
     assert await_replica(100) == ""
     with pytest.raises(OutsideFailed):
         await_replica(0)
+
+
+def test_flush_is_listed_with_the_writes_of_its_disk(tmp_path, monkeypatch):
+    """The kernel writes on behalf of `sync`, whose own counters stand still."""
+    device = tmp_path.stat().st_dev
+    stat = tmp_path / f"{os.major(device)}:{os.minor(device)}/stat"
+    stat.parent.mkdir()
+    stat.write_text("1 0 8 0 5 0 6144 0")
+    monkeypatch.setattr("dr_drills.failover.hosts.activity.DISKS", tmp_path)
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen(["sync", stat, "-"], executable="cat", **pipes) as process:
+        process.stdout.read(1)
+        (found,) = (activity for activity in list_activities(os.getuid(), "") if activity["pid"] == process.pid)
+
+    assert (found["kind"], found["bytes"]) == ("flush", 3 << 20)
