@@ -39,7 +39,11 @@ STOP_SCRIPT = (
     f"{CHECK_STOPPED_SCRIPT}"
 )
 # Remove pg_control first, so that an interrupted wipe leaves nothing that looks like a valid database.
-WIPE_SCRIPT = f"{POSTGRESQL_PATHS_SCRIPT}{CHECK_STOPPED_SCRIPT} && rm -f -- $data/global/pg_control && rm -rf -- $data"
+# pg_basebackup needs empty tablespace directories. They stay, because postgres may be unable to create them again.
+WIPE_SCRIPT = (
+    f"{POSTGRESQL_PATHS_SCRIPT}{CHECK_STOPPED_SCRIPT} && rm -f -- $data/global/pg_control && "
+    "rm -rf -- $data/pg_tblspc/*/PG_${version}_* && rm -rf -- $data"
+)
 # The plan has already observed the leader, so the marker file skips the leader check that a host runs after a boot.
 START_SCRIPT = (
     f"rm -f {STOP_DROP_IN} && mkdir -p /run/patroni && touch /run/patroni/started && systemctl daemon-reload && "

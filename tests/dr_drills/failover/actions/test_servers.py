@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -10,7 +11,15 @@ from pathlib import Path
 import pytest
 
 from dr_drills.failover.actions.route import route_proxies
-from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, ensure_databases_off, start_site_databases
+from dr_drills.failover.actions.servers import (
+    CHECK_STOPPED_SCRIPT,
+    START_SCRIPT,
+    STOP_SCRIPT,
+    WIPE_SCRIPT,
+    ensure_databases_off,
+    start_site_databases,
+)
+from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer
@@ -176,3 +185,16 @@ def test_route_fails_when_surviving_proxy_is_unreachable() -> None:
         route_proxies(
             action_tools, LOST, PlanContext(("donghai",), "changle"), step(build_route_rule(ClusterSide.DR), "changle")
         )
+
+
+def test_wipe_empties_the_tablespace_directories(tmp_path: Path) -> None:
+    """pg_basebackup refuses a populated one. A repeated wipe succeeds too."""
+    (tmp_path / "space/PG_15_1/5").mkdir(parents=True)
+    (tmp_path / "main/pg_tblspc").mkdir(parents=True)
+    (tmp_path / "main/pg_tblspc/9").symlink_to(tmp_path / "space")
+    _, removal = WIPE_SCRIPT.split(POSTGRESQL_PATHS_SCRIPT + CHECK_STOPPED_SCRIPT)
+
+    for _ in range(2):
+        subprocess.run(["sh", "-c", f"version=15 data={tmp_path}/main {removal}"], check=True, timeout=60)
+
+    assert list(tmp_path.rglob("*")) == [tmp_path / "space"]
