@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 import patroni_catchup
-from patroni_catchup import SEGMENT_BYTES, WalHistory, compute_slot_limit_mb, parse_forks, parse_segment
+from patroni_catchup import compute_slot_limit_mb
+from patroni_wal import SEGMENT_BYTES, WalHistory, parse_forks, parse_segment
 
 FORK = 5 * SEGMENT_BYTES + 16
 UPSTREAM = WalHistory("7", 3, 300 * SEGMENT_BYTES, parse_forks("1\t0/5000010\tno target\n\n2\t0/9000000\tno target\n"))

@@ -21,8 +21,8 @@ from topology.planning.steps import PlanContext, PlanStep
 CALL_TIMEOUT_S = 20.0
 """Timeout for one SSH call. The work continues on the host, and the step polls again."""
 RUN_SCRIPT = (
-    f"{POSTGRESQL_PATHS_SCRIPT}verb=$1 history=$2; shift 2; "
-    'exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$history"'
+    f"{POSTGRESQL_PATHS_SCRIPT}verb=$1 payload=$2; shift 2; "
+    'exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$payload"'
 )
 REPORTED_FIELDS = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
 DivergenceReports = Mapping[str, Mapping[str, Any]]
@@ -43,8 +43,12 @@ def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanC
             Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
             code="timeline-history-unreadable",
         )
-    counts = _run_on_hosts(tools, "count", history, (host.name for host in tools.database.city.servers))
-    saved = _run_on_hosts(tools, "save", history, choose_hosts_to_copy(counts))
+    reference = _list_timelines(history)
+    counts = _run_on_hosts(tools, "count", reference, (host.name for host in tools.database.city.servers))
+    saved = _run_on_hosts(tools, "save", reference, choose_hosts_to_copy(counts))
+    # Only now may a host whose pg_rewind fails replace its data: its commits may be in another host's copy.
+    tails = [one["tail"] for one in counts.values() if one.get("tail")]
+    _run_on_hosts(tools, "mark", {"reference": reference, "tails": tails}, counts)
     rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
     tools.record_evidence(tools.service_evidence.with_saved(rows))
 
@@ -82,11 +86,16 @@ def describe_saved_writes(copies: Iterable[Mapping[str, Any]]) -> Text:
     )
 
 
-def _run_on_hosts(tools: ActionTools, verb: str, history: TimelineHistory, names: Iterable[str]) -> DivergenceReports:
-    assert tools.hosts is not None
+def _list_timelines(history: TimelineHistory) -> list[list[int]]:
+    """Return the current timeline and its ancestors, oldest first, each with the WAL position at which it begins."""
     ends = history.timelines.get(history.current, ())
     timelines = zip([*(one for one, _ in ends), history.current], [0, *(parse_lsn(at) for _, at in ends)], strict=True)
-    argv = ("sh", "-c", RUN_SCRIPT, "diverged", verb, json.dumps(list(timelines)), *build_script_command("diverged"))
+    return [list(pair) for pair in timelines]
+
+
+def _run_on_hosts(tools: ActionTools, verb: str, payload: object, names: Iterable[str]) -> DivergenceReports:
+    assert tools.hosts is not None
+    argv = ("sh", "-c", RUN_SCRIPT, "diverged", verb, json.dumps(payload), *build_script_command("diverged"))
     outputs = call_parallel(
         {host: partial(tools.hosts.run, host, argv, CALL_TIMEOUT_S) for host in names}, CALL_TIMEOUT_S + 1
     )

@@ -1,8 +1,10 @@
-"""Counts and saves the transactions that a stopped server committed after its timeline forked from the DR site's.
+"""Counts and saves the transactions that a stopped server committed after its timeline forked from the primary's.
 
 Runs on a database host as postgres, with only the standard library: `count|save BIN DATA HISTORY`, where HISTORY is the
-DR primary's timeline history as JSON. It prints one JSON object. If the controller stops waiting, the call still
+new primary's timeline history as JSON. It prints one JSON object. If the controller stops waiting, the call still
 completes; later calls print `busy` until then, and its result afterwards.
+
+`mark BIN DATA MARKER` stores the JSON that tells the host's catch-up service which WAL is saved (patroni_wal.py).
 """
 
 from __future__ import annotations
@@ -76,9 +78,9 @@ def format_lsn(position: int) -> str:
 
 
 def find_fork(own: TimelineAncestry, remote: TimelineAncestry) -> int:
-    """Return the WAL position at which this server's timeline history diverges from the DR primary's.
+    """Return the WAL position at which this server's timeline history diverges from the new primary's.
 
-    The DR site created its newest timeline itself, so a local timeline with the same ID and start is a different one.
+    That primary created its newest timeline itself, so a local one with the same ID and start is a different one.
     """
     fork = 0
     for index, (mine, theirs) in enumerate(zip(own, remote[:-1], strict=False)):
@@ -86,6 +88,13 @@ def find_fork(own: TimelineAncestry, remote: TimelineAncestry) -> int:
             break
         fork = min(own[index + 1][1] if index + 1 < len(own) else MAX_LSN, remote[index + 1][1])
     return fork
+
+
+def fingerprint_wal(segment: Path, end: int, size: int) -> dict[str, Any]:
+    """Identify a server's data by its last WAL segment up to position `end`, which a later recovery does not change."""
+    length = (end - 1) % size + 1
+    digest = hashlib.sha256(segment.read_bytes()[:length]).hexdigest()
+    return {"end": end, "file": segment.name, "length": length, "sha256": digest}
 
 
 @dataclass
@@ -143,7 +152,7 @@ class StoppedServer:
         )
 
     def count(self, remote: TimelineAncestry) -> dict[str, Any]:
-        """Return how many WAL bytes and commits this server has after the point where it diverged from the DR site.
+        """Return how many WAL bytes and commits this server has after the point where it diverged from the primary.
 
         `exact` is false in the result if some of that WAL no longer exists, so that commits may have been missed.
         """
@@ -160,8 +169,10 @@ class StoppedServer:
         )
         start = max(fork, min(own, default=0) * size)
         end, commits = self._scan(own, start, size) if own else (fork, 0)
+        last = segments.get((timeline, (end - 1) // size))
         return {
             "history": history,
+            "tail": last and {"history": history, **fingerprint_wal(last, end, size)},
             "fork_lsn": format_lsn(fork),
             "wal_bytes": max(end, applied, fork) - fork,
             "transactions": commits,
@@ -256,8 +267,8 @@ def answer_request(server: StoppedServer, verb: str, remote: TimelineAncestry, f
     return server.save(counted, target) if verb == "save" else counted
 
 
-def main(verb: str, programs: str, data: str, history: str) -> dict[str, Any]:
-    """Handle one `count` or `save` request while holding a lock, and return the JSON response.
+def main(verb: str, programs: str, data: str, payload: str) -> dict[str, Any]:
+    """Handle one `count`, `save` or `mark` request while holding a lock, and return the JSON response.
 
     A failure is stored in a file and returned by the next call, because the current caller may have timed out.
     """
@@ -273,7 +284,11 @@ def main(verb: str, programs: str, data: str, history: str) -> dict[str, Any]:
         if not failure.exists():
             server = StoppedServer(Path(programs), Path(data), lock.fileno())
             try:
-                return answer_request(server, verb, [(one, at) for one, at in json.loads(history)], folder)
+                if verb == "mark":
+                    (folder / ".saved").write_text(payload)
+                    server.run("sync", folder / ".saved", folder)
+                    return {}
+                return answer_request(server, verb, [(one, at) for one, at in json.loads(payload)], folder)
             except (SaveError, OSError) as error:
                 facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
                 if "needed" in facts:  # Lack of space is detected immediately, and a full disk could not store it.

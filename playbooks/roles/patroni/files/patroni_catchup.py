@@ -12,64 +12,37 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from patroni_progress import PROC, find_recovery, is_replaying, measure_io, wait_with_progress
 from patroni_rest import DATA, PROGRAMS, SETTINGS, PatroniNode, Refused, is_healthy, systemctl
 from patroni_rewind import FAILED_MARKER, FETCH_PROGRAM, REWIND_MARKER, WEEK, was_interrupted
+from patroni_tablespaces import LOCATIONS_QUERY, list_tablespace_leftovers, map_tablespaces
+from patroni_wal import (
+    AS_POSTGRES,
+    SEGMENT_BYTES,
+    WalHistory,
+    are_writes_saved,
+    list_saved_tails,
+    parse_forks,
+    parse_lsn,
+    parse_segment,
+)
 
 SPARE_DIR = DATA.with_name("catchup")
 """The directory for the new base backup when a standby is re-created; after the swap it holds the old data."""
 STOPPED_MARKER = Path("/run/govcloud-catchup-stopped")
 BASEBACKUP = Path(__file__).with_name("patroni_basebackup")
 FEEDBACK = ("/opt/govcloud/patroni/bin/python", Path(__file__).with_name("patroni_feedback.py"))
-AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
-SEGMENT_BYTES = 16 << 20
 MIN_KEEP_MB = 512
 BATCH = 64
 STUCK_SECONDS = 30
 STALL_SECONDS = 900
 RESERVE = 1 << 30
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
-
-
-@dataclass(frozen=True)
-class WalHistory:
-    """A server's WAL history. It ends at LSN `end` on `timeline`; `forks` has the end of each earlier timeline."""
-
-    system: str
-    timeline: int
-    end: int
-    forks: Mapping[int, int]
-
-    def contains(self, other: WalHistory) -> bool:
-        """Return whether every WAL record of another server is also part of this history."""
-        ends = {**self.forks, self.timeline: self.end}
-        earlier = {timeline: end for timeline, end in self.forks.items() if timeline < other.timeline}
-        return self.system == other.system and other.forks == earlier and other.end <= ends.get(other.timeline, -1)
-
-    def file(self, segment: int) -> str:
-        """Return a segment's WAL file name. A segment with a timeline switch belongs to the later timeline."""
-        timeline = min(
-            (entry for entry, end in self.forks.items() if segment < end // SEGMENT_BYTES), default=self.timeline
-        )
-        return f"{timeline:08X}{segment >> 8:08X}{segment & 255:08X}"
-
-
-def parse_lsn(lsn: str) -> int:
-    high, low = lsn.split("/")
-    return int(high, 16) << 32 | int(low, 16)
-
-
-def parse_segment(file: str) -> int:
-    return int(file[-16:-8], 16) << 8 | int(file[-8:], 16)
-
-
-def parse_forks(history: str) -> dict[int, int]:
-    return {int(command): parse_lsn(lsn) for command, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
 
 
 def run(*argv: str | Path, seconds: float = 60, password: str = "") -> str:
@@ -185,7 +158,7 @@ def may_be_replaced_by(upstream: WalHistory, failovers: Collection[int] = ()) ->
     if FAILED_MARKER.exists() and local.timeline in failovers and local.timeline in upstream.forks:
         # The synchronous standby never confirmed what lies beyond the fork, so no client was told that it committed.
         local = replace(local, end=upstream.forks[local.timeline])
-    return upstream.contains(local)
+    return upstream.contains(local) or (FAILED_MARKER.exists() and are_writes_saved(local, upstream))
 
 
 class Upstream:
@@ -284,8 +257,9 @@ def rebuild(upstream: Upstream, node: PatroniNode) -> None:
     if (free := shutil.disk_usage(DATA).free) < need:
         raise Refused(f"re-creating this standby needs {need >> 20} MB, but {free >> 20} MB are free: raise volume_gb")
     print(f"re-creating this standby from a base backup in {SPARE_DIR}")
+    mappings = map_tablespaces(json.loads(upstream.ask(LOCATIONS_QUERY)))
     run_with_progress(
-        "base backup", BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE_DIR, "-c", "fast", "--no-password"
+        "base backup", BASEBACKUP, "-d", upstream.conninfo, "-D", SPARE_DIR, "-c", "fast", "--no-password", *mappings
     )
     run_with_progress("verification", "pg_verifybackup", "--quiet", SPARE_DIR)
     upstream.history()
@@ -316,6 +290,9 @@ def clean_up() -> None:
     if STOPPED_MARKER.exists():
         systemctl("start", "--no-block", "patroni")
         STOPPED_MARKER.unlink()
+    if leftovers := list_tablespace_leftovers(SPARE_DIR):
+        with suppress(Refused):  # Not as root, because postgres controls where the links point.
+            run("rm", "-rf", "--", *leftovers, seconds=WEEK)
     shutil.rmtree(SPARE_DIR, ignore_errors=True)
 
 
@@ -343,7 +320,8 @@ def reseed_former_primary(node: PatroniNode, password: str) -> bool:
     Returns False if its data need no rewind. Raises Refused if replacing them is unsafe.
     """
     if not is_standby_not_streaming(node):
-        if is_healthy(node.status()):
+        # On a saved timeline it streams from a peer that has diverged too, and only until that peer is re-created.
+        if is_healthy(node.status()) and not list_saved_tails(read_local_history()):
             FAILED_MARKER.unlink(missing_ok=True)
         return False
     upstream = Upstream(password, list_synchronous_failovers(node))

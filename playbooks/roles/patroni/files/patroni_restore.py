@@ -20,9 +20,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from patroni_catchup import RESERVE, SEGMENT_BYTES, find_recovery_segment, parse_lsn, parse_segment, run, sql
+from patroni_catchup import RESERVE, find_recovery_segment, run, sql
 from patroni_rest import DATA, TLS, PatroniNode, Refused, create_tls_context, fetch_json, is_healthy, systemctl
 from patroni_rewind import REWIND_MARKER
+from patroni_wal import SEGMENT_BYTES, parse_lsn, parse_segment
 from restore_process import RESTORE_PROCESSES, Failed, count_bytes, run_while_progressing
 from restore_replay import AS_POSTGRES, find_replayed_segment, replay_wal
 

@@ -115,6 +115,8 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_fetch.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_fetch.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_feedback.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_feedback.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_progress.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_progress.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_wal.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_wal.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_tablespaces.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_tablespaces.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_sizing.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_sizing.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_trial.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_trial.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}

@@ -26,8 +26,11 @@ def counted(transactions: int, wal_bytes: int, *, timeline: int = 2, exact: bool
 class CountingHosts:
     counts: dict[str, Any]
     outcome: dict[str, Any] = field(default_factory=lambda: {"path": "/copy", "size_bytes": 1})
+    marked: list[str] = field(default_factory=list)
 
     def run(self, host, argv, _seconds):
+        if "mark" in argv:
+            self.marked.append(host)
         if host == REMOTE:
             return TEXT.format(now=3)
         return json.dumps(self.counts[host] | (self.outcome if "save" in argv else {}))
@@ -50,6 +53,7 @@ def test_each_history_with_commits_is_copied_once(primary, standby, copied):
     save_diverged_writes(action_tools, LOST, CONTEXT, step(SAVE_DIVERGED))
 
     assert [copy["host"] for copy in action_tools.service_evidence.saved] == copied
+    assert set(action_tools.hosts.marked) == {PRIMARY, STANDBY}
 
 
 @pytest.mark.parametrize(
@@ -63,3 +67,4 @@ def test_unfinished_copy_does_not_count_as_saved(outcome, error):
     with pytest.raises(error, match=PRIMARY):
         save_diverged_writes(action_tools, LOST, CONTEXT, step(SAVE_DIVERGED))
     assert action_tools.service_evidence.saved is None
+    assert not action_tools.hosts.marked
