@@ -96,7 +96,7 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
         attach.attach_city, REST_DR | HOSTS_DR, repeats=True, watched=WatchedServers.ALL
     ),
     StepAction.SAVE_DIVERGED: ActionSpec(
-        diverged.save_diverged_writes, HOSTS_DR, repeats=True, watched=WatchedServers.CITY
+        diverged.save_diverged_writes, frozenset({ActionRequirement.HOSTS}), repeats=True, watched=WatchedServers.ALL
     ),
     StepAction.PREPARE_MOVE: ActionSpec(prepare.prepare_switchover, repeats=True, watched=WatchedServers.ALL),
     StepAction.ROUTE: ActionSpec(route.route_proxies, frozenset({ActionRequirement.HOSTS}), repeats=True),

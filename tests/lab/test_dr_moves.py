@@ -13,12 +13,14 @@ import pytest
 
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
 NORTH, SOUTH, AWAY = (f"records-{site}-1" for site in ("north", "south", "away"))
 LIMIT_S = 900.0
+ROWS = "select string_agg(id::text, ',' order by id) from receipts"
 STALLED_BYTES = 2**20
 """Too little lag for the health gate to refuse, so that the step `prepare-move` has to notice it."""
 
@@ -99,10 +101,38 @@ def take_over_at_dr_site(hall: DeployedCity, key: Path) -> None:
     assert query(hall, AWAY, "select pg_is_in_recovery()") == "f"
 
 
+@pytest.fixture
+def failing_rewind(stage: DeployedCity) -> Iterator[None]:
+    """Give pg_rewind at the active sites an unknown option, so that it fails before it changes anything."""
+
+    def replace_option(old: str, new: str) -> None:
+        wrapper = "/usr/local/lib/govcloud/patroni_rewind.py"
+        script = f"sed -i s/{old}/{new}/ {wrapper} && sync {wrapper}"
+        for host in (NORTH, SOUTH):
+            stage.govcloud.run("lab", "shell", stage.path, host, "--", "sh", "-c", script)
+
+    replace_option("--progress", "--broken")
+    yield
+    replace_option("--broken", "--progress")
+
+
+def move_receipts_to_tablespace(hall: DeployedCity, primary: str) -> None:
+    folder = "/var/lib/postgresql/space"
+    for host in (NORTH, SOUTH, AWAY):
+        hall.govcloud.run("lab", "shell", hall.path, host, "--", "install", "-d", "-o", "postgres", folder)
+    query(hall, primary, f"create tablespace space location '{folder}'")
+    query(hall, primary, "checkpoint; alter table receipts set tablespace space")
+    for host in (NORTH, SOUTH, AWAY):
+        await_answer(hall, host, "select tablespace from pg_tables where tablename = 'receipts'", "space")
+        query(hall, host, "checkpoint")  # A saved copy cannot replay the creation of a tablespace.
+
+
+@pytest.mark.usefixtures("failing_rewind")
 def test_failback_saves_the_writes_beyond_the_fork(stage: DeployedCity, tmp_path: Path) -> None:
-    """Three acknowledged rows never reach the DR site; after the failback they are only in the saved copy."""
+    """Three acknowledged rows never reach the DR site. They are saved, and the active sites are re-seeded."""
     key = create_approvers(tmp_path, stage.path, ["li.na"])["li.na"]
     primary, run = create_receipts(stage), stage.govcloud.run
+    move_receipts_to_tablespace(stage, primary)
     # A fence is refused while a site has some hosts that answer and a database host that does not.
     city_hosts = [f"--host={place.name}" for place in stage.fleet.hosts if place.active]
     run("lab", "cut", stage.path, "--site", "away")
@@ -118,9 +148,40 @@ def test_failback_saves_the_writes_beyond_the_fork(stage: DeployedCity, tmp_path
 
     report = switch_over(stage, "north")
 
-    rows = "select string_agg(id::text, ',' order by id) from receipts"
     (copy,) = report["saved"][0]["copies"]
     assert copy["transactions"] >= 3
-    assert query(stage, copy["host"], rows, f"{copy['path']}/query") == "1,2,3,4"
-    assert query(stage, NORTH, rows) == "1,5"
+    assert query(stage, copy["host"], ROWS, f"{copy['path']}/query") == "1,2,3,4"
+    assert query(stage, NORTH, ROWS) == "1,5"
     assert query(stage, NORTH, "select pg_is_in_recovery()") == "f"
+    assert "/tablespaces-" in query(stage, primary, "select pg_tablespace_location(oid) from pg_tablespace")
+    query(stage, NORTH, "drop table receipts")
+    query(stage, NORTH, "drop tablespace space")
+
+
+def test_take_back_saves_the_writes_that_the_survivor_lacks(stage: DeployedCity, tmp_path: Path) -> None:
+    """South is cut off, misses an acknowledged row, and takes over on its stale record of synchronous standbys."""
+    operator = OnCallOperator(
+        stage.govcloud, stage.path, create_approvers(tmp_path, stage.path, ["li.na", "chen.jing"])
+    )
+    run, lost = stage.govcloud.run, ("--site=north", "--site=away")
+    if create_receipts(stage) != NORTH:
+        switch_over(stage, "north")
+    run("lab", "cut", stage.path, "--site=south")
+    try:
+        query(stage, NORTH, "insert into receipts values (2)")
+        run("lab", "power", "off", stage.path, *lost, limit=LIMIT_S)
+    finally:
+        run("lab", "heal", stage.path, "--site=south")
+    try:
+        operator.recover(1, "north", "away")
+        query(stage, SOUTH, "insert into receipts values (3)")
+    finally:
+        run("lab", "power", "on", stage.path, *lost, limit=LIMIT_S)
+    operator.wait_for_recovery_plan()
+
+    reports = [json.loads(Path(one["folder"], "report.json").read_bytes()) for one in operator.recover(0)["runs"]]
+
+    (copy,) = next(report["saved"][0]["copies"] for report in reports if "saved" in report)
+    assert query(stage, copy["host"], ROWS, f"{copy['path']}/query") == "1,2"
+    for host in (NORTH, AWAY):
+        await_answer(stage, host, ROWS, "1,3")

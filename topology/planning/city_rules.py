@@ -93,7 +93,7 @@ def expect_etcd_forced(state: ClusterState, context: PlanContext, _target: str) 
 
     The lost primary still holds the leader lease at that point.
     """
-    alone = replace(state, quorum=Tristate.YES, forced=context.to)
+    alone = replace(state, quorum=Tristate.YES, forced=context.to, lost_saved=Tristate.UNKNOWN)
     for site in context.lost:
         alone = alone.with_member(site, EtcdMemberState.OLD)
     return alone.with_member(context.to, EtcdMemberState.IN)
@@ -160,6 +160,26 @@ WIPE_MEMBER = StepRule(
         "两个旧 etcd 成员重新连通后会形成第二个多数派：须在解除隔离之前清除其数据",
     ),
 )
+# It follows the wipe because it may power a server on, whose database must not find the old etcd quorum.
+SAVE_LOST = StepRule(
+    id="save-lost",
+    action=StepAction.SAVE_DIVERGED,
+    targets=lambda state, context: tuple(site for site in context.lost if site in state.city),
+    guard=predicates.all_of(
+        predicates.new_primary_is_promoted, predicates.is_off, predicates.lost_have_no_old_etcd_data
+    ),
+    done=predicates.lost_writes_are_saved,
+    expect=lambda state, _context, _target: replace(state, lost_saved=Tristate.YES),
+    undo=UndoPolicy.NONE,
+    consent=RequiredApproval.START,
+    predicted_s=3.0,
+    timeout_s=120.0,
+    serves=True,
+    reason=Text(
+        "transactions that never reached the surviving site are counted and saved before a rewind discards them",
+        "在回退之前，先清点并保存未到达幸存中心的事务",
+    ),
+)
 UNFENCE_WIPED = replace(
     UNFENCE,
     id="unfence-wiped",
@@ -175,7 +195,12 @@ ADD_MEMBER = StepRule(
     id="add-member",
     action=StepAction.ADD_MEMBER,
     targets=target_lost_sites,
-    guard=predicates.all_of(predicates.etcd_has_quorum, predicates.new_primary_is_promoted, predicates.is_not_fenced),
+    guard=predicates.all_of(
+        predicates.etcd_has_quorum,
+        predicates.new_primary_is_promoted,
+        predicates.is_not_fenced,
+        predicates.lost_writes_are_saved,
+    ),
     done=predicates.is_etcd_member,
     expect=lambda state, _case, target: state.with_member(target, EtcdMemberState.IN),
     undo=UndoPolicy.PERSON,
@@ -191,7 +216,12 @@ START = StepRule(
     id="start",
     action=StepAction.START,
     targets=target_lost_sites,
-    guard=predicates.all_of(predicates.new_primary_is_promoted, predicates.is_etcd_member, predicates.is_not_fenced),
+    guard=predicates.all_of(
+        predicates.new_primary_is_promoted,
+        predicates.is_etcd_member,
+        predicates.is_not_fenced,
+        predicates.lost_writes_are_saved,
+    ),
     done=predicates.negate(predicates.is_off),
     expect=lambda state, _case, target: state.with_site(target, off=Tristate.NO),
     undo=UndoPolicy.PERSON,
@@ -237,4 +267,4 @@ FAILOVER_BY_LEASE = (AWAIT_LEASE, VERIFY_WRITE)
 REPROTECT = (UNFENCE, AWAIT_SYNC_STANDBY)
 TAKEOVER = (PROVE_OFF, FENCE, FORCE_ETCD, TAKE_LEASE, VERIFY_WRITE)
 RESTART = (UNFENCE_WITHOUT_TAKEOVER, START_STOPPED)
-TAKE_BACK = (STOP_LOST, WIPE_MEMBER, UNFENCE_WIPED, ADD_MEMBER, START, AWAIT_SYNC_STANDBY)
+TAKE_BACK = (STOP_LOST, WIPE_MEMBER, SAVE_LOST, UNFENCE_WIPED, ADD_MEMBER, START, AWAIT_SYNC_STANDBY)

@@ -88,6 +88,7 @@ class ClusterState:
         writes: Whether a client write has just been acknowledged.
         saved: Whether the city's writes after the point of divergence are saved, or there are none.
         prepared: The site to which a switchover has been prepared.
+        lost_saved: Whether this run saved the writes that the survivor of a takeover lacks, or found none.
     """
 
     sites: Mapping[str, ObservedSite]
@@ -106,6 +107,7 @@ class ClusterState:
     writes: Tristate = Tristate.YES
     saved: Tristate = Tristate.YES
     prepared: str = NO_SITE
+    lost_saved: Tristate = Tristate.UNKNOWN
 
     def following(self, side: ClusterSide) -> Tristate:
         """Return whether the given Patroni cluster (main or DR) replicates from the other. Normally only DR does."""

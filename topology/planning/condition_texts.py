@@ -45,6 +45,9 @@ CONDITION_TEXTS: dict[Condition, Text] = {
     predicates.diverged_writes_are_saved: Text(
         "the active sites' diverged writes are saved", "同城分叉点之后的写入已保存"
     ),
+    predicates.lost_writes_are_saved: Text(
+        "the lost sites' diverged writes are saved", "失效中心分叉点之后的写入已保存"
+    ),
     predicates.histories_agree: Text("no replica has diverged", "没有副本发生分叉"),
 }
 _ANSWERS = {Tristate.NO: Text("not true", "不成立"), Tristate.UNKNOWN: Text("not known", "未知")}

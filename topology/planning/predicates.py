@@ -184,6 +184,15 @@ def diverged_writes_are_saved(state: ClusterState, _context: PlanContext, _targe
     return state.saved
 
 
+def lost_writes_are_saved(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
+    """Return whether the writes that the survivor of a takeover lacks are saved.
+
+    The lost active site rejoins etcd only after the save, so its membership tells a resumed run that this is done.
+    """
+    has_rejoined = all(state.member(site) is EtcdMemberState.IN for site in context.lost if site in state.city)
+    return Tristate.YES if has_rejoined else state.lost_saved
+
+
 def switchover_is_prepared(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
     return to_tristate(state.prepared == context.to)
 

@@ -108,7 +108,7 @@ class RunRecord:
 
     @cached_property
     def saved(self) -> tuple[ReportEntry, ...]:
-        """Return, for each database, the unreplicated writes that a failback saved before discarding them.
+        """Return, for each database, the unreplicated writes that a recovery plan saved before discarding them.
 
         Each entry is {service, copies, en, zh}, where `en` and `zh` are a sentence for the report.
         """

@@ -1,4 +1,4 @@
-"""Saves the transactions that never reached the DR site, before a failback rewinds or rebuilds the old servers."""
+"""Saves the transactions that the new primary lacks, before a failback or a take-back rewinds the old servers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT, build_s
 from dr_drills.failover.observe.progress import format_bytes, join_texts
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from topology.planning.cluster_state import ClusterState
+from topology.planning.city_rules import SAVE_LOST
+from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.steps import PlanContext, PlanStep
 
 CALL_TIMEOUT_S = 20.0
@@ -24,33 +25,78 @@ RUN_SCRIPT = (
     f"{POSTGRESQL_PATHS_SCRIPT}verb=$1 payload=$2; shift 2; "
     'exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$payload"'
 )
+HASH_WAL_SCRIPT = f'{POSTGRESQL_PATHS_SCRIPT}head -c "$2" "$data/pg_wal/$1" 2>/dev/null | sha256sum'
 REPORTED_FIELDS = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
 DivergenceReports = Mapping[str, Mapping[str, Any]]
 """The JSON output of hosts/diverged.py, by host."""
 
 
 def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Back up the data directories of active-site servers that have commits which the promoted DR site lacks.
+    """Back up the data directories of returning servers that have commits which the new primary lacks.
 
-    Those are the commits after the timeline fork. Raises NoAnswer while a host is still working or is unreachable, and
-    NeedsOperator when a host cannot save its data.
+    Those are the commits after the timeline fork. The new primary is at the DR site in a failback, and at the surviving
+    site in a take-back. Raises NoAnswer while a host is still working or is unreachable, and NeedsOperator when a host
+    cannot save its data.
     """
-    del state, context, step
-    assert tools.database.dr is not None
-    history = max(read_timeline_histories(tools, tools.database.dr), key=lambda one: one.current)
-    if not history.current:
-        raise NoAnswer(
-            Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
-            code="timeline-history-unreadable",
-        )
-    reference = _list_timelines(history)
-    counts = _run_on_hosts(tools, "count", reference, (host.name for host in tools.database.city.servers))
+    database = tools.database
+    if step.rule.id == SAVE_LOST.id:
+        survivor, reference = _read_reference(tools, context.to)
+        sites = [site for site in context.lost if site == step.target or state.sites[site].off is not Tristate.NO]
+        names = [host.name for site in sites for host in database.list_hosts_at(site)]
+        counts = _count_at_lost_sites(tools, names, survivor, reference)
+    else:
+        _, reference = _read_reference(tools, database.dr_site)
+        counts = _run_on_hosts(tools, "count", reference, (host.name for host in database.city.servers))
     saved = _run_on_hosts(tools, "save", reference, choose_hosts_to_copy(counts))
     # Only now may a host whose pg_rewind fails replace its data: its commits may be in another host's copy.
     tails = [one["tail"] for one in counts.values() if one.get("tail")]
     _run_on_hosts(tools, "mark", {"reference": reference, "tails": tails}, counts)
     rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
     tools.record_evidence(tools.service_evidence.with_saved(rows))
+
+
+def _read_reference(tools: ActionTools, site: str) -> tuple[str, list[list[int]]]:
+    """Return a host with the newest timeline at the new primary's site, and its timeline history. Raises NoAnswer."""
+    servers = tools.database.list_hosts_at(site)
+    histories = zip(servers, read_timeline_histories(tools, servers), strict=True)
+    host, history = max(histories, key=lambda pair: pair[1].current)
+    if not history.current:
+        raise NoAnswer(
+            Text(f"cannot read the timeline history of {site}", f"无法读取 {site} 的时间线历史"),
+            code="timeline-history-unreadable",
+        )
+    return host.name, _list_timelines(history)
+
+
+def _count_at_lost_sites(
+    tools: ActionTools, names: list[str], survivor: str, reference: list[list[int]]
+) -> DivergenceReports:
+    """Count the commits that the survivor lacks. Servers that are off are powered on for the next attempt."""
+    try:
+        counts = _run_on_hosts(tools, "count", reference, names)
+    except NoAnswer as error:
+        if tools.power is not None and error.code == "host-command-failed":
+            for name in filter(tools.power.off, names):
+                tools.power.start(name)
+        raise
+    return {name: {} if _shares_timeline(tools, one, survivor, reference) else one for name, one in counts.items()}
+
+
+def _shares_timeline(tools: ActionTools, count: Mapping[str, Any], survivor: str, reference: list[list[int]]) -> bool:
+    """Return whether a server was a standby on the survivor's current timeline, and so has nothing of its own.
+
+    That happens if the survivor was the primary all along. Equal histories do not prove it, because two servers can be
+    promoted at the same position, so the WAL is compared.
+    """
+    assert tools.hosts is not None
+    if count.get("history") != reference:
+        return False
+    if len(reference) == 1:  # Nothing was ever promoted.
+        return True
+    if not (tail := count.get("tail")) or tail["end"] <= reference[-1][1]:
+        return False
+    argv = ("sh", "-c", HASH_WAL_SCRIPT, "hash", tail["file"], str(tail["length"]))
+    return tools.hosts.run(survivor, argv, CALL_TIMEOUT_S).startswith(tail["sha256"])
 
 
 def choose_hosts_to_copy(counts: DivergenceReports) -> list[str]:
@@ -73,16 +119,17 @@ def describe_saved_writes(copies: Iterable[Mapping[str, Any]]) -> Text:
         command = f"sudo -u postgres {copy['path']}/query"
         texts.append(
             Text(
-                f"{least.en}{count} committed transaction(s) in {size} of WAL never reached the DR site "
+                f"{least.en}{count} committed transaction(s) in {size} of WAL never reached the site that took over "
                 f"and are saved on {host}; query them there with: {command}",
-                f"{least.zh}{count} 个已提交事务（WAL {size}）未到达灾备中心，已保存在 {host}；在该主机查询：{command}",
+                f"{least.zh}{count} 个已提交事务（WAL {size}）未到达接管的中心，已保存在 {host}；"
+                f"在该主机查询：{command}",
             )
         )
     if texts:
         return join_texts(texts)
     return Text(
-        "the active sites committed nothing after the timeline fork; nothing was copied",
-        "生产中心在时间线分叉点之后没有提交，无需保存",
+        "the returning sites committed nothing after the timeline fork; nothing was copied",
+        "重新加入的中心在时间线分叉点之后没有提交，无需保存",
     )
 
 
@@ -108,7 +155,7 @@ def _run_on_hosts(tools: ActionTools, verb: str, payload: object, names: Iterabl
             raise NoAnswer(output.reason, code="host-command-failed")
         if answers[host].get("busy"):
             raise NoAnswer(
-                Text(f"{host} is still saving the writes that never reached the DR site", f"{host} 仍在保存数据"),
+                Text(f"{host} is still saving its diverged writes", f"{host} 仍在保存数据"),
                 code="diverged-save-running",
             )
     return answers

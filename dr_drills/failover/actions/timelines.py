@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
@@ -12,10 +12,10 @@ from dr_drills.failover.actions.lease import build_revision_check, run_transacti
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
-from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.etcd import encode_base64
+from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -49,11 +49,11 @@ def compare_timelines(tools: ActionTools, state: ClusterState, context: PlanCont
     del state, step
     assert tools.database.dr is not None
     try:
-        city = read_timeline_histories(tools, tools.database.city)
+        city = read_timeline_histories(tools, tools.database.city.servers)
     except NoAnswer:
         _power_on_city(tools, context)
         raise
-    dr = read_timeline_histories(tools, tools.database.dr)
+    dr = read_timeline_histories(tools, tools.database.dr.servers)
     if not all(history.current for history in dr):
         raise NoAnswer(
             Text("cannot read the timeline history of the DR site", "无法读取灾备中心的时间线历史"),
@@ -116,12 +116,12 @@ def _power_on_city(tools: ActionTools, context: PlanContext) -> None:
             power.start(host)
 
 
-def read_timeline_histories(tools: ActionTools, cluster: PatroniCluster) -> list[TimelineHistory]:
-    """Return the timeline history of each server of a cluster. Raises NoAnswer."""
+def read_timeline_histories(tools: ActionTools, servers: Iterable[Host]) -> list[TimelineHistory]:
+    """Return the timeline history of each server. Raises NoAnswer."""
     assert tools.hosts is not None
     run = tools.hosts.run
     outputs = call_parallel(
-        {p: partial(run, p.name, ("sh", "-c", READ_HISTORY_SCRIPT), READ_TIMEOUT_S) for p in cluster.servers},
+        {p: partial(run, p.name, ("sh", "-c", READ_HISTORY_SCRIPT), READ_TIMEOUT_S) for p in servers},
         READ_TIMEOUT_S + 1,
     )
     if failure := next((output for output in outputs.values() if isinstance(output, Unknown)), None):

@@ -88,6 +88,7 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
         follows=follows,
         forked=_has_forked(follows, evidence),
         saved=to_tristate(True if Tristate.YES in follows.values() or evidence.saved is not None else None),
+        lost_saved=to_tristate(None if evidence.saved is None else True),
         prepared=evidence.prepared,
         route=_find_routed_side(fleet, database, sites, nodes, snapshot.readings),
         writes=_is_write_verified(database, nodes, snapshot, evidence),

@@ -45,7 +45,7 @@ class StepEvidence:
     `off` holds the power-off proofs by site. `forked` says whether the timelines of the active sites and the DR site
     have diverged; it is None until they are compared. `forced` is the site where a new etcd cluster was forced, and
     `wiped` are the sites whose etcd data was deleted. `prepared` is the target site of a prepared switchover. `saved`
-    lists the backups of writes that never reached the DR site; it is empty if there were no such writes, and None until
+    lists the backups of writes that the new primary lacks; it is empty if there were no such writes, and None until
     they are counted.
     """
 
@@ -78,7 +78,7 @@ class StepEvidence:
         return replace(self, forked=forked)
 
     def with_forced(self, site: str) -> StepEvidence:
-        return replace(self, forced=site, wiped=frozenset())
+        return replace(self, forced=site, wiped=frozenset(), saved=None)
 
     def with_wiped(self, site: str) -> StepEvidence:
         return replace(self, wiped=self.wiped | {site})

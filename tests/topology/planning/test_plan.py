@@ -311,3 +311,17 @@ def test_promote_and_fence_steps_are_never_undone_automatically() -> None:
     undone = {rule.undo for rules in RULES_BY_PLAN_KIND.values() for rule in rules if rule.action in critical_actions}
 
     assert undone == {UndoPolicy.PERSON}
+
+
+def test_take_back_saves_the_rows_that_the_survivor_lacks() -> None:
+    """Site b takes over on a stale record. The lost sites cannot rejoin etcd, and so not start, before the save."""
+    truth, context = disconnect(HEALTHY.with_log("a", (98, 99)), "a", "c"), PlanContext(("a", "c"), "b")
+    back = restore_sites(run_plan(truth, require_plan(PlanKind.TAKEOVER, truth, context, "b"), "b", []))
+    add_member = next(rule for rule in RULES_BY_PLAN_KIND[PlanKind.TAKE_BACK] if rule.id == "add-member")
+    assert add_member.guard(replace(back, fences=frozenset()).observe("b"), context, "a") is Tristate.UNKNOWN
+
+    after, done = follow_plan(back, PlanKind.TAKE_BACK, context, "b", Random(1), [])
+
+    assert done
+    assert after.saved == {98, 99}
+    assert not require_plan(PlanKind.TAKE_BACK, replace(after, counted=False), context, "b").steps

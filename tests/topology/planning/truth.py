@@ -49,6 +49,7 @@ class SimulatedCloud(ThreeSiteState):
             },
             forked=to_tristate(self._forked() if self.compared else None),
             saved=to_tristate(True if self.counted or self.city_follows or self.dr_follows else None),
+            lost_saved=to_tristate(self.counted or None),
             prepared=self.prepared,
             route=self.route,
             writes=to_tristate(self.wrote_last),
@@ -159,7 +160,7 @@ class SimulatedCloud(ThreeSiteState):
     def _force_store(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         old = self.stores[OLD]
         view = tuple((site, NEW if site == to else number) for site, number in self.view)
-        return replace(self, view=view).with_store(NEW, replace(old, members=frozenset({to})))
+        return replace(self, view=view, counted=False).with_store(NEW, replace(old, members=frozenset({to})))
 
     def _wipe_member(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, wiped=self.wiped | {site})
@@ -188,10 +189,11 @@ class SimulatedCloud(ThreeSiteState):
     def _compare_forks(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, compared=True)
 
-    def _save_diverged(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+    def _save_diverged(self, _site: str, context: PlanContext, _observer: str) -> SimulatedCloud:
         if not all(self.linked(OPERATOR, site) for site in SITES):
             return self
-        beyond = {row for site in CITY for row in self.log(site)} - set(self.log(DR))
+        primary = context.to if DR in context.lost else DR
+        beyond = {row for site in SITES for row in self.log(site)} - set(self.log(primary))
         return replace(self, saved=self.saved | beyond, counted=True)
 
     def _prepare_move(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:

@@ -11,10 +11,15 @@ import pytest
 from dr_drills.failover.actions.diverged import save_diverged_writes
 from dr_drills.failover.actions.errors import NeedsOperator
 from govcloud.parallel import NoAnswer
+from govcloud.text import NOTHING
 from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY
+from tests.dr_drills.failover.actions.fakes import FakePower
 from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
 from tests.dr_drills.failover.actions.test_timelines import TEXT
+from topology.planning.city_rules import SAVE_LOST
+from topology.planning.cluster_state import Tristate
 from topology.planning.dr_rules import SAVE_DIVERGED
+from topology.planning.steps import PlanContext
 
 
 def counted(transactions: int, wal_bytes: int, *, timeline: int = 2, exact: bool = True) -> dict[str, Any]:
@@ -68,3 +73,50 @@ def test_unfinished_copy_does_not_count_as_saved(outcome, error):
         save_diverged_writes(action_tools, LOST, CONTEXT, step(SAVE_DIVERGED))
     assert action_tools.service_evidence.saved is None
     assert not action_tools.hosts.marked
+
+
+class ReturningHosts(CountingHosts):
+    """The survivor is on timeline 2. A host without a count is unreachable."""
+
+    def run(self, host, argv, _seconds):
+        if host == STANDBY:
+            return "abc  -" if "hash" in argv else "## 00000002.history\n1 0/60\nLatest checkpoint's TimeLineID: 2"
+        if host not in self.counts:
+            raise NoAnswer(NOTHING, code="host-command-failed")
+        return json.dumps(self.counts[host] | (self.outcome if "save" in argv else {}))
+
+
+def save_lost(counts, power=None):
+    action_tools = tools()
+    action_tools.hosts, action_tools.power = ReturningHosts(counts), power
+    state, context = LOST.with_site("changle", off=Tristate.YES), PlanContext(("donghai", "changle"), "anxi")
+    save_diverged_writes(action_tools, state, context, step(SAVE_LOST, "donghai"))
+    return [copy["host"] for copy in action_tools.service_evidence.saved]
+
+
+TAIL = {"end": 996, "file": "segment", "length": 996}
+
+
+@pytest.mark.parametrize(
+    ("active", "remote", "copied"),
+    [
+        (counted(5, 900, timeline=3), counted(4, 800, timeline=3), [PRIMARY]),
+        ({}, counted(4, 800, timeline=3), [REMOTE]),
+        (counted(0, 90, timeline=3), {}, []),
+        (counted(5, 900) | {"tail": TAIL | {"sha256": "abc"}}, {}, []),
+        (counted(5, 900) | {"tail": TAIL | {"sha256": "def"}}, {}, [PRIMARY]),
+    ],
+    ids=["diverged", "only-at-dr", "no-commit", "standby-of-the-survivor", "promoted-at-the-same-position"],
+)
+def test_take_back_copies_what_the_survivor_lacks(active, remote, copied):
+    """Both lost sites are compared with the survivor."""
+    assert save_lost({PRIMARY: active, REMOTE: remote}) == copied
+
+
+def test_take_back_powers_on_a_server_to_read_its_data():
+    """The takeover may have powered it off."""
+    power = FakePower(is_off=True)
+
+    with pytest.raises(NoAnswer):
+        save_lost({REMOTE: {}}, power)
+    assert not power.is_off
