@@ -31,6 +31,7 @@ class Component(Enum):
     ETCD = "etcd_cluster"
     FAILOVER_AGENT = "failover_clusters"
     FLOW_AGENT = "patroni_flows"
+    LOG_SHIPPER = "telemetry_monitors"
     MONITORING = "monitoring_address"
     OBJECT_STORE = "object_store_port"
     PACKAGE_REPOSITORY = "repository_address"
@@ -39,6 +40,7 @@ class Component(Enum):
     POSTGRESQL_EXPORTER = "telemetry_postgresql"
     PROXY = "haproxy_clusters"
     """HAProxy as the database proxy, with its lease agent."""
+    WAL_ARCHIVER = "backup_stanza"
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,6 @@ from dr_drills.failover.actions.servers import STOP_DROP_IN
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.repair.client_probes import judge_object_stores, probe_clients
 from dr_drills.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
-from dr_drills.repair.units import list_units
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
@@ -28,6 +27,7 @@ from inventories.components import Component
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from inventories.loading import open_inventory_for_hosts
+from inventories.units import list_units
 from stacks.budget import cloud_budget, site_timeouts
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.rollout.sites import check_site_logins

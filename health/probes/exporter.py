@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from govcloud.parallel import NoAnswer
+from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
 from health.probes.data_flows import FlowReading, parse_flow_metrics
 from health.probes.failover import AgentReading, parse_agent_metrics
@@ -90,6 +90,7 @@ class HostReading:
     `lost_wal` is how many seconds ago it last lost a WAL file, by repository and reason.
     `database_sizes` is by database, and is empty unless the host is a primary with applications' databases.
     `etcd_filter_up` is whether the etcd access filter is running; None if the host has never run one.
+    `running_units` are the running systemd units of govcloud; None if an earlier release set up the exporter.
     """
 
     skew: float
@@ -106,6 +107,7 @@ class HostReading:
     database_sizes: Mapping[str, DatabaseSize] = field(default_factory=dict)
     etcd_filter_up: bool | None = None
     flows: Mapping[str, FlowReading] = field(default_factory=dict)
+    running_units: frozenset[str] | Unknown | None = None
 
     def free_bytes_at(self, path: str) -> float | None:
         """Return the free bytes of the file system that contains `path`, or None if the host does not report it."""
@@ -161,6 +163,7 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
         database_sizes=_parse_database_sizes(samples),
         flows=parse_flow_metrics(samples, clock),
         etcd_filter_up=next((bool(value) for name, _, value in samples if name == "govcloud_etcd_filter_up"), None),
+        running_units=_parse_running_units(samples),
     )
 
 
@@ -173,6 +176,25 @@ def parse_samples(text: str) -> Iterator[Sample]:
                 yield match[1], dict(LABEL_PATTERN.findall(match[2] or "")), float(match[3])
             except ValueError:
                 continue
+
+
+def _parse_running_units(samples: list[Sample]) -> frozenset[str] | Unknown | None:
+    collectors = {
+        labels.get("collector"): ok for name, labels, ok in samples if name == "node_scrape_collector_success"
+    }
+    if "systemd" not in collectors:
+        return None
+    if not collectors["systemd"]:
+        return Unknown(
+            Text(
+                "systemd does not answer the exporter: see systemctl status dbus",
+                "systemd 未应答指标采集程序：请查看 systemctl status dbus",
+            )
+        )
+    states = [(labels, value) for name, labels, value in samples if name == "node_systemd_unit_state"]
+    # A unit that is reloading has none of the exported states, and counts as running.
+    stopped = {labels.get("name", "") for labels, value in states if value and labels.get("state") != "active"}
+    return frozenset(labels.get("name", "") for labels, _ in states) - stopped
 
 
 def _parse_system_status(samples: list[Sample], clock: float) -> SystemStatus:

@@ -1,18 +1,17 @@
-"""Health rules for the WAN links between sites, as measured by the hosts, and for the hosts' clocks."""
+"""Health rules for the WAN links between sites, as measured by the hosts."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import combinations
 from typing import Any
 
-from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.exporter import HostReading, RoundTrip, read_host
 from health.service_checks import HealthRule
 from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, probe_failure, unknown
+from health.status.view import HealthFinding, failed, unknown
 from inventories.components import Component
 from inventories.fleet import Fleet
 from topology.model import Link
@@ -22,7 +21,6 @@ MAX_MEASUREMENT_AGE_S = 100.0
 WINDOW_SECONDS = 10.0
 """The time window, ending at the latest ping, from which the lowest round-trip time is reported."""
 SLOW_FACTOR, SLOW_MS = 1.5, 1.0
-MAX_CLOCK_SKEW_S = 5.0
 
 
 @dataclass(frozen=True)
@@ -81,56 +79,6 @@ class LinkView:
         }
 
 
-@dataclass(frozen=True)
-class HostsView:
-    """The status of all hosts: each host's clock skew in seconds, or Unknown if its exporter did not respond.
-
-    `slow` has the response times of slow hosts in seconds. `on_root` lists the hosts whose data is still on the root
-    disk instead of their volume.
-    """
-
-    clocks: Mapping[str, float | Unknown]
-    slow: Mapping[str, float] = field(default_factory=dict)
-    on_root: tuple[str, ...] = ()
-    name: str = "hosts"
-    kind: str = "hosts"
-    may_lose: int | None = None
-    versions: tuple[str, ...] = ()
-
-    def summary(self) -> Text:
-        known = [skew for skew in self.clocks.values() if not isinstance(skew, Unknown)]
-        worst = max((abs(skew) for skew in known), default=0.0)
-        text = Text(
-            f"{len(known)} of {len(self.clocks)} respond, clocks within {worst:.1f} s",
-            f"{len(self.clocks)} 台中 {len(known)} 台应答，时钟偏差不超过 {worst:.1f} 秒",
-        )
-        if self.slow:
-            slowest = max(self.slow, key=self.slow.__getitem__)
-            count, spent = len(self.slow), self.slow[slowest]
-            text = Text(
-                f"{text.en}; {count} slow, {slowest} took {spent:.1f} s",
-                f"{text.zh}；{count} 台缓慢，{slowest} 用时 {spent:.1f} 秒",
-            )
-        if self.on_root:
-            count = len(self.on_root)
-            text = Text(
-                f"{text.en}; {count} with data on the root disk: run deploy --move-data",
-                f"{text.zh}；{count} 台的数据仍在系统盘：deploy --move-data",
-            )
-        return text
-
-    def document(self) -> dict[str, Any]:
-        return {
-            host: {
-                "clock_seconds": None if isinstance(skew, Unknown) else round(skew, 1),
-                "unknown": skew.reason.en if isinstance(skew, Unknown) else None,
-                "slow_seconds": round(self.slow[host], 1) if host in self.slow else None,
-                "data_on_root_disk": host in self.on_root,
-            }
-            for host, skew in self.clocks.items()
-        }
-
-
 def list_link_views(fleet: Fleet, readings: Readings, links: Mapping[str, Link]) -> Iterator[LinkView]:
     """Yield the measured WAN status of each pair of sites; `links` are the topology's links by name."""
     for one, other in combinations(fleet.sites, 2):
@@ -150,14 +98,6 @@ def _best_round_trip_ms(trips: list[RoundTrip], last: RoundTrip | None) -> float
         return None
     near = [trip.seconds for trip in trips if trip.seconds is not None and trip.age <= last.age + WINDOW_SECONDS]
     return 1000 * min(near)
-
-
-def list_hosts_views(readings: Readings) -> Iterator[HostsView]:
-    """Yield one status view for all hosts together: clock skew, slow responses, and data left on a root disk."""
-    hosts = readings.of(read_host)
-    clocks = {host: reading if isinstance(reading, Unknown) else reading.skew for host, reading in hosts.items()}
-    on_root = tuple(host for host, reading in hosts.items() if isinstance(reading, HostReading) and reading.on_root)
-    yield HostsView(clocks, readings.slow, on_root)
 
 
 def _list_round_trips(fleet: Fleet, readings: Readings, source: str, target: str) -> Iterator[RoundTrip]:
@@ -197,23 +137,7 @@ def _check_latency(view: LinkView) -> Iterator[HealthFinding]:
         )
 
 
-def _check_exporters(view: HostsView) -> Iterator[HealthFinding]:
-    for host, skew in view.clocks.items():
-        if isinstance(skew, Unknown):
-            yield probe_failure(host, skew)
-
-
-def _check_clocks(view: HostsView) -> Iterator[HealthFinding]:
-    for host, skew in view.clocks.items():
-        if not isinstance(skew, Unknown) and abs(skew) > MAX_CLOCK_SKEW_S:
-            yield failed(host, f"the clock is off by {skew:+.0f} s", f"时钟偏差 {skew:+.0f} 秒")
-
-
 LINK_RULES = (
     HealthRule("S61", Text("Sites reach each other.", "各中心之间连通。"), _check_link_up),
     HealthRule("S62", Text("Link latency is as declared.", "线路时延与声明相符。"), _check_latency),
-)
-HOSTS_RULES = (
-    HealthRule("S71", Text("Every host reports its metrics.", "每台主机都报告指标。"), _check_exporters),
-    HealthRule("S72", Text("Host clocks are in sync.", "时钟一致。"), _check_clocks),
 )

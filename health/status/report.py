@@ -20,7 +20,8 @@ from health.status.applications import (
 )
 from health.status.data_flows import FLOW_RULES, list_flow_views
 from health.status.failover import FAILOVER_RULES, list_failover_views
-from health.status.links import HOSTS_RULES, LINK_RULES, list_hosts_views, list_link_views
+from health.status.hosts import HOSTS_RULES, list_hosts_views
+from health.status.links import LINK_RULES, list_link_views
 from health.status.readings import Readings, probe_fleet
 from health.status.upkeep import UPKEEP_RULES, build_host_maintenance_view
 from health.status.view import StatusView
@@ -146,7 +147,7 @@ def _list_views_with_rules(
     yield from ((view, FAILOVER_RULES) for view in list_failover_views(fleet, readings))
     yield from ((view, FLOW_RULES) for view in list_flow_views(fleet, readings))
     yield from ((view, LINK_RULES) for view in list_link_views(fleet, readings, links))
-    yield from ((view, HOSTS_RULES) for view in list_hosts_views(readings))
+    yield from ((view, HOSTS_RULES) for view in list_hosts_views(fleet, readings))
     if (upkeep := build_host_maintenance_view(fleet, readings)).systems:
         yield upkeep, UPKEEP_RULES
 

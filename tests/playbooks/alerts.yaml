@@ -166,6 +166,9 @@ CertificateExpiring:
 NoTimeSource:
   govcloud_time_source{declared="1"}: [1, 0]
   govcloud_time_source{declared="0"}: 0
+UnitStopped:
+  node_systemd_unit_state{name="govcloud-lease-agent.service",state="active"}: [1, 0]
+  node_systemd_unit_state{name="govcloud-catchup.service",state="active"}: 0
 ObjectServerApart:
   govcloud_objects_unreachable_servers: [0, 1]
 ObjectsLackCopies:

@@ -7,16 +7,14 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from govcloud.errors import OutsideFailed
+from inventories.fleet import Host
+from inventories.units import list_units
 from lab import cut
 from lab.injector import FILL_DISK_SCRIPT
 from tests.soak.city import LabCity
-from tests.soak.cluster import AGENT_UNIT, Roles
+from tests.soak.cluster import Roles
 from tests.soak.schedule import POSTGRES, PRIMARY, STANDBY, FaultTargets, PlannedFault
 
-UNITS = (
-    *("patroni", "etcd", "haproxy", "pgbouncer", "pdns", "pgbackrest", AGENT_UNIT),
-    *("govcloud-lease-agent", "govcloud-archive", "govcloud-app", "govcloud-objects"),
-)
 LAB_FAULTS = {
     "host-freeze": ("freeze", "host"),
     "host-cut": ("cut", "host"),
@@ -41,8 +39,7 @@ class NotApplicable(Exception):
 
 
 def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
-    units = {host.name: _list_units(city, host.name) for host in city.fleet.hosts}
-    units = {host: names for host, names in units.items() if names}
+    units = {host.name: _list_services(host) for host in city.fleet.hosts}
     units[PRIMARY] = units[STANDBY] = units[roles.primary.name]
     disks = [
         host.name for host in city.fleet.hosts if "disk_path" in host._variables or "etcd_cluster" in host._variables
@@ -51,10 +48,10 @@ def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
     return FaultTargets(units, disks, city.fleet.sites, links)
 
 
-def _list_units(city: LabCity, host: str) -> list[str]:
-    patterns = [f"{unit}.service" for unit in (*UNITS, "basic")]
-    rows = city.run_on(host, "sh", "-c", 'systemctl list-unit-files --no-legend "$@" || true', "list", *patterns)
-    return sorted(row.split()[0].removesuffix(".service") for row in rows.splitlines() if row.split()[1] == "enabled")
+def _list_services(host: Host) -> list[str]:
+    """Return the services of a host that have a process. chrony cannot run in a lab host."""
+    names = {unit.removesuffix(".service") for unit in list_units(host) if unit.endswith(".service")}
+    return sorted(names - {"chrony", "nftables"})
 
 
 class FaultRound:

@@ -20,11 +20,11 @@ from dr_drills.repair.state import (
     RepairAction,
     UnitState,
 )
-from dr_drills.repair.units import list_units
 from govcloud.text import Text
 from health.verdicts import CheckResult, Verdict
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
+from inventories.units import list_units
 from tests.topology.planning.sites import DR, OPERATOR, SITES
 from tests.topology.planning.truth import SimulatedCloud
 from tests.topology.planning.walks import settle

@@ -20,12 +20,12 @@ from dr_drills.repair.state import (
     RepairAction,
     UnitState,
 )
-from dr_drills.repair.units import list_units
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.application_agent import InstanceReading, InstanceState
 from health.verdicts import CheckResult, Verdict
 from inventories.fleet import Host
+from inventories.units import list_units
 from tests.dr_drills.pretence import KEYS
 from tests.health.status.test_applications import EAST, TRACKER, build_cloud
 

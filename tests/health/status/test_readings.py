@@ -13,7 +13,7 @@ from health.probes import exporter, gslb
 from health.probes.exporter import HostReading, read_host
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
-from health.status.links import HOSTS_RULES, HostsView, list_hosts_views
+from health.status.hosts import HOSTS_RULES, HostsView, list_hosts_views
 from health.status.readings import probe_fleet
 from inventories.fleet import Fleet, Host
 from tests.dr_drills.pretence import Answer, serving, unreachable
@@ -53,7 +53,7 @@ def test_probe_waits_for_a_slow_host_and_reports_it_as_slow(monkeypatch: pytest.
     assert abs(late.skew) < 1
     assert isinstance(readings.of(read_host)["dark-1"], Unknown)
     assert "late-1" in readings.slow
-    assert "late-1" in next(list_hosts_views(readings)).summary().en
+    assert "late-1" in next(list_hosts_views(fleet, readings)).summary().en
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
 from dr_drills.drills.scenarios.faults import FAULTS
 from dr_drills.faults.effects import HOST_EFFECTS
-from dr_drills.repair.units import UNITS_BY_COMPONENT
+from inventories.units import UNITS_BY_COMPONENT
 from topology.derived.production_faults import (
     SCENARIO_FAULTS,
     TAKEOVER_SCENARIOS,

@@ -520,6 +520,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not synchronised with a time server"
           summary_zh: "没有时间服务器为 {{ $labels.instance }} 校时"
+      - alert: UnitStopped
+        # The other units have alerts on the service that they provide.
+        expr: >-
+          node_systemd_unit_state{state="active",
+          name=~"(nftables|pgbackrest|govcloud-(archive|flows|lease-agent)).service|govcloud-(backup-.+|catchup|log-upkeep|round-trips).timer"} == 0
+        for: 1m
+        labels: {rule: S75, severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} is not running on {{ $labels.instance }}. Run govcloud recover"
+          summary_zh: "{{ $labels.instance }} 上的 {{ $labels.name }} 未运行。请执行 govcloud recover"
   - name: objects
     rules:
       - alert: ObjectServerApart

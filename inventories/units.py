@@ -5,7 +5,9 @@ from __future__ import annotations
 from inventories.components import Component
 from inventories.fleet import Host
 
-COMMON_UNITS = ("nftables", "chrony", "prometheus-node-exporter")
+CHRONY_UNIT = "chrony.service"
+"""Needed only if time servers are declared: a host may otherwise get its time from its hypervisor."""
+COMMON_UNITS = ("nftables", "chrony", "prometheus-node-exporter", "govcloud-round-trips.timer")
 UNITS_BY_COMPONENT = {
     Component.ETCD: ("etcd",),
     Component.PATRONI: ("patroni",),
@@ -22,10 +24,21 @@ UNITS_BY_COMPONENT = {
     Component.MONITORING: ("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter"),
     Component.POSTGRESQL_EXPORTER: ("prometheus-postgres-exporter",),
 }
-"""The units of each component, in start order. The host's report also covers its enabled govcloud-* units."""
+"""The main units of each component, in start order."""
+SUPPORTING_UNITS = {
+    Component.ETCD: ("govcloud-etcd-filter",),
+    Component.PATRONI: ("govcloud-catchup.timer",),
+    Component.FLOW_AGENT: ("govcloud-flows",),
+    Component.WAL_ARCHIVER: ("govcloud-archive",),
+    Component.BACKUP_REPOSITORY: ("govcloud-backup-budget.timer", "govcloud-backup-report.timer"),
+    Component.MONITORING: ("govcloud-log-receiver", "govcloud-log-upkeep.timer"),
+    Component.LOG_SHIPPER: ("govcloud-log-shipper",),
+}
+"""The units that work beside the main ones. A drill that stops a host's service leaves them running."""
 
 
 def list_units(host: Host) -> tuple[str, ...]:
     """Return the units of a host in the order in which to start them."""
-    needed = (units for component, units in UNITS_BY_COMPONENT.items() if host.runs(component))
-    return tuple(dict.fromkeys(f"{unit}.service" for units in (COMMON_UNITS, *needed) for unit in units))
+    tables = (*UNITS_BY_COMPONENT.items(), *SUPPORTING_UNITS.items())
+    needed = (unit for component, units in tables if host.runs(component) for unit in units)
+    return tuple(dict.fromkeys(unit if "." in unit else f"{unit}.service" for unit in (*COMMON_UNITS, *needed)))
