@@ -277,7 +277,7 @@ def connect_to_etcd(address: str, seconds: float) -> http.client.HTTPConnection:
 
 
 def serve(settings: dict[str, Any]) -> None:
-    """Track the leader lease of every Patroni cluster and answer HAProxy's agent checks until the process stops."""
+    """Track the leader lease of every Patroni cluster and answer HAProxy's agent checks until a thread dies."""
     services = tuple(Service.of(s) for s in settings["clusters"])
     cache = HolderCache(Path(os.environ["STATE_DIRECTORY"]) / "holders.json")
     table = RoutingTable(services, RouteFile(), cache.load())
@@ -289,16 +289,28 @@ def serve(settings: dict[str, Any]) -> None:
             with saving:
                 cache.save(dict(table.holders))
 
+    threads = []
     for scope in {scope for service in services for scope in service.scopes}:
         lease = Lease(scope.name, settings["interval_seconds"], publish)
         for address in scope.etcd:
             member = Member(scope.name, address, lambda address: connect_to_etcd(address, settings["ask_seconds"]))
-            threading.Thread(target=lease.follow, args=(member, threading.Event()), daemon=True).start()
+            threads.append(threading.Thread(target=lease.follow, args=(member, threading.Event()), daemon=True))
     socketserver.TCPServer.request_queue_size = socket.SOMAXCONN
     socketserver.TCPServer.allow_reuse_address = True
     with socketserver.ThreadingTCPServer(("127.0.0.1", settings["port"]), build_check_handler(table)) as server:
         server.daemon_threads = True
-        server.serve_forever()
+        supervise_threads([*threads, threading.Thread(target=server.serve_forever, daemon=True)])
+
+
+def supervise_threads(threads: list[threading.Thread]) -> None:
+    """Start the threads and notify systemd's watchdog until one of them dies. systemd then restarts the agent."""
+    for thread in threads:
+        thread.start()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
+        while all(thread.is_alive() for thread in threads):
+            if path := os.environ.get("NOTIFY_SOCKET"):
+                channel.sendto(b"WATCHDOG=1", "\0" + path[1:] if path.startswith("@") else path)
+            time.sleep(2)
 
 
 def list_write_servers(service: str, status: str) -> list[str]:
@@ -344,7 +356,7 @@ def main() -> int:
     if args.prove is not None:
         return verify_write_routes(settings, time.time() + args.prove)
     serve(settings)
-    return 0
+    return 1
 
 
 if __name__ == "__main__":
