@@ -46,7 +46,7 @@ def show_diagnosis(
     """Print which components have failed, the state of each database, and whether its clients are being served."""
     for line in _list_findings(findings):
         console.say(line)
-    has_cause = any(not one.is_symptom for one in findings)
+    has_cause = _has_root_cause(findings)
     for name, diagnosis in assessment.diagnoses.items():
         console.say(Text(f"{name}: {diagnosis.problem.en}", f"{name}：{diagnosis.problem.zh}"))
         for line in () if diagnosis.plan else _explain_no_plan(diagnosis, has_cause=has_cause):
@@ -91,6 +91,10 @@ def describe_wait(findings: Sequence[RepairFinding]) -> Text:
     )
 
 
+def _has_root_cause(findings: Sequence[RepairFinding]) -> bool:
+    return any(not (one.is_symptom or one.is_advisory) for one in findings)
+
+
 def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
     """Yield one line per cause of failure, naming the affected components, plus any command to run.
 
@@ -98,9 +102,9 @@ def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
     """
     causes = [one for one in findings if not one.is_symptom]
     checks = [one for one in findings if one.is_symptom and one.rule]
-    links = [one for one in checks if one.component == "link"]
+    listed = [one for one in checks if one.component == "link"] if _has_root_cause(findings) else checks
     groups: dict[tuple[str, Text, str], list[str]] = {}
-    for one in (*causes, *links) if causes else checks:
+    for one in (*causes, *listed):
         groups.setdefault((one.component, one.cause, one.command), []).append(one.where)
     for (component, cause, command), places in groups.items():
         names = ", ".join(dict.fromkeys(places))
@@ -109,7 +113,7 @@ def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
             yield Text(f"  log: {command}", f"  日志：{command}")
         elif command:
             yield Text(f"  run: {command}", f"  请执行：{command}")
-    if causes and (count := len(checks) - len(links)):
+    if count := len(checks) - len(listed):
         yield Text(
             f"other checks that do not pass: {count} (see govcloud status)",
             f"另有 {count} 项检查未通过（见 govcloud status）",

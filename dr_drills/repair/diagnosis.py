@@ -49,6 +49,8 @@ OPERATOR_RULES = {
     "S39": "",
     "S55": "",
     "S56": "",
+    "S63": "",
+    "S64": "",
     "S72": "chronyc makestep",
     "S73": RENEW_COMMAND,
 }
@@ -61,6 +63,7 @@ RULE_COMPONENTS = {
     "S55": FailedComponent.DISK,
     "S61": FailedComponent.LINK,
     "S62": FailedComponent.LINK,
+    "S63": FailedComponent.DISK,
     "S71": FailedComponent.HOST,
     "S72": FailedComponent.HOST,
     "S73": FailedComponent.CERTIFICATE,
@@ -81,13 +84,14 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
             causes += [*_diagnose_resources(host, host.report), *(services or diagnose_program(state, host))]
         elif host.host.site not in lost:
             causes += _diagnose_server(state, host)
-    explained = {cause.where for cause in causes} | {host.name for host in state.hosts if host.host.site in lost}
+    explained = {cause.where for cause in causes if not cause.is_advisory}
+    explained |= {host.name for host in state.hosts if host.host.site in lost}
     checks = [_describe_check(check, state) for check in state.checks]
     named = {(cause.component, cause.where) for cause in causes}
     rest = [
         cause
         for cause in checks
-        if cause.where not in explained or (cause.needs_operator and (cause.component, cause.where) not in named)
+        if ((cause.component, cause.where) not in named if cause.needs_operator else cause.where not in explained)
     ]
     clients = [
         RepairFinding("clients-not-served", FailedComponent.SERVICE, cause.service, cause.detail)

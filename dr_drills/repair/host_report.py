@@ -19,7 +19,8 @@ REPLAY_ERROR = re.compile(
     r"pg_rewind: (error|fatal)|Failed to rewind|has already been removed|not in this server's history|forked off"
     r"|is not a child of this server's history"
 )
-COPYING = re.compile(r"pg_(rewind|basebackup|verifybackup)|postgres: .*startup")
+COPYING = re.compile(r"pg_(rewind|basebackup|verifybackup)|postgres: .*startup|postgres\0--single")
+SEGMENT_BYTES = 16 << 20
 LINE_LENGTH = 200
 
 
@@ -56,13 +57,18 @@ def list_own_units() -> list[str]:
     return sorted({link.name for link in links if link.suffix in {".service", ".timer"}})
 
 
-def describe_unit(row: dict[str, str]) -> dict[str, Any]:
-    status = read_text(f"/proc/{row.get('MainPID', 0)}/status")
+def list_suspended_units(proc: Path = Path("/proc")) -> set[str]:
+    """Return the services in which a signal has stopped any process, such as PostgreSQL below a running Patroni."""
+    stopped = (path for path in proc.glob("[0-9]*") if "\nState:\tT" in read_text(path / "status"))
+    return {unit for path in stopped for unit in re.findall(r"/([^/\n]+\.service)", read_text(path / "cgroup"))}
+
+
+def describe_unit(row: dict[str, str], suspended: set[str]) -> dict[str, Any]:
     return {
         "active": row["ActiveState"],
         "sub": row["SubState"],
         "file": row["UnitFileState"],
-        "suspended": "\nState:\tT" in status,
+        "suspended": row["Id"] in suspended,
         "log": read_last_line(row["Id"]) if row["ActiveState"] in {"failed", "activating"} else "",
     }
 
@@ -88,12 +94,28 @@ def has_etcd_data() -> bool | None:
     return Path(json.loads(settings)["data_dir"], "member/wal").is_dir() if settings else None
 
 
+def measure_work(commands: dict[str, str], root: Path = Path("/")) -> dict[str, int]:
+    """Return byte counters that grow while a server recovers from a crash, is rewound or is copied.
+
+    `commands` has the command line of each process by pid. Work that remains is counted as a negative number.
+    """
+    copying = {pid: read_text(root / f"proc/{pid}/io") for pid, line in commands.items() if COPYING.search(line[:100])}
+    work = {pid: sum(map(int, re.findall(r"[rw]char: (\d+)", text))) for pid, text in copying.items()}
+    # Before a rewind, Patroni archives the stopped server's remaining WAL, with a new process for each file.
+    if not any(root.glob("var/lib/postgresql/*/main/postmaster.pid")):
+        waiting = root.glob("var/lib/postgresql/*/main/pg_wal/archive_status/*.ready")
+        work["archive"] = -SEGMENT_BYTES * len(list(waiting))
+    unwritten = re.findall(r"^(?:Dirty|Writeback): +(\d+)", read_text(root / "proc/meminfo"), re.MULTILINE)
+    flushing = (pid for pid, line in commands.items() if line.startswith("sync\0"))
+    return work | dict.fromkeys(flushing, -1024 * sum(map(int, unwritten)))
+
+
 def describe_database(units: dict[str, dict[str, str]], kept_down: str) -> dict[str, Any]:
     patroni, catchup = units[PATRONI], units.get(CATCHUP, {})
     commands = {path.name: read_text(path / "cmdline") for path in Path("/proc").glob("[0-9]*")}
     is_waiting = "patroni_boot.py" in commands.get(patroni["MainPID"], "")
     errors = [line for line in read_log(PATRONI, 200) if REPLAY_ERROR.search(line)]
-    counters = {pid: read_text(f"/proc/{pid}/io") for pid, line in commands.items() if COPYING.search(line[:100])}
+    is_copying = any("pg_basebackup" in line[:100] for line in commands.values())
     return {
         "running": (patroni["MainPID"] != "0" and not is_waiting)
         or any(line.startswith("postgres: ") for line in commands.values()),
@@ -102,9 +124,9 @@ def describe_database(units: dict[str, dict[str, str]], kept_down: str) -> dict[
         "boot_wait_s": time.monotonic() - int(patroni["ActiveEnterTimestampMonotonic"]) / 1e6 if is_waiting else 0.0,
         "replay_error": "".join(errors[-1:])[-LINE_LENGTH:],
         "reseeding": catchup.get("ActiveState") == "activating"
-        and (Path("/run/govcloud-catchup-stopped").exists() or any("pg_basebackup" in commands[p] for p in counters)),
+        and (Path("/run/govcloud-catchup-stopped").exists() or is_copying),
         "reseed_error": read_last_line(CATCHUP) if catchup.get("Result", "success") != "success" else "",
-        "copied": {pid: sum(map(int, re.findall(r"[rw]char: (\d+)", text))) for pid, text in counters.items()},
+        "copied": measure_work(commands),
     }
 
 
@@ -115,9 +137,12 @@ def main(request: dict[str, Any]) -> None:
     """
     wanted = request["units"]
     units = show_units(list(dict.fromkeys([*wanted, *list_own_units(), CATCHUP])))
+    suspended = list_suspended_units()
     report = {
         "units": {
-            name: describe_unit(row) for name, row in units.items() if name in wanted or row.get("Type") != "oneshot"
+            name: describe_unit(row, suspended)
+            for name, row in units.items()
+            if name in wanted or row.get("Type") != "oneshot"
         },
         **describe_disks(request["paths"]),
         "certificate_end": read_certificate_end(),

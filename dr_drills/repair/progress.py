@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from dr_drills.repair.state import CloudState, Repair, RepairAction, RepairFinding
-from health.status.application_rules import DEPARTMENT_RULES
 
 STALL_S = 120.0
 """How long `govcloud recover` waits without progress.
@@ -91,8 +90,7 @@ class RecoveryProgress:
             return False
         if self._is_booting(findings, now):
             return True
-        # A department's failed job or expiring certificate does not keep anything else from recovering.
-        if any(finding.needs_operator and finding.rule not in DEPARTMENT_RULES for finding in findings):
+        if any(finding.needs_operator and not finding.is_advisory for finding in findings):
             return bool(self._attempts) and now - self._progress_at < BLOCKED_STALL_S
         # A re-seed continues long after it is started, so it is judged by its progress and not by its attempts.
         starts = (

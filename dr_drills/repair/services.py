@@ -22,11 +22,13 @@ from dr_drills.repair.state import (
 )
 from govcloud.text import Text
 from health.probes.application_agent import InstanceState
+from inventories.units import CHRONY_UNIT
 from topology.planning.cluster_state import NO_SITE
 from topology.planning.recovery import find_primary_site
 
 REPLICA_RULES = frozenset({"S03", "S04", "S05"})
-CHRONY = "chrony.service"
+QUORUM_UNITS = frozenset({ETCD_UNIT, "govcloud-etcd-filter.service"})
+"""Starting either of these can give a database access to its etcd quorum again."""
 
 
 def diagnose_services(state: CloudState, host: HostState, report: HostReport) -> Iterator[RepairFinding]:
@@ -36,11 +38,11 @@ def diagnose_services(state: CloudState, host: HostState, report: HostReport) ->
             yield _diagnose_empty_member(state, host)
         elif name == PATRONI_UNIT and report.database:
             yield from _diagnose_database(state, host, unit, report.database)
-        elif name == CHRONY and "S74" not in state.list_failing_rules(host.name):
-            continue  # a host without declared time servers may get its time from its hypervisor
+        elif name == CHRONY_UNIT and "S74" not in state.list_failing_rules(host.name):
+            continue
         elif finding := _diagnose_unit(host, name, unit):
             yield withhold_repair(
-                finding, check_etcd_start(state, host) if name == ETCD_UNIT and finding.repair else None
+                finding, check_etcd_start(state, host) if name in QUORUM_UNITS and finding.repair else None
             )
 
 

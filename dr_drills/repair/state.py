@@ -9,12 +9,15 @@ from typing import Any
 
 from govcloud.text import Text
 from health.probes.application_agent import InstanceReading
+from health.status.application_rules import DEPARTMENT_RULES
 from health.verdicts import CheckResult
 from inventories.components import Component
 from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState, Tristate
 
 PATRONI_UNIT, ETCD_UNIT, CATCHUP_UNIT = "patroni.service", "etcd.service", "govcloud-catchup.service"
+ADVISORY_RULES = DEPARTMENT_RULES | {"S63", "S64", "S73"}
+"""The checks on departments' applications, the backup budget, gaps in the WAL archive and certificate lifetimes."""
 
 
 @dataclass(frozen=True)
@@ -192,6 +195,11 @@ class RepairFinding:
     def is_symptom(self) -> bool:
         """Whether this is a failing check or probe for which no cause was found."""
         return self.id in {"check-failed", "clients-not-served"} and not self.needs_operator
+
+    @property
+    def is_advisory(self) -> bool:
+        """Whether this needs an operator, but neither explains another problem nor keeps it from clearing."""
+        return self.needs_operator and (self.rule in ADVISORY_RULES or self.id == "certificate-expiring")
 
     def document(self) -> dict[str, Any]:
         return {

@@ -102,3 +102,29 @@ def test_cloud_whose_hosts_are_all_off_comes_back(city: DeployedCity) -> None:
 
     assert list_repairs(recover(city, "--yes", 0)) == {("start-server", host) for host in hosts}
     city.govcloud.run("status", city.path)
+
+
+def test_stopped_units_that_no_client_misses_are_reported_and_started(city: DeployedCity) -> None:
+    """Only the next failover or backup would show them. A suspended PostgreSQL process is resumed in the same run."""
+    stopped = {
+        city.fleet.of_kind("dns")[0].name: "govcloud-lease-agent",
+        "records-north-1": "govcloud-catchup.timer",
+        "quorum-north-1": "nftables",
+    }
+    for host, unit in stopped.items():
+        run_on(city, host, f"systemctl stop {unit}")
+    run_on(city, "records-away-1", "pkill -STOP -u postgres -f 'background writer'")
+
+    remarks = city.govcloud.run("status", city.path, "--json", expect=1).document["remarks"]
+    repairs = list_repairs(recover(city, "--yes", 0))
+
+    assert {one["where"] for one in remarks if one["rule"] == "S75"} == set(stopped)
+    assert repairs == {("resume-service", "records-away-1"), *(("start-service", host) for host in stopped)}
+
+
+@pytest.mark.city
+def test_frozen_lease_agent_is_restarted_by_its_watchdog(city: DeployedCity) -> None:
+    """Its proxy would otherwise not follow the next failover. The new agent outlives the watchdog's timeout."""
+    pid = "$(systemctl show --property=MainPID --value govcloud-lease-agent)"
+    script = f"old={pid}; kill -STOP $old; sleep 25; new={pid}; test $new -gt 0 -a $new != $old; sleep 22"
+    run_on(city, city.fleet.of_kind("dns")[0].name, f"{script}; test {pid} = $new")

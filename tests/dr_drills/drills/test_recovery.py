@@ -52,6 +52,7 @@ def list_moved_databases(monkeypatch, states, service):
 
 @pytest.mark.parametrize(("service", "moved"), [("", ("cases", "payments")), ("payments", ("payments",))])
 def test_switchover_moves_the_chosen_databases(monkeypatch, service, moved):
+    """Without --service, all of them move."""
     states = dict.fromkeys(("cases", "payments"), SimulatedCloud().observe(OPERATOR))
 
     assert list_moved_databases(monkeypatch, states, service) == moved
@@ -59,6 +60,7 @@ def test_switchover_moves_the_chosen_databases(monkeypatch, service, moved):
 
 @pytest.mark.parametrize(("service", "where"), [("other", "city"), ("cases", "cases")])
 def test_switchover_refuses_an_unknown_or_single_site_database(monkeypatch, service, where):
+    """Both are usage errors."""
     state = SimulatedCloud().observe(OPERATOR)
 
     with pytest.raises(WrongUsage) as refusal:

@@ -147,9 +147,10 @@ def test_database_is_not_started_while_a_site_that_may_have_taken_over_is_unreac
         assert Failure(host) in repair_all(down).failures
 
 
-def test_etcd_is_not_started_for_a_database_that_was_given_up_and_still_runs() -> None:
+@pytest.mark.parametrize("unit", [ETCD_UNIT, "govcloud-etcd-filter.service"])
+def test_etcd_is_not_started_for_a_database_that_was_given_up_and_still_runs(unit: str) -> None:
     """A quorum is all that it lacks to write again."""
-    failure = Failure(MEMBER, ETCD_UNIT)
+    failure = Failure(MEMBER, unit)
     state = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure).observe()
 
     assert failure.repair in list_repairs(state)
@@ -170,7 +171,6 @@ def test_lost_site_is_one_finding_and_a_fence_needs_a_plan() -> None:
     ("changes", "name", "command"),
     [
         ({"certificate_days": -1.0}, "certificate-expired", "secrets renew TOPOLOGY --due"),
-        ({"certificate_days": 9.0}, "certificate-expiring", "secrets renew TOPOLOGY --due"),
         ({"free_bytes": {"/": 1 << 30, "/var/lib/postgresql": 0}}, "disk-full", "/var/lib/postgresql"),
         ({"read_only": ("/",)}, "disk-read-only", "journalctl -k"),
         ({"units": {"pdns.service": UnitState("inactive", "dead", "masked")}}, "service-masked", "unmask"),
@@ -264,3 +264,27 @@ def test_city_server_that_is_off_after_a_dr_takeover_is_left_to_the_operator() -
     finding = next(one for one in diagnose_cloud(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
 
     assert (finding.repair, finding.command) == (None, "openstack server start id-1")
+
+
+def test_expiring_certificate_hides_no_other_failure_of_its_host() -> None:
+    """It is reported once, although both the host and a check know of it."""
+    state = change_report(CLOUD.observe(), STANDBY, certificate_days=9.0)
+
+    expiring, other = diagnose_cloud(fail_check(fail_check(state, "S73", STANDBY), "S03", STANDBY))
+
+    assert (expiring.id, expiring.is_advisory, other.rule) == ("certificate-expiring", True, "S03")
+    assert "secrets renew" in expiring.command
+
+
+@pytest.mark.parametrize(
+    ("unit", "name", "action"),
+    [
+        (UnitState(suspended=True), "service-suspended", RepairAction.RESUME_SERVICE),
+        (UnitState("activating", "auto-restart"), "service-not-ready", None),
+    ],
+)
+def test_unit_that_is_neither_stopped_nor_working_is_named(unit: UnitState, name: str, action: str | None) -> None:
+    """Systemd is already restarting the second one."""
+    finding = get_only_finding(change_report(CLOUD.observe(), STANDBY, units={PATRONI_UNIT: unit}))
+
+    assert (finding.id, finding.repair and finding.repair.action) == (name, action)

@@ -66,3 +66,11 @@ def test_server_that_was_started_gets_time_to_boot() -> None:
 def test_wait_outlasts_the_last_finding_briefly() -> None:
     """The database's state may still be from before the finding cleared, so it is observed again."""
     assert measure_wait(lambda now: (build_state(0), [BEHIND] if now < 30 else [])) == 50
+
+
+def test_warning_for_the_operator_does_not_end_the_wait_for_a_replica() -> None:
+    """A certificate that has expired does, because nothing can connect to its host."""
+    expiring = replace(BEHIND, id="certificate-expiring", rule="", needs_operator=True)
+
+    assert measure_wait(lambda now: (build_state(now), [BEHIND, expiring])) == HOUR
+    assert measure_wait(lambda now: (build_state(now), [BEHIND, replace(expiring, id="certificate-expired")])) == 0

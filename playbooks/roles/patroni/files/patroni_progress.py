@@ -82,6 +82,9 @@ def measure_node(node: PatroniNode) -> Measures:
                 measures[message] = measures.get(message, 0) + measure_io(process)
         if command.startswith("sync ") and str(DATA.parent) in command:
             measures["flushing to disk: {:,} MiB written since boot"] = measure_flush(command) >> 20
+    # Before a rewind, Patroni archives the stopped server's remaining WAL, with a new process for each file.
+    if not (DATA / "postmaster.pid").exists() and (waiting := list(DATA.glob("pg_wal/archive_status/*.ready"))):
+        measures["archiving WAL: {:,} files to go"] = -len(waiting)
     # The title names the segment before the server accepts connections.
     if (recovery := find_recovery()) and (segment := re.search(r"\b[0-9A-F]{8}([0-9A-F]{16})\b", recovery[1])):
         measures["replaying WAL segment {:016X}"] = int(segment[1], 16)
