@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -29,6 +31,8 @@ SEGMENTS = 36
 IGNORE_PINGS = (
     "table inet false_alarm { chain input { type filter hook input priority 0; icmp type echo-request drop; }; }"
 )
+LONGER_THAN_LEASE_S = 25
+UNCOMMITTED_ROWS = "BEGIN; CREATE TABLE lag AS SELECT generate_series(1, 300000); ROLLBACK"
 UPDATE_ALL = f"SET search_path = soak; {BULK_UPDATE.format(0, 100_000)}"
 
 
@@ -56,6 +60,11 @@ def move_primary_to_north(load: Load) -> Roles:
 def list_failovers(city: LabCity) -> list[tuple[str, str]]:
     events = city.run_govcloud("drill history", "--json").document["failovers"]
     return [(event["from"], event["to"]) for event in events]
+
+
+def stop_sending_to_standby(city: LabCity, roles: Roles) -> None:
+    query = f"SELECT pid FROM pg_stat_replication WHERE application_name = '{roles.standby.name}'"
+    city.run_on(roles.primary.name, "sh", "-c", f"kill -STOP {int(city.run_sql_on(roles.primary.name, query))}")
 
 
 def require_published_lag(city: LabCity, roles: Roles) -> None:
@@ -95,13 +104,10 @@ def test_false_alarm_loses_no_write(load: Load) -> None:
 def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -> None:
     """The standby lacks only WAL that nobody was acknowledged. The failover agent is stopped, so Patroni decides."""
     city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
-    sender = city.run_sql_on(
-        before.primary.name, f"SELECT pid FROM pg_stat_replication WHERE application_name = '{before.standby.name}'"
-    )
     try:
         cluster.control_agents(city, "stop")
-        city.run_on(before.primary.name, "sh", "-c", f"kill -STOP {int(sender)}")
-        city.run_sql_on(before.primary.name, "BEGIN; CREATE TABLE lag AS SELECT generate_series(1, 300000); ROLLBACK")
+        stop_sending_to_standby(city, before)
+        city.run_sql_on(before.primary.name, UNCOMMITTED_ROWS)
         city.run_sql_on(before.primary.name, "CHECKPOINT")
         wait_for(lambda: require_published_lag(city, before), 30.0)
         with lose_primary(city, before, "host-power"):
@@ -128,3 +134,52 @@ def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: 
         wait_for_failover(load, before)
 
     assert wait_for_roles(city, READY_TIMEOUT_S).standby == before.primary
+
+
+@pytest.mark.city
+@pytest.mark.parametrize("can_rewind", [True, False])
+def test_dr_standby_that_is_ahead_of_the_new_primary_follows_it(load: Load, *, can_rewind: bool) -> None:
+    """It received WAL that the synchronous standby never got. If its one rewind fails, it is re-seeded."""
+    city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
+    remote = next(host.name for host in city.database_hosts if not host.active)
+    identify = ("sh", "-c", "stat -c %i /var/lib/postgresql/*/main")
+    directory, program = city.run_on(remote, *identify), "/usr/lib/postgresql/*/bin/pg_rewind"
+    if not can_rewind:
+        script = '#!/bin/sh\ntest "$1" = --help'
+        city.run_on(remote, "sh", "-ec", f'p=$(ls {program}); cp -p $p $p.kept; echo "$0" >$p', script)
+    try:
+        stop_sending_to_standby(city, before)
+        position = city.run_sql_on(before.primary.name, f"{UNCOMMITTED_ROWS}; SELECT pg_current_wal_flush_lsn()")
+        replayed = f"SELECT pg_last_wal_replay_lsn() >= '{position}'::pg_lsn - 8192"
+        wait_for(lambda: require(city.run_sql_on(remote, replayed) == "t", "the DR standby is behind"), 30.0)
+        with lose_primary(city, before, "host-power"):
+            wait_for_failover(load, before)
+        wait_for_roles(city, READY_TIMEOUT_S)
+        assert verify_all_servers(load) == []
+    finally:
+        if not can_rewind:
+            city.run_on(remote, "sh", "-ec", f"mv {program}.kept {program}")
+
+    assert (city.run_on(remote, *identify) == directory) is can_rewind
+
+
+@pytest.mark.city
+def test_standby_far_behind_on_replay_takes_over_once_it_has_replayed(load: Load) -> None:
+    """It has received the acknowledged writes but not applied them, so it must accept no write before that."""
+    city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
+    standby, handover = before.standby.name, cluster.read_last_handover(city)
+    pid = int(city.run_sql_on(standby, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'"))
+    with ExitStack() as power:
+        city.run_on(standby, "sh", "-c", f"kill -STOP {pid}")
+        try:
+            city.run_sql_on(before.primary.name, UPDATE_ALL)
+            load.wait_until_flowing()
+            power.enter_context(lose_primary(city, before, "host-power"))
+            wait_for(lambda: require(cluster.read_last_handover(city) > handover, "no handover is recorded"), 30.0)
+            time.sleep(LONGER_THAN_LEASE_S)
+            assert load.checker.client.acknowledgements[-1].timeline == before.timeline
+        finally:
+            city.run_on(standby, "sh", "-c", f"kill -CONT {pid}")
+        wait_for_failover(load, before)
+
+    assert wait_for_roles(city, READY_TIMEOUT_S).primary == before.standby

@@ -116,3 +116,16 @@ def test_slow_replay_is_awaited_while_recovery_is_busy(busy, monkeypatch) -> Non
     monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
 
     assert patroni_catchup.is_advancing(5) is busy
+
+
+@pytest.mark.parametrize(("is_synchronous", "expected"), [(True, {1, 4}), (False, set())])
+def test_dr_standby_trusts_only_failovers_within_the_active_sites(is_synchronous, expected) -> None:
+    """The DR site took over from timeline 2 and was the primary of timeline 3. One upstream host is down."""
+    history = [[1, 10, "", "", "south"], [2, 20, ""], [3, 30, "", "", "north"], [4, 40, "", "", "south"]]
+    peers = {
+        "north": SimpleNamespace(get=lambda _: {}),
+        "south": SimpleNamespace(get=lambda _: {"synchronous_mode": is_synchronous}, history=lambda: history),
+    }
+    node: Any = SimpleNamespace(get=lambda _: {"standby_cluster": {"host": "north,south"}}, open_peer=peers.get)
+
+    assert patroni_catchup.list_upstream_failovers(node) == expected

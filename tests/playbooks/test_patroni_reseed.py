@@ -23,7 +23,7 @@ c.BASEBACKUP, c.STOPPED_MARKER, c.RESERVE = "pg_basebackup", c.DATA.with_name("s
 c.systemctl = lambda verb, *_: verb == "stop" and c.run("pg_ctl", "stop", "-D", c.DATA)
 node = types.SimpleNamespace(status=lambda: {"state": "starting"}, get=lambda _: {"standby_cluster": True})
 """
-RESEED = "try: c.reseed_former_primary(node, '')\nfinally: c.clean_up()"
+RESEED = "try: c.reseed_after_failed_rewind(node, '')\nfinally: c.clean_up()"
 
 
 def run_catchup(server: Instance, code: str = RESEED) -> str:

@@ -148,6 +148,17 @@ def list_synchronous_failovers(node: PatroniNode) -> set[int]:
     return {entry[0] for entry in node.history() if entry[4:] and entry[4]}
 
 
+def list_upstream_failovers(node: PatroniNode) -> set[int]:
+    """Return the synchronous failovers of the cluster that this standby cluster follows.
+
+    A DR standby can receive WAL that the synchronous standby never got. Timelines that the other cluster did not begin
+    are left out, because this server may have acknowledged writes on them as a primary.
+    """
+    hosts = (node.get("/config").get("standby_cluster") or {}).get("host", "")
+    found = {one for host in hosts.split(",") if host for one in list_synchronous_failovers(node.open_peer(host))}
+    return {timeline for timeline in found if timeline == 1 or timeline - 1 in found}
+
+
 def may_be_replaced_by(upstream: WalHistory, failovers: Collection[int] = ()) -> bool:
     """Return whether this standby can be re-created from its upstream without losing an acknowledged write."""
     if not (DATA / "standby.signal").exists():
@@ -314,8 +325,8 @@ def keeps_streaming() -> bool:
     return bool(first) and sql(receiver) == first
 
 
-def reseed_former_primary(node: PatroniNode, password: str) -> bool:
-    """Re-create a former primary from a base backup if pg_rewind failed on it.
+def reseed_after_failed_rewind(node: PatroniNode, password: str) -> bool:
+    """Re-create this server from a base backup after pg_rewind failed on it. Patroni tries a rewind only once.
 
     Returns False if its data need no rewind. Raises Refused if replacing them is unsafe.
     """
@@ -324,10 +335,10 @@ def reseed_former_primary(node: PatroniNode, password: str) -> bool:
         if is_healthy(node.status()) and not list_saved_tails(read_local_history()):
             FAILED_MARKER.unlink(missing_ok=True)
         return False
-    upstream = Upstream(password, list_synchronous_failovers(node))
+    upstream = Upstream(password, list_synchronous_failovers(node) | list_upstream_failovers(node))
     if upstream.history().contains(read_local_history()):
         return False
-    print("pg_rewind failed on a former primary")
+    print("pg_rewind failed on this server")
     rebuild(upstream, node)
     return True
 
@@ -341,7 +352,7 @@ def catch_up(node: PatroniNode) -> None:
         elif is_healthy(node.status()):  # it was reseeded by hand, or pg_rewind had not changed anything yet
             REWIND_MARKER.unlink()
         return
-    if FAILED_MARKER.exists() and reseed_former_primary(node, settings["superuser_password"]):
+    if FAILED_MARKER.exists() and reseed_after_failed_rewind(node, settings["superuser_password"]):
         return
     if not is_standby_not_streaming(node) or (first := find_recovery_segment()) is None:
         return

@@ -10,7 +10,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -44,6 +44,10 @@ class PatroniNode:
         login = base64.b64encode(f"{settings['rest_user']}:{settings['rest_password']}".encode()).decode()
         url = f"https://{settings['address']}:{settings['rest_port']}"
         return cls(settings["name"], settings["scope"], url, f"Basic {login}", create_tls_context())
+
+    def open_peer(self, address: str) -> PatroniNode:
+        """Return a read-only client for the node at another address."""
+        return replace(self, url=f"https://{address}:{self.url.rpartition(':')[2]}", authorization="")
 
     def get(self, path: str) -> dict[str, Any]:
         """GET `path` from Patroni and return the JSON, whatever the HTTP status; empty if Patroni does not answer."""
