@@ -6,11 +6,14 @@ import argparse
 import json
 import signal
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
 from tests.soak import failover, scaling, soak, stability
 from tests.soak.city import LabCity, open_city
+from tests.soak.cluster import NotReady
+from tests.soak.evidence import save_evidence
 from tests.soak.load import LoadOptions, run_load
 from tests.soak.schedule import WEIGHTS
 
@@ -34,6 +37,7 @@ def add_command(commands: Any, name: str, description: str, scale: int | None) -
         parser.add_argument("--clients", type=int, default=8, help="pgbench's clients")
         parser.add_argument("--rate", type=float, default=0.0, help="limit for transactions per second; 0 for none")
         parser.add_argument("--keep-data", action="store_true", help="leave pgbench's tables for the next run")
+        parser.add_argument("--logs", type=Path, default=Path("/var/tmp/govcloud-soak"), help="for failed runs")
     return parser
 
 
@@ -55,7 +59,6 @@ def build_parser() -> argparse.ArgumentParser:
     command.add_argument("--first-round", type=int, default=1, help="skip earlier rounds, for a replay")
     command.add_argument("--kind", nargs="+", choices=WEIGHTS, default=list(WEIGHTS), metavar="KIND", help="of faults")
     command.add_argument("--recovery-timeout", type=parse_positive, default=300.0, help="seconds for each round")
-    command.add_argument("--logs", type=Path, default=Path("/var/tmp/govcloud-soak"), help="where failures are saved")
     command = add_command(commands, "scaling", "Time rejoin, a new replica, backup and restore at two sizes.", None)
     command.add_argument("--gigabytes", type=parse_positive, nargs=2, default=[1.0, 10.0], help="the two sizes")
     return parser
@@ -65,16 +68,26 @@ def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
     if options.command == "scaling":
         return scaling.run_scaling(city, options.gigabytes, options.attempt_timeout)
     load_options = LoadOptions(options.scale, options.clients, options.rate, options.attempt_timeout, options.keep_data)
+    started_epoch = time.time()
     with run_load(city, load_options) as load:
         if options.command == "soak":
             rounds = (options.seed, options.faults, options.scale, options.first_round, options.kind)
             return soak.run_soak(load, soak.SoakOptions(*rounds, options.recovery_timeout, options.logs))
         if options.command == "stability":
-            return stability.run_stability(load, options.minutes, options.loss / 100)
-        counts = {"fast": options.n, "lease": options.n if options.lease_n is None else options.lease_n}
-        return failover.run_benchmark(
-            load, options.fault, {mode: counts[mode] for mode in options.mode}, options.p95_limit
-        )
+            result = stability.run_stability(load, options.minutes, options.loss / 100)
+        else:
+            counts = {"fast": options.n, "lease": options.n if options.lease_n is None else options.lease_n}
+            counts = {mode: counts[mode] for mode in options.mode}
+            result = failover.run_benchmark(load, options.fault, counts, options.p95_limit)
+        # Both benchmarks watch only the active sites, and would pass with a broken DR standby.
+        try:
+            result["failures"] += soak.verify_all_servers(load)
+        except NotReady as error:
+            result["failures"].append(f"a server did not catch up: {error}")
+        if result["failures"]:
+            result["logs"] = options.logs / f"{options.command}-{time.strftime('%Y%m%dT%H%M%S')}"
+            save_evidence(load, result["logs"], started_epoch, result["failures"])
+        return result
 
 
 def main() -> int:
