@@ -21,7 +21,7 @@ patroni_wal.AS_POSTGRES = ("env", "PGHOST=" + sys.argv[1], "PGPORT=1", "PGUSER=p
 import patroni_catchup as c
 c.BASEBACKUP, c.STOPPED_MARKER, c.RESERVE = "pg_basebackup", c.DATA.with_name("stopped"), 0
 c.systemctl = lambda verb, *_: verb == "stop" and c.run("pg_ctl", "stop", "-D", c.DATA)
-node = types.SimpleNamespace(status=lambda: {"state": "starting"}, get=lambda _: {"standby_cluster": True})
+node = types.SimpleNamespace(status=lambda: {"state": "starting"}, get=lambda _: {"standby_cluster": {"port": 1}})
 """
 RESEED = "try: c.reseed_after_failed_rewind(node, '')\nfinally: c.clean_up()"
 
