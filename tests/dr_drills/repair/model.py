@@ -24,7 +24,7 @@ from govcloud.text import Text
 from health.verdicts import CheckResult, Verdict
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
-from inventories.units import list_units
+from inventories.units import CHRONY_UNIT, list_units
 from tests.topology.planning.sites import DR, OPERATOR, SITES
 from tests.topology.planning.truth import SimulatedCloud
 from tests.topology.planning.walks import settle
@@ -65,7 +65,7 @@ def get_host(kind: str, site: str) -> str:
 @cache
 def get_units(host: Host) -> tuple[str, ...]:
     """Leave out chrony, which counts only where time servers are declared."""
-    return tuple(unit for unit in list_units(host) if unit != "chrony.service")
+    return tuple(unit for unit in list_units(host) if unit != CHRONY_UNIT)
 
 
 def list_failures() -> list[Failure]:
