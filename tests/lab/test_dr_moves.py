@@ -20,6 +20,8 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
 NORTH, SOUTH, AWAY = (f"records-{site}-1" for site in ("north", "south", "away"))
 LIMIT_S = 900.0
+BOOT_GUARD_S = 25.0
+"""Enough for the DR site to start and for the boot guard to repeat its check."""
 ROWS = "select string_agg(id::text, ',' order by id) from receipts"
 STALLED_BYTES = 2**20
 """Too little lag for the health gate to refuse, so that the step `prepare-move` has to notice it."""
@@ -178,6 +180,9 @@ def test_take_back_saves_the_writes_that_the_survivor_lacks(stage: DeployedCity,
     finally:
         run("lab", "power", "on", stage.path, *lost, limit=LIMIT_S)
     operator.wait_for_recovery_plan()
+    # North and the DR site have an etcd quorum again, and north's failover agent refuses connections to south.
+    time.sleep(BOOT_GUARD_S)
+    run("lab", "shell", stage.path, NORTH, "--", "test", "!", "-e", "/run/patroni/started")
 
     reports = [json.loads(Path(one["folder"], "report.json").read_bytes()) for one in operator.recover(0)["runs"]]
 

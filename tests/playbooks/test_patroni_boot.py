@@ -140,3 +140,15 @@ def test_marker_created_by_root_is_not_touched(monkeypatch: pytest.MonkeyPatch) 
     patroni_boot.main(["--scope=records", "--", "/bin/patroni"])
 
     assert patroni_boot.STARTED_MARKER.stat().st_mtime == 1
+
+
+@pytest.mark.parametrize(("code", "expected"), [(0, True), (1, False), (2, False)])
+def test_peer_that_refuses_connections_is_reachable_only_if_it_answers_pings(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, code: int, *, expected: bool
+) -> None:
+    """The refusal may come from this host's own failover agent. Nothing listens on the loopback address."""
+    (tmp_path / "ping").write_text(f"#!/bin/sh\nexit {code}\n")
+    (tmp_path / "ping").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+    assert patroni_boot.is_reachable("127.0.0.1") is expected

@@ -12,7 +12,7 @@ import json
 import math
 import os
 import signal
-import socket
+import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -82,17 +82,13 @@ def is_etcd_forced(cluster: ClusterAddresses, member: str) -> bool:
 
 
 def is_reachable(peer: str) -> bool:
-    """Return whether a peer database host answers on Patroni's port; a refused connection counts as an answer.
+    """Return whether a peer database host answers a ping. A peer that has taken over alone blocks this host's traffic.
 
-    A peer that has taken over alone blocks traffic from this host, and so does not answer.
+    A refused TCP connection would prove nothing: the failover agent and the fences on this host refuse connections to
+    unreachable peers themselves, and so can a firewall on the way.
     """
-    try:
-        socket.create_connection((peer, REST_PORT), READ_TIMEOUT_S).close()
-    except ConnectionRefusedError:
-        return True
-    except OSError:
-        return False
-    return True
+    command = ["ping", "-n", "-c1", f"-W{READ_TIMEOUT_S:.0f}", peer]
+    return subprocess.run(command, stdout=subprocess.DEVNULL, check=False, timeout=60).returncode == 0
 
 
 def has_run_since_last_write(other: str) -> bool:

@@ -16,7 +16,7 @@
 
 - name: Install PostgreSQL and the tools, and grant access to the host's TLS key
   govcloud_host:
-    packages: ["postgresql-{{ base_release.postgresql }}", pgbackrest, python3-venv]
+    packages: ["postgresql-{{ base_release.postgresql }}", iputils-ping, pgbackrest, python3-venv]
     folders:
       - {path: /etc/patroni}
       - {path: /opt/govcloud}
