@@ -99,9 +99,14 @@ def wait_for_roles(city: LabCity, timeout_s: float) -> Roles:
 def wait_for_replay(city: LabCity, timeout_s: float) -> None:
     """Wait until every server, the DR site's included, has replayed what the primary has written by now."""
     position = wait_for(lambda: query_value(city.proxies[0], "SELECT pg_current_wal_lsn()"), timeout_s)
-    replayed = f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{position}'"
-    for server in city.servers:
-        wait_for(lambda one=server: require(query_value(one, replayed) == "t", f"{one.name} is behind"), timeout_s)
+    _, timeline = wait_for(lambda: find_primary(city, city.proxies[0]), timeout_s)
+    # A standby that awaits its rewind can be beyond that position on the old timeline.
+    replayed = (
+        f"SELECT NOT pg_is_in_recovery() OR (pg_last_wal_replay_lsn() >= '{position}' "
+        f"AND EXISTS (SELECT FROM pg_stat_wal_receiver WHERE received_tli >= {timeline}))"
+    )
+    for name in (server.name for server in city.servers):
+        wait_for(lambda host=name: require(city.run_sql_on(host, replayed) == "t", f"{host} is behind"), timeout_s, 1.0)
 
 
 def find_agent_hosts(city: LabCity) -> list[str]:
