@@ -34,6 +34,8 @@ class CheckResult:
     where: str
     message: Text
     seconds: float = 0.0
+    is_probe_failure: bool = False
+    """The host did not answer, so the result says nothing about the condition that the rule checks."""
 
     def document(self) -> dict[str, Any]:
         return {

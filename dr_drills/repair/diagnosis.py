@@ -220,12 +220,14 @@ def _describe_check(check: CheckResult, state: CloudState) -> RepairFinding:
     # While a standby rejoins, commits wait for no standby, as they do if an operator has changed the setting. One
     # observation cannot distinguish the two, so the finding is shown but does not end the wait.
     may_clear = check.rule == "S08" and "S02" in state.list_failing_rules(check.where)
+    # A server that is restarting refuses the probe, which is no reason to call an operator.
+    is_violated = check.verdict == "fail" and not check.is_probe_failure
     return RepairFinding(
         "cluster-paused" if check.rule == "S07" else "check-failed",
         RULE_COMPONENTS.get(check.rule, FailedComponent.SERVICE),
         check.where or check.subject,
         check.message,
-        command=OPERATOR_RULES.get(check.rule, "") if check.verdict == "fail" else "",
-        needs_operator=check.rule in OPERATOR_RULES and check.verdict == "fail" and not may_clear,
+        command=OPERATOR_RULES.get(check.rule, "") if is_violated else "",
+        needs_operator=check.rule in OPERATOR_RULES and is_violated and not may_clear,
         rule=check.rule,
     )

@@ -154,6 +154,8 @@ def _list_views_with_rules(
 
 def _evaluate_view(view: StatusView, rules: tuple[HealthRule, ...]) -> EvaluatedView:
     findings = (
-        CheckResult(rule.id, r.verdict, view.name, r.where, r.message) for rule in rules for r in rule.evaluate(view)
+        CheckResult(rule.id, r.verdict, view.name, r.where, r.message, is_probe_failure=r.is_probe_failure)
+        for rule in rules
+        for r in rule.evaluate(view)
     )
     return EvaluatedView(view, tuple(findings))

@@ -40,6 +40,7 @@ class HealthFinding(NamedTuple):
     verdict: Verdict
     where: str
     message: Text
+    is_probe_failure: bool = False
 
 
 def failed(where: str, en: str, zh: str) -> HealthFinding:
@@ -52,7 +53,8 @@ def unknown(where: str, reason: Text) -> HealthFinding:
 
 def probe_failure(where: str, result: Unknown) -> HealthFinding:
     """Return the finding for a failed probe: FAIL if the host refused the connection, otherwise UNKNOWN."""
-    return HealthFinding(Verdict.FAIL if result.is_refused else Verdict.UNKNOWN, where, result.reason)
+    verdict = Verdict.FAIL if result.is_refused else Verdict.UNKNOWN
+    return HealthFinding(verdict, where, result.reason, is_probe_failure=True)
 
 
 def known_or_none(result: Response | Unknown) -> Response | None:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.repair.diagnosis import diagnose_cloud
+from dr_drills.repair.diagnosis import OPERATOR_RULES, diagnose_cloud
 from dr_drills.repair.guards import is_plan_needed
 from dr_drills.repair.state import (
     ETCD_UNIT,
@@ -209,6 +209,16 @@ def test_standby_that_is_about_to_become_synchronous_needs_no_operator() -> None
     assert get_only_finding(weakened).needs_operator
     rejoining = diagnose_cloud(fail_check(weakened, "S02", STANDBY))
     assert {(one.rule, one.needs_operator) for one in rejoining} == {("S02", False), ("S08", False)}
+
+
+@pytest.mark.parametrize("rule", OPERATOR_RULES)
+def test_refused_probe_needs_no_operator(rule: str) -> None:
+    """A standby that is restarting refuses connections, and `recover` must wait for it."""
+    violated = fail_check(CLOUD.observe(), rule, STANDBY)
+    refused = replace(violated, checks=(replace(violated.checks[-1], is_probe_failure=True),))
+
+    assert get_only_finding(violated).needs_operator
+    assert not get_only_finding(refused).needs_operator
 
 
 def test_failing_check_or_probe_without_a_known_cause_is_still_a_finding() -> None:
