@@ -29,6 +29,7 @@ PROGRAMS = {
 DISKS = Path("/sys/dev/block")
 AWAITS_CHECKPOINT = re.compile(r"^postgres: .* (CHECKPOINT|BASE_BACKUP|waiting for checkpoint)\b")
 STATUS_LINE = 7
+SEGMENT_BYTES = 16 << 20
 
 
 def classify_process(title: str, status: str, titles: Sequence[str]) -> str:
@@ -79,6 +80,18 @@ def measure_flush(command: str) -> int:
     return sum(sectors.values()) * 512
 
 
+def list_archiving(root: Path = Path("/var/lib/postgresql")) -> Iterator[dict[str, Any]]:
+    """Yield the WAL that a stopped server has archived, while more is waiting.
+
+    Patroni archives it before a rewind, with a new process for each file, so no process has a growing counter.
+    """
+    for data in root.glob("*/main"):
+        suffixes = [file.suffix for file in data.glob("pg_wal/archive_status/*")]
+        if ".ready" in suffixes and not (data / "postmaster.pid").exists():
+            archived = suffixes.count(".done") * SEGMENT_BYTES
+            yield {"kind": "archive", "pid": 0, "bytes": archived, "switches": 0, "on_disk": False}
+
+
 def read_postmaster_status() -> str:
     """Return PostgreSQL's state from postmaster.pid (starting, ready, standby or stopping), or "" without that file."""
     for file in Path("/var/lib/postgresql").glob("*/main/postmaster.pid"):
@@ -93,4 +106,4 @@ def _read_fields(file: Path) -> dict[str, str]:
 
 
 if __name__ == "__main__":
-    print(json.dumps(list(list_activities(pwd.getpwnam("postgres").pw_uid, read_postmaster_status()))))
+    print(json.dumps([*list_activities(pwd.getpwnam("postgres").pw_uid, read_postmaster_status()), *list_archiving()]))

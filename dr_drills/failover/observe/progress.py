@@ -38,6 +38,7 @@ ACTIVITIES = {
     "wal-scan": Text("reading WAL", "读取 WAL"),
     "copy": Text("copying data", "复制数据"),
     "verify": Text("verifying data", "校验数据"),
+    "archive": Text("archiving WAL", "归档 WAL"),
     "flush": Text("flushing to disk", "写入磁盘"),
 }
 

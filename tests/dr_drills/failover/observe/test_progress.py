@@ -13,7 +13,7 @@ import pytest
 
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor, PlanRequest
-from dr_drills.failover.hosts.activity import classify_process, list_activities
+from dr_drills.failover.hosts.activity import classify_process, list_activities, list_archiving
 from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, ReplayStatus
 from dr_drills.failover.step import BoundAction, run_step
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
@@ -100,6 +100,21 @@ def test_crash_loop_stops_counting_as_progress():
 def test_routine_work_of_a_server_is_not_listed(title, status, other, kind):
     """Only work that a step may be waiting for is listed."""
     assert classify_process(title, status, [title, other]) == kind
+
+
+def test_archiving_before_a_rewind_is_progress(tmp_path):
+    """The archiving of a running server is routine work."""
+    folder = tmp_path / "15/main/pg_wal/archive_status"
+    folder.mkdir(parents=True)
+    for name in ("1.ready", "2.ready"):
+        (folder / name).touch()
+    before = ProgressSample(activities={"db": list(list_archiving(tmp_path))})
+    (folder / "1.ready").rename(folder / "1.done")
+    after = ProgressSample(activities={"db": list(list_archiving(tmp_path))})
+    (tmp_path / "15/main/postmaster.pid").touch()
+
+    assert list_advances([before, after, after]) == [True, False]
+    assert not list(list_archiving(tmp_path))
 
 
 def test_real_process_is_listed_with_the_bytes_it_moved():
