@@ -15,6 +15,8 @@ from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.single_site import LAB
+from tests.soak.city import LabCity
+from tests.soak.soak import wait_for_status
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
@@ -160,7 +162,17 @@ def test_failback_saves_the_writes_beyond_the_fork(stage: DeployedCity, tmp_path
     query(stage, NORTH, "drop tablespace space")
 
 
-def test_take_back_saves_the_writes_that_the_survivor_lacks(stage: DeployedCity, tmp_path: Path) -> None:
+def start_new_timeline(hall: DeployedCity) -> None:
+    """Restart north as a standby, so that Patroni promotes it again, and wait until the DR site follows."""
+    timeline = int(query(hall, NORTH, "select left(pg_walfile_name(pg_current_wal_lsn()), 8)"), 16)
+    hall.govcloud.run("lab", "shell", hall.path, NORTH, "--", "systemctl", "restart", "patroni", limit=LIMIT_S)
+    await_answer(hall, AWAY, "select received_tli from pg_stat_wal_receiver", str(timeline + 1))
+
+
+@pytest.mark.parametrize("is_north_promoted", [False, True], ids=["rewound", "same-timeline-number"])
+def test_take_back_saves_the_writes_that_the_survivor_lacks(
+    stage: DeployedCity, tmp_path: Path, *, is_north_promoted: bool
+) -> None:
     """South is cut off, misses an acknowledged row, and takes over on its stale record of synchronous standbys."""
     operator = OnCallOperator(
         stage.govcloud, stage.path, create_approvers(tmp_path, stage.path, ["li.na", "chen.jing"])
@@ -171,6 +183,8 @@ def test_take_back_saves_the_writes_that_the_survivor_lacks(stage: DeployedCity,
     run("lab", "cut", stage.path, "--site=south")
     try:
         query(stage, NORTH, "insert into receipts values (2)")
+        if is_north_promoted:
+            start_new_timeline(stage)
         run("lab", "power", "off", stage.path, *lost, limit=LIMIT_S)
     finally:
         run("lab", "heal", stage.path, "--site=south")
@@ -184,9 +198,15 @@ def test_take_back_saves_the_writes_that_the_survivor_lacks(stage: DeployedCity,
     time.sleep(BOOT_GUARD_S)
     run("lab", "shell", stage.path, NORTH, "--", "test", "!", "-e", "/run/patroni/started")
 
-    reports = [json.loads(Path(one["folder"], "report.json").read_bytes()) for one in operator.recover(0)["runs"]]
+    result = run("recover", stage.path, "--yes", "--json", expect=None, limit=LIMIT_S).document
 
+    assert {one["rule"] for one in result["remaining"]} <= ({"S64"} if is_north_promoted else set()), result
+    reports = [json.loads(Path(one["folder"], "report.json").read_bytes()) for one in result["runs"]]
     (copy,) = next(report["saved"][0]["copies"] for report in reports if "saved" in report)
     assert query(stage, copy["host"], ROWS, f"{copy['path']}/query") == "1,2"
     for host in (NORTH, AWAY):
         await_answer(stage, host, ROWS, "1,3")
+    city = LabCity(stage.path, stage.govcloud.environ, tmp_path)
+    for host in city.backup_hosts:
+        city.run_on(host, "systemctl", "start", f"govcloud-backup-incremental@{city.scope}")
+    assert wait_for_status(city, 180.0, []) == []

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any
 
 from dr_drills.failover.actions.errors import NeedsOperator
+from dr_drills.failover.actions.servers import allow_bootstrap, wipe_databases
 from dr_drills.failover.actions.timelines import TimelineHistory, read_timeline_histories
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.hosts.diverged import parse_lsn
@@ -51,8 +52,29 @@ def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanC
     # Only now may a host whose pg_rewind fails replace its data: its commits may be in another host's copy.
     tails = [one["tail"] for one in counts.values() if one.get("tail")]
     _run_on_hosts(tools, "mark", {"reference": reference, "tails": tails}, counts)
+    if step.rule.id == SAVE_LOST.id:  # A failback has the step `rebuild-city` for this.
+        _wipe_conflicting_servers(tools, counts, reference)
     rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
     tools.record_evidence(tools.service_evidence.with_saved(rows))
+
+
+def _wipe_conflicting_servers(tools: ActionTools, counts: DivergenceReports, reference: list[list[int]]) -> None:
+    """Wipe the servers that have another timeline under one of the survivor's numbers, so that Patroni re-creates them.
+
+    That happens if both sides were promoted while apart. Patroni compares only the numbers, so it would skip the rewind
+    and stream WAL that the server can never replay.
+    """
+    database, starts = tools.database, {entry[0]: entry[1] for entry in reference}
+    names = {
+        name
+        for name, count in counts.items()
+        if any(starts.get(timeline, start) != start for timeline, start in count.get("history", ()))
+    }
+    for cluster in filter(None, (database.city, database.dr)):
+        if servers := [host for host in cluster.servers if host.name in names]:
+            wipe_databases(tools, servers)
+            if cluster is database.dr:
+                allow_bootstrap(tools, cluster, database.dr_site)
 
 
 def _read_reference(tools: ActionTools, site: str) -> tuple[str, list[list[int]]]:

@@ -10,6 +10,7 @@ from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
+from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import NOTHING, Text
@@ -157,20 +158,26 @@ def _start_database(tools: ActionTools, host: Host) -> str:
 
 
 def rebuild_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Wipe the stopped databases at the active sites, so that Patroni re-creates them from the DR primary.
-
-    Patroni's `initialize` key is deleted too: with that key and no data, every member waits for another member to
-    bootstrap. Raises OutsideFailed if a database is running.
-    """
+    """Wipe the stopped databases at the active sites, so that Patroni re-creates them from the DR primary."""
     del state, step
-    hosts, city = tools.hosts, tools.database.city
-    assert hosts is not None
-    calls = {host: partial(hosts.run, host.name, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS) for host in city.servers}
-    _require_success(call_parallel(calls, WIPE_SECONDS + 10))
-    client = tools.create_client(5.0)
-    address, keys = read_from_first_member(client, city, context.to)
-    delete(client, address, build_key_path(keys.scope, "initialize"))
+    wipe_databases(tools, tools.database.city.servers)
+    allow_bootstrap(tools, tools.database.city, context.to)
     tools.record_evidence(tools.service_evidence.with_fork_result(forked=False))
+
+
+def wipe_databases(tools: ActionTools, servers: Iterable[Host]) -> None:
+    """Delete the data directories of stopped servers. Raises OutsideFailed if a database is running."""
+    hosts = tools.hosts
+    assert hosts is not None
+    calls = {host: partial(hosts.run, host.name, ("sh", "-c", WIPE_SCRIPT), WIPE_SECONDS) for host in servers}
+    _require_success(call_parallel(calls, WIPE_SECONDS + 10))
+
+
+def allow_bootstrap(tools: ActionTools, cluster: PatroniCluster, site: str) -> None:
+    """Delete Patroni's `initialize` key. With that key and no data, every member waits for another to bootstrap."""
+    client = tools.create_client(5.0)
+    address, keys = read_from_first_member(client, cluster, site)
+    delete(client, address, build_key_path(keys.scope, "initialize"))
 
 
 def _require_success(results: dict[Host, str | Unknown]) -> None:

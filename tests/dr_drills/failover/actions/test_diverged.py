@@ -10,6 +10,7 @@ import pytest
 
 from dr_drills.failover.actions.diverged import save_diverged_writes
 from dr_drills.failover.actions.errors import NeedsOperator
+from dr_drills.failover.actions.servers import WIPE_SCRIPT
 from govcloud.parallel import NoAnswer
 from govcloud.text import NOTHING
 from tests.dr_drills.city import PRIMARY, REMOTE, STANDBY
@@ -32,6 +33,7 @@ class CountingHosts:
     counts: dict[str, Any]
     outcome: dict[str, Any] = field(default_factory=lambda: {"path": "/copy", "size_bytes": 1})
     marked: list[str] = field(default_factory=list)
+    wiped: list[str] = field(default_factory=list)
 
     def run(self, host, argv, _seconds):
         if "mark" in argv:
@@ -79,6 +81,8 @@ class ReturningHosts(CountingHosts):
     """The survivor is on timeline 2. A host without a count is unreachable."""
 
     def run(self, host, argv, _seconds):
+        if WIPE_SCRIPT in argv:
+            self.wiped.append(host)
         if host == STANDBY:
             return "abc  -" if "hash" in argv else "## 00000002.history\n1 0/60\nLatest checkpoint's TimeLineID: 2"
         if host not in self.counts:
@@ -86,9 +90,9 @@ class ReturningHosts(CountingHosts):
         return json.dumps(self.counts[host] | (self.outcome if "save" in argv else {}))
 
 
-def save_lost(counts, power=None):
+def save_lost(hosts, power=None):
     action_tools = tools()
-    action_tools.hosts, action_tools.power = ReturningHosts(counts), power
+    action_tools.hosts, action_tools.power = hosts, power
     state, context = LOST.with_site("changle", off=Tristate.YES), PlanContext(("donghai", "changle"), "anxi")
     save_diverged_writes(action_tools, state, context, step(SAVE_LOST, "donghai"))
     return [copy["host"] for copy in action_tools.service_evidence.saved]
@@ -110,7 +114,7 @@ TAIL = {"end": 996, "file": "segment", "length": 996}
 )
 def test_take_back_copies_what_the_survivor_lacks(active, remote, copied):
     """Both lost sites are compared with the survivor."""
-    assert save_lost({PRIMARY: active, REMOTE: remote}) == copied
+    assert save_lost(ReturningHosts({PRIMARY: active, REMOTE: remote})) == copied
 
 
 def test_take_back_powers_on_a_server_to_read_its_data():
@@ -118,5 +122,20 @@ def test_take_back_powers_on_a_server_to_read_its_data():
     power = FakePower(is_off=True)
 
     with pytest.raises(NoAnswer):
-        save_lost({REMOTE: {}}, power)
+        save_lost(ReturningHosts({REMOTE: {}}), power)
     assert not power.is_off
+
+
+@pytest.mark.parametrize(
+    ("later", "wiped"),
+    [([], []), ([[2, 96]], []), ([[3, 200]], []), ([[2, 200]], [PRIMARY]), ([[2, 200], [3, 300]], [PRIMARY])],
+)
+def test_take_back_wipes_only_a_conflicting_timeline_and_only_once_it_is_saved(later, wiped):
+    """The survivor's timeline 2 begins at position 96."""
+    counts = {PRIMARY: counted(5, 900) | {"history": [[1, 0], *later]}, REMOTE: {}}
+    saving, saved = ReturningHosts(counts, {"busy": True}), ReturningHosts(counts)
+
+    with pytest.raises(NoAnswer):
+        save_lost(saving)
+    assert save_lost(saved) == [PRIMARY]
+    assert (saving.wiped, saved.wiped) == ([], wiped)
