@@ -25,7 +25,7 @@ class Component(Enum):
     APPLICATION = "application_name"
     """A department's managed application, with its agent."""
     BACKUP = "backup_address"
-    """pgBackRest, on database hosts and on backup repository hosts."""
+    """The backup role. It installs pgBackRest only on hosts that archive WAL or hold a repository."""
     BACKUP_REPOSITORY = "backup_stanzas"
     DNS = "dns_domain"
     ETCD = "etcd_cluster"
