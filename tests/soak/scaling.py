@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -17,6 +18,8 @@ from tests.soak.soak import verify_all_servers
 TIMEOUT_S = 3600.0
 RATE = 20.0
 """A light load, so that the old primary has diverged and the checker has writes to look for."""
+DISK_FACTOR = 7
+"""An estimate of the lab's disk space per byte of data: three servers, a restored copy, a new replica, and WAL."""
 ARCHIVE_BACKLOG = "find /var/lib/postgresql -name '*.ready' -o -path '*/archive-queue/*/0*' | head -1"
 
 
@@ -99,6 +102,10 @@ def find_superlinear(small: SizeResult, large: SizeResult) -> list[str]:
 def run_scaling(city: LabCity, gigabytes: Sequence[float], attempt_timeout_s: float) -> dict[str, Any]:
     if not city.backup_hosts:
         return {"failures": ["the city has no object store, so it makes no backups"]}
+    needed, free = DISK_FACTOR * max(gigabytes), shutil.disk_usage(city.place.root).free / 2**30
+    if free < needed:
+        problem = f"{city.place.root} has {free:.0f} GB free, but the run needs about {needed:.0f} GB"
+        return {"failures": [f"{problem}: free some space, or lower --gigabytes"]}
     results, failures = [], []
     for size in sorted(gigabytes):
         options = LoadOptions(max(1, round(size * 1024 / MB_PER_SCALE)), 2, RATE, attempt_timeout_s)
