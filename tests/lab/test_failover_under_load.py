@@ -32,6 +32,8 @@ IGNORE_PINGS = (
     "table inet false_alarm { chain input { type filter hook input priority 0; icmp type echo-request drop; }; }"
 )
 LONGER_THAN_LEASE_S = 25
+DR_FOLLOWS_S = 75.0
+"""Enough for a rewind, and well below the 127 s for which Linux by default tries to connect to an unreachable host."""
 UNCOMMITTED_ROWS = "BEGIN; CREATE TABLE lag AS SELECT generate_series(1, 300000); ROLLBACK"
 UPDATE_ALL = f"SET search_path = soak; {BULK_UPDATE.format(0, 100_000)}"
 
@@ -183,3 +185,17 @@ def test_standby_far_behind_on_replay_takes_over_once_it_has_replayed(load: Load
         wait_for_failover(load, before)
 
     assert wait_for_roles(city, READY_TIMEOUT_S).primary == before.standby
+
+
+@pytest.mark.city
+def test_dr_standby_follows_the_new_primary_while_the_old_site_is_still_cut(load: Load) -> None:
+    """It is the only other copy of the new writes, and the lost host is the first that it tries."""
+    city, before = load.city, move_primary_to_north(load)
+    remote = next(host.name for host in city.database_hosts if not host.active)
+    follows = f"SELECT received_tli > {before.timeline} FROM pg_stat_wal_receiver"
+
+    with lose_primary(city, before, "site-cut"):
+        wait_for_failover(load, before)
+        started_at = time.monotonic()
+        wait_for(lambda: require(city.run_sql_on(remote, follows) == "t", "the DR standby gets no WAL"), DR_FOLLOWS_S)
+        print(f"the DR standby followed after {time.monotonic() - started_at:.0f} s")

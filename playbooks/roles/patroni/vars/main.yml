@@ -101,6 +101,8 @@ patroni_tools: /usr/local/lib/govcloud
 patroni_sysctl: |
   # Data that a peer does not acknowledge for about 13 s ends the connection, and with it the session's locks.
   -net.ipv4.tcp_retries2 = 5
+  # The WAL receiver tries its upstream hosts in turn and has no connect timeout. By default, a lost site costs it 127 s.
+  -net.ipv4.tcp_syn_retries = 2
 # A stalled disk must not end the WAL stream of a base backup as quickly as that of a synchronous standby.
 patroni_basebackup: |
   #!/bin/sh
