@@ -103,6 +103,8 @@ patroni_sysctl: |
   -net.ipv4.tcp_retries2 = 5
   # The WAL receiver tries its upstream hosts in turn and has no connect timeout. By default, a lost site costs it 127 s.
   -net.ipv4.tcp_syn_retries = 2
+  # The boot guard pings as postgres. Since Debian 13, ping has no capability of its own and depends on this range.
+  -net.ipv4.ping_group_range = 0 65534
 # A stalled disk must not end the WAL stream of a base backup as quickly as that of a synchronous standby.
 patroni_basebackup: |
   #!/bin/sh
