@@ -198,8 +198,10 @@ def test_take_back_saves_the_writes_that_the_survivor_lacks(
     time.sleep(BOOT_GUARD_S)
     run("lab", "shell", stage.path, NORTH, "--", "test", "!", "-e", "/run/patroni/started")
 
-    result = run("recover", stage.path, "--yes", "--json", expect=None, limit=LIMIT_S).document
+    ended = run("recover", stage.path, "--yes", "--json", expect=None, limit=LIMIT_S)
 
+    result = ended.document
+    assert ended.code == (1 if result["remaining"] else 0), ended.text
     assert {one["rule"] for one in result["remaining"]} <= ({"S64"} if is_north_promoted else set()), result
     reports = [json.loads(Path(one["folder"], "report.json").read_bytes()) for one in result["runs"]]
     (copy,) = next(report["saved"][0]["copies"] for report in reports if "saved" in report)
