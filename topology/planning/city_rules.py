@@ -176,8 +176,9 @@ SAVE_LOST = StepRule(
     timeout_s=120.0,
     serves=True,
     reason=Text(
-        "transactions that never reached the surviving site are counted and saved before a rewind discards them",
-        "在回退之前，先清点并保存未到达幸存中心的事务",
+        "transactions that never reached the surviving site are counted and saved; "
+        "a server that cannot be rewound then has its data deleted and is re-created",
+        "先清点并保存未到达幸存中心的事务，再删除无法回退的服务器的数据并重建",
     ),
 )
 UNFENCE_WIPED = replace(
