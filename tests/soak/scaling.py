@@ -18,8 +18,9 @@ from tests.soak.soak import verify_all_servers
 TIMEOUT_S = 3600.0
 RATE = 20.0
 """A light load, so that the old primary has diverged and the checker has writes to look for."""
-DISK_FACTOR = 7
-"""An estimate of the lab's disk space per byte of data: three servers, a restored copy, a new replica, and WAL."""
+DISK_FACTOR = 6
+"""The lab's disk space per byte of data: three servers, their WAL, and a restored copy or a new replica."""
+TRIM_VOLUMES = "lsblk -nro MOUNTPOINT /dev/disk/by-id/* | grep . | xargs -rn1 fstrim"
 ARCHIVE_BACKLOG = "find /var/lib/postgresql -name '*.ready' -o -path '*/archive-queue/*/0*' | head -1"
 
 
@@ -90,6 +91,12 @@ def wait_until_settled(city: LabCity) -> None:
     wait_for(lambda: cluster.require(not city.run_on(primary, *backlog), "WAL awaits archiving"), TIMEOUT_S, 1.0)
 
 
+def trim_volumes(city: LabCity) -> None:
+    """Give the space of deleted data back to the machine. A lab volume is a sparse file that otherwise only grows."""
+    for host in {*(one.name for one in city.database_hosts), *city.backup_hosts}:
+        city.run_on(host, "sh", "-c", TRIM_VOLUMES, timeout_s=TIMEOUT_S)
+
+
 def find_superlinear(small: SizeResult, large: SizeResult) -> list[str]:
     growth = large.megabytes / small.megabytes
     return [
@@ -114,6 +121,7 @@ def run_scaling(city: LabCity, gigabytes: Sequence[float], attempt_timeout_s: fl
             result = SizeResult(round(int(str(size_bytes)) / 2**20), {})
             for name, measure in OPERATIONS.items():
                 wait_until_settled(city)
+                trim_volumes(city)
                 result.seconds[name] = round(measure(load), 1)
                 print(f"{result.megabytes} MB, {name}: {result.seconds[name]} s")
             failures += verify_all_servers(load)
