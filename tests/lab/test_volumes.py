@@ -1,4 +1,4 @@
-"""Moving a database's data from the root disk to a new volume while clients write."""
+"""Moving a database and an object store from the root disks to new volumes while clients write."""
 
 from __future__ import annotations
 
@@ -19,35 +19,41 @@ from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
-SERVERS = ("records-north-1", "records-south-1", "records-away-1")
+DATA_DIRECTORIES = {
+    **dict.fromkeys(("records-north-1", "records-south-1", "records-away-1"), "/var/lib/postgresql"),
+    **dict.fromkeys(("files-south-1", "files-away-1"), "/var/lib/pgbackrest"),
+}
 VOLUME = ", volume_gb: 20"
 GAP_S = 15.0
-"""A switchover, or a synchronous copy that goes: clients wait for either, never for data to be copied."""
+"""Clients may wait for a switchover or for a stopped synchronous standby, but never for data to be copied."""
 HZ = 10.0
 
 
 @pytest.fixture(scope="module")
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
-    """The city for rehearsals as it was before its database had volumes."""
+    """The stage cloud, deployed without its volumes."""
     source = tmp_path_factory.mktemp("source") / "city.yaml"
     source.write_text(STAGE.read_text(encoding="utf-8").replace(VOLUME, ""), encoding="utf-8")
     with deployed(DeployedCity(tmp_path_factory.mktemp("volumes"), source)) as made:
         yield made
 
 
-def disks(city: DeployedCity) -> dict[str, str]:
-    """Return what is mounted where each database server has its data."""
-    told = ("findmnt", "--noheadings", "--output", "SOURCE", "--target", "/var/lib/postgresql")
-    return {host: city.govcloud.run("lab", "shell", city.path, host, "--", *told).out.strip() for host in SERVERS}
+def list_data_devices(city: DeployedCity) -> set[str]:
+    """Return the devices that hold the hosts' data directories."""
+    findmnt = ("findmnt", "--noheadings", "--output", "SOURCE", "--target")
+    return {
+        city.govcloud.run("lab", "shell", city.path, host, "--", *findmnt, path).out.strip()
+        for host, path in DATA_DIRECTORIES.items()
+    }
 
 
 def test_data_moves_to_new_volumes_under_a_writing_client(city: DeployedCity, tmp_path: Path) -> None:
     """The data moves only on request; no row is lost, and the service stays up during the copy."""
     city.path.write_text(STAGE.read_text(encoding="utf-8"), encoding="utf-8")
     city.govcloud.start("deploy", city.path, "--yes").wait(DEPLOY_SECONDS)
-    assert "/dev/vdb" not in disks(city).values()
+    assert "/dev/vdb" not in list_data_devices(city)
     hosts = city.govcloud.run("status", city.path, "--json").document["things"]["hosts"]["hosts"]["facts"]
-    assert {host for host, told in hosts.items() if told["data_on_root_disk"]} == set(SERVERS)
+    assert {host for host, facts in hosts.items() if facts["data_on_root_disk"]} == set(DATA_DIRECTORIES)
     markers = MarkerTables(city.fleet, city.credentials, "volumes")
     markers.prepare()
     (writer,) = [
@@ -67,7 +73,7 @@ def test_data_moves_to_new_volumes_under_a_writing_client(city: DeployedCity, tm
     gap = max(after - before for before, after in pairwise(sorted(one.ended_s for one in attempts if one.acknowledged)))
     print(f"moved in {ended.seconds:.0f} s; longest gap {gap:.1f} s; {len(lost)} of {len(told)} rows lost")
     assert ended.code == 0, ended.text
-    assert set(disks(city).values()) == {"/dev/vdb"}
+    assert list_data_devices(city) == {"/dev/vdb"}
     assert not lost
     assert gap < GAP_S
     markers.delete_markers()
