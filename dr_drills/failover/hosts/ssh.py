@@ -28,7 +28,7 @@ GRACE_S = 0.5
 """Extra time after a command's deadline for the host's timeout response to arrive."""
 RECONNECT_DELAY_S = 1.0
 """After a failed login, the delay before reconnecting and the longest wait for the new connection."""
-CONNECT_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 4.0, 0.02
+CONNECT_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 5.0, 0.02
 MAX_ERROR_CHARACTERS = 800
 MAX_RESPONSE_BYTES = 64 << 20
 """Longer responses are dropped, so that a department's host cannot exhaust the controller's memory."""
@@ -53,8 +53,9 @@ class SshConnection:
         self._waiting: dict[int, SimpleQueue[dict[str, Any] | None]] = {}
         self._ahead_s = 0.0
         """How far the host's clock is ahead of ours."""
-        self.was_established = False
-        """Whether the connection was ever established."""
+        self._started_s = time.monotonic()
+        self.login_s = inf
+        """How long the login took; infinite unless it has succeeded."""
         self._reason = ""
         self.ended_s: float | None = None
         Thread(target=self._read_responses, daemon=True).start()
@@ -80,6 +81,11 @@ class SshConnection:
         return str(response["out"])
 
     @property
+    def was_established(self) -> bool:
+        """Whether the connection was ever established."""
+        return self.login_s < inf
+
+    @property
     def is_login_finished(self) -> bool:
         """Whether the login attempt has finished, successfully or not."""
         return self._open.is_set()
@@ -90,6 +96,11 @@ class SshConnection:
         if self.ended_s is None:
             return None if self.was_established else _LOGIN_FAILED
         return Text(self._reason, self._reason)
+
+    def is_login_overdue(self, usual_s: float) -> bool:
+        """Return whether the login has taken much longer than `usual_s`, or longer than its connect timeout."""
+        limit_s = min(self._connect_timeout_s, RECONNECT_DELAY_S + SLOW_HOST_FACTOR * usual_s)
+        return time.monotonic() - self._started_s > limit_s
 
     def close(self) -> None:
         """Close the connection. Commands that are running on the host continue."""
@@ -137,7 +148,8 @@ class SshConnection:
 
     def _deliver_response(self, response: dict[str, Any]) -> None:
         if "clock" in response:
-            self._ahead_s, self.was_established = response["clock"] - time.monotonic(), True
+            now = time.monotonic()
+            self._ahead_s, self.login_s = response["clock"] - now, now - self._started_s
             self._open.set()
         elif waiting := self._waiting.pop(response["id"], None):
             waiting.put(response)
@@ -166,13 +178,13 @@ class SshCommandRunner:
     def open(self, hosts: Iterable[str], seconds: float = CONNECT_TIMEOUT_S) -> bool:
         """Connect to hosts in advance and return whether any login succeeded.
 
-        Hosts that take much longer than the first one are not waited for, because their site may be unreachable.
+        Logins that take much longer than the fastest one are not waited for, because their site may be unreachable.
         """
-        began = time.monotonic()
-        until, connections = began + seconds, [self._get_connection(host) for host in hosts]
-        while (now := time.monotonic()) < until and not all(connection.is_login_finished for connection in connections):
-            if any(connection.was_established for connection in connections):
-                until = min(until, now + RECONNECT_DELAY_S + SLOW_HOST_FACTOR * (now - began))
+        until, connections = time.monotonic() + seconds, [self._get_connection(host) for host in hosts]
+        while time.monotonic() < until and (pending := [one for one in connections if not one.is_login_finished]):
+            fastest_s = min(one.login_s for one in connections)
+            if fastest_s < inf and all(one.is_login_overdue(fastest_s) for one in pending):
+                break
             time.sleep(POLL_INTERVAL_S)
         return any(connection.was_established for connection in connections)
 

@@ -156,6 +156,20 @@ def test_open_does_not_wait_for_an_unreachable_site(monkeypatch: pytest.MonkeyPa
     hosts.close()
 
 
+def test_open_waits_for_new_logins_beside_an_established_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`recover` connects to the database hosts first. The other hosts' logins are just as slow, and must not fail."""
+    slow = ("sh", "-c", 'sleep 1; exec "$@"', "sh", *SERVE)
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.RECONNECT_DELAY_S", 0.2)
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: slow)
+    hosts = SshCommandRunner(dict.fromkeys(("db-1", "files-1"), ("10.0.0.1", SshTarget(Path("key"), Path("known")))))
+    hosts.open(("db-1",), SECONDS)
+
+    hosts.open(("db-1", "files-1"), SECONDS)
+
+    assert hosts.list_login_failures() == {}
+    hosts.close()
+
+
 def test_ssh_command_uses_the_targets_key_and_never_prompts() -> None:
     """It uses the same key and known hosts as Ansible."""
     target = SshTarget(Path("/run/x.key"), Path("/home/known_hosts"))

@@ -1,0 +1,54 @@
+"""Recovery of a cloud whose host certificates have all expired."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+
+from govcloud.home import get_state_directory
+from inventories.certificates import CertificatePair
+from inventories.vault import SECRETS_FILE, Vault
+from stacks.encryption import open_secrets
+from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.single_site import LAB
+from tests.lab.test_recover_hosts import LIMIT_S, recover, run_on
+
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1500)]
+
+
+def expire_certificate(authority: CertificatePair, pair: CertificatePair) -> CertificatePair:
+    """Sign a certificate again with an end in the past, because the lab's hosts share the machine's clock."""
+    old, end = x509.load_pem_x509_certificate(pair.certificate.encode()), datetime.now(UTC) - timedelta(hours=1)
+    builder = x509.CertificateBuilder(
+        old.issuer, old.subject, old.public_key(), x509.random_serial_number(), extensions=list(old.extensions)
+    )
+    signer = serialization.load_pem_private_key(authority.key.encode(), None)
+    new = builder.not_valid_before(end - timedelta(days=1)).not_valid_after(end).sign(signer, hashes.SHA256())
+    return replace(pair, certificate=new.public_bytes(serialization.Encoding.PEM).decode())
+
+
+def test_recover_names_the_expiry_and_the_command_that_repairs_it(stage: DeployedCity) -> None:
+    """Etcd and Patroni are restarted, so that no connection from before the expiry keeps the database running."""
+    home = get_state_directory(stage.cloud.name, stage.govcloud.environ)
+    vault = Vault(home.folder / SECRETS_FILE, open_secrets(home, stage.govcloud.environ, lambda _: None))
+    secrets = vault.read(())
+    expired = {host: expire_certificate(secrets.authority, pair) for host, pair in secrets.hosts.items()}
+    vault.write(replace(secrets, hosts=expired))
+    for host, pair in expired.items():
+        run_on(stage, host, f"printf %s '{pair.certificate}' > /etc/govcloud/tls/host.crt")
+    for host in expired:
+        run_on(stage, host, "systemctl try-restart --no-block 'etcd*' 'patroni*'")
+
+    diagnosis = stage.govcloud.run("recover", stage.path, "--yes", "--json", expect=None, limit=LIMIT_S)
+    stage.govcloud.run("secrets", "renew", stage.path, "--due", "--yes", limit=LIMIT_S)
+
+    findings = [one for one in diagnosis.document["findings"] if one["id"] == "certificate-expired"]
+    assert diagnosis.code == 1, diagnosis.text
+    assert {one["where"] for one in findings} == set(expired)
+    assert all("secrets renew" in one["command"] for one in findings)
+    recover(stage, "--yes", 0)
+    stage.govcloud.run("status", stage.path)
