@@ -23,9 +23,7 @@ from health.status.readings import Readings
 from health.status.report import evaluate_health
 from inventories.credentials import refresh_secrets
 from inventories.hosts import build_host_registry
-from inventories.operator_credentials import SECRETS_FILE
-from inventories.vault import Vault
-from stacks.encryption import open_secrets
+from inventories.operator_credentials import _open_vault_in
 from stacks.rollout.status import SiteObservation, SiteStatus, StatusReport, workspace_status
 from tests.dr_drills import city
 from tests.dr_drills.city import NAME
@@ -149,7 +147,7 @@ def test_status_after_configuration_uses_stored_credentials(home: Path, monkeypa
     keys: list[Any] = []
     environ = {"GOVCLOUD_HOME": str(home), "PULUMI_CONFIG_PASSPHRASE": PHRASE}
     place = get_state_directory("quanzhou", environ)
-    vault = Vault(place.folder / SECRETS_FILE, open_secrets(place, environ, lambda _: None))
+    vault = _open_vault_in(place, environ, lambda _: None)
     vault.write(
         refresh_secrets(build_host_registry(city.cloud(), load_address_plan(city.cloud(), city.QUANZHOU)), None, NOW)
     )

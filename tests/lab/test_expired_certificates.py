@@ -11,8 +11,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 from govcloud.home import get_state_directory
 from inventories.certificates import CertificatePair
-from inventories.vault import SECRETS_FILE, Vault
-from stacks.encryption import open_secrets
+from inventories.operator_credentials import _open_vault_in
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.single_site import LAB
 from tests.lab.test_recover_hosts import LIMIT_S, recover, run_on
@@ -21,7 +20,10 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1500)]
 
 
 def expire_certificate(authority: CertificatePair, pair: CertificatePair) -> CertificatePair:
-    """Sign a certificate again with an end in the past, because the lab's hosts share the machine's clock."""
+    """Sign a certificate again with an end in the past, because the lab's hosts share the machine's clock.
+
+    `issue_certificate` would create a new private key, which the test would then have to send to the host.
+    """
     old, end = x509.load_pem_x509_certificate(pair.certificate.encode()), datetime.now(UTC) - timedelta(hours=1)
     builder = x509.CertificateBuilder(
         old.issuer, old.subject, old.public_key(), x509.random_serial_number(), extensions=list(old.extensions)
@@ -34,7 +36,7 @@ def expire_certificate(authority: CertificatePair, pair: CertificatePair) -> Cer
 def test_recover_names_the_expiry_and_the_command_that_repairs_it(stage: DeployedCity) -> None:
     """Etcd and Patroni are restarted, so that no connection from before the expiry keeps the database running."""
     home = get_state_directory(stage.cloud.name, stage.govcloud.environ)
-    vault = Vault(home.folder / SECRETS_FILE, open_secrets(home, stage.govcloud.environ, lambda _: None))
+    vault = _open_vault_in(home, stage.govcloud.environ, lambda _: None)
     secrets = vault.read(())
     expired = {host: expire_certificate(secrets.authority, pair) for host, pair in secrets.hosts.items()}
     vault.write(replace(secrets, hosts=expired))

@@ -20,12 +20,11 @@ from govcloud.home import get_state_directory
 from health.kinds.monitoring import query_prometheus
 from health.probes.patroni import read_patroni
 from inventories.certificates import days_left, issue_certificate, read_alt_names
-from inventories.vault import SECRETS_FILE, Vault
+from inventories.operator_credentials import _open_vault_in
 from lab.hosts import base
 from lab.openstack.install import install_packages
 from playbooks.controller.bundle.builder import build_bundle
 from playbooks.controller.bundle.recipe import read_bundle_recipe
-from stacks.encryption import open_secrets
 from tests.lab.command import CommandResult
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.citizen import Citizen
@@ -101,7 +100,7 @@ class YearCity(DeployedCity):
     def age_certificates(self, days: int) -> list[int]:
         """Hosts share this machine's clock, so their certificates are signed anew with earlier ends instead."""
         home = get_state_directory(self.cloud.name, self.govcloud.environ)
-        vault = Vault(home.folder / SECRETS_FILE, open_secrets(home, self.govcloud.environ, lambda _: None))
+        vault = _open_vault_in(home, self.govcloud.environ, lambda _: None)
         kept, now = vault.read(()), datetime.now(UTC)
         left = {host: round(days_left(pair.certificate, now)) - days for host, pair in kept.hosts.items()}
         assert min(left.values()) > 0, "a certificate has expired"
