@@ -241,23 +241,24 @@ def test_importing_cli_loads_no_heavy_package() -> None:
 
 
 @pytest.mark.slow
-def test_help_costs_less_than_twice_importing_typer() -> None:
-    """In the best of five runs on an idle machine, --help takes 0.11 s of CPU and `import typer` 0.09 s."""
-    help_, floor = zip(
-        *(
-            (_cpu_seconds(str(EXECUTABLE), "--help"), _cpu_seconds(sys.executable, "-c", IMPORT_TYPER))
-            for _ in range(5)
-        ),
-        strict=True,
+def test_help_costs_less_than_three_times_importing_typer() -> None:
+    """--help takes about 1.8 times the CPU time of importing Typer, and a busy machine adds up to 0.3 to that ratio.
+
+    The negative control is the regression that matters: importing the topology loader at startup.
+    """
+    commands = (
+        (sys.executable, "-c", "import typer, typer.core, typer.main, typer.completion"),
+        (str(EXECUTABLE), "--help"),
+        (sys.executable, "-c", "import cli, topology.load; cli.main()", "--help"),
     )
-    assert min(help_) / min(floor) < 2
-
-
-IMPORT_TYPER = "import typer, typer.core, typer.main, typer.completion"
+    rounds = [[_cpu_seconds(*command) for command in commands] for _ in range(5)]
+    typer_only, lazy, eager = map(min, zip(*rounds, strict=True))
+    assert lazy < 3 * typer_only < eager
 
 
 def _cpu_seconds(*command: str) -> float:
-    line = "import resource, subprocess, sys; subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, timeout=30);"
+    line = "import resource, subprocess, sys;"
+    line += "subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, check=True, timeout=30);"
     line += "used = resource.getrusage(resource.RUSAGE_CHILDREN); print(used.ru_utime + used.ru_stime)"
     shown: Any = subprocess.run([sys.executable, "-c", line, *command], capture_output=True, check=True, timeout=60)
     return float(shown.stdout)
