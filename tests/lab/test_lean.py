@@ -9,8 +9,10 @@ import openstack
 import pytest
 
 from lab.commands import run_command
+from lab.openstack.database import run_sql
 from lab.openstack.install import venv_path
 from lab.openstack.template import openstack_environment
+from lab.up import load_sites
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 
@@ -192,6 +194,21 @@ def test_granted_role_takes_effect_immediately(testcity: TestCity) -> None:
             assert "late" not in roles_at(admin, project)
         admin.identity.delete(f"/projects/{elsewhere}")
         admin.identity.delete(f"/roles/{role}")
+
+
+def test_tokens_leave_no_database_transaction_open(testcity: TestCity) -> None:
+    """Keystone issues more tokens than its pool has connections, and releases the connection after each."""
+    site = load_sites(testcity.cloud, testcity.place)[0]
+    open_transactions = """
+        SELECT count(*) FROM information_schema.innodb_trx
+        JOIN information_schema.processlist ON id = trx_mysql_thread_id WHERE db = 'keystone'
+    """
+    loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
+    with openstack.connection.Connection(config=loader.get_one(cloud=testcity.raised.sites[0].entry)) as admin:
+        for _ in range(40):
+            assert "admin" in roles_at(admin, str(admin.current_project_id))
+            # Another service may be validating a token at this moment.
+            assert int(run_sql(site.socket, open_transactions).split()[-1]) < 5
 
 
 def roles_at(admin: openstack.connection.Connection, project: str) -> set[str]:

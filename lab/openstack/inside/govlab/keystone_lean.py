@@ -1,6 +1,6 @@
-"""Patches Keystone so that a change to one project does not invalidate the cached roles of all projects."""
+"""Patches Keystone to cache roles per project and to release its database connections."""
 
-# Saves 9 s in `make demo`.
+# The role cache saves 9 s in `make demo`.
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ from threading import local
 from typing import Any
 
 from keystone.assignment import core as assignments
+from keystone.common import sql
+from keystone.federation.backends.sql import Federation
 from keystone.resource.core import Manager as Projects
 
 
@@ -75,3 +77,18 @@ def cache_roles() -> None:
 
     manager.get_roles_for_user_and_project = get_roles_for_user_and_project
     region.invalidate, manager.create_grant, Projects.create_project = invalidate, create_grant, create_project
+
+
+def release_provider_connections() -> None:
+    """Patch Keystone to read the service providers of a token before it closes the database session.
+
+    Keystone 29.1 runs that query afterwards, so each token holds a connection until the next garbage collection.
+    The lab collects rarely (see `web.tune_interpreter`), and the connection pool would run out first.
+    """
+    build_query = Federation.get_enabled_service_providers
+
+    def get_enabled_service_providers(self: Any) -> list[Any]:
+        with sql.session_for_read():
+            return list(build_query(self))
+
+    Federation.get_enabled_service_providers = get_enabled_service_providers

@@ -24,5 +24,6 @@ def serve(spec: ServiceProcessSpec) -> None:
     """Serve one site's Keystone API until the process is killed."""
     os.environ["OS_KEYSTONE_CONFIG_DIR"] = spec.etc
     keystone_lean.cache_roles()
+    keystone_lean.release_provider_connections()
     lean.load_policies_once()
     web.serve(wsgi.initialize_public_application(), spec)
