@@ -64,9 +64,11 @@ class Instance:
         with (self.data / "postgresql.conf").open("a") as settings:
             settings.write(text + "\n")
 
-    def start(self) -> None:
-        options = f"-p {self.port} -k {self.root}"
-        check_as_postgres("pg_ctl", "start", "-D", self.data, "-o", options, "-l", self.root / f"{self.port}.log")
+    def start(self, *, wait: bool = True) -> None:
+        options, log = f"-p {self.port} -k {self.root}", self.root / f"{self.port}.log"
+        check_as_postgres(
+            "pg_ctl", "start", "-D", self.data, "-o", options, "-l", log, "--wait" if wait else "--no-wait"
+        )
 
     def stop(self, mode: str = "fast") -> None:
         run_as_postgres("pg_ctl", "stop", "-D", self.data, "-m", mode)

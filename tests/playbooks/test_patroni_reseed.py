@@ -1,8 +1,10 @@
-"""Re-seeding a real standby: with a tablespace, and after a recovery plan saved its diverged writes."""
+"""When and how the catch-up service re-seeds a real standby."""
 
 from __future__ import annotations
 
 import json
+import os
+import signal
 
 import pytest
 
@@ -91,3 +93,29 @@ def test_commit_after_the_save_prevents_the_reseed() -> None:
         follow_after_failed_rewind(old, new, "CREATE TABLE unsaved ()")
 
         assert "left unchanged" in run_catchup(old)
+
+
+def test_standby_rewound_from_an_idle_primary_starts_without_a_reseed() -> None:
+    """Its point of consistency is in an empty WAL segment. The control shows that it is stuck without a new record."""
+    with replicated_pair("wal_keep_size = 512MB") as (old, new):
+        diverge(old, new)
+        old.start()
+        old.stop()
+        # The background writer would otherwise log the running transactions within 15 s.
+        writer = int(new.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'"))
+        os.kill(writer, signal.SIGSTOP)
+        try:
+            new.query("SELECT pg_create_physical_replication_slot('replica')", "CHECKPOINT")
+            rewind = (PROGRAMS / "pg_rewind", "-D", old.data, "--source-server", new.conninfo)
+            check_as_postgres(*rewind, "--dry-run")  # Its first reads of the catalog write WAL for hint bits.
+            new.query("SELECT pg_switch_wal()")
+            check_as_postgres(*rewind, "--write-recovery-conf")
+            old.start(wait=False)
+            wait_for(new, "SELECT active FROM pg_replication_slots")
+            check = "c.STUCK_SECONDS = 2\nupstream = c.Upstream('')\n{}\nsys.exit(str(c.is_stuck(upstream)))"
+
+            assert run_catchup(old, check.format("upstream.write_wal_record = lambda: None")).strip() == "True"
+            assert run_catchup(old, check.format("")).strip() == "False"
+            assert old.query("SELECT pg_is_in_recovery()")
+        finally:
+            os.kill(writer, signal.SIGCONT)

@@ -186,6 +186,10 @@ class Upstream:
     def ask(self, text: str) -> str:
         return sql(text, f"{self.conninfo} user=postgres dbname=postgres", self._password)
 
+    def write_wal_record(self) -> None:
+        """Make the upstream write one WAL record that changes no data, if it is a primary."""
+        self.ask("SELECT pg_logical_emit_message(false, 'govcloud', 'catchup') WHERE NOT pg_is_in_recovery()")
+
     def oldest(self) -> int:
         return parse_segment(self.ask("SELECT min(right(name, 16)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'"))
 
@@ -250,12 +254,20 @@ def is_advancing(segment: int) -> bool:
     return True
 
 
-def is_stuck() -> bool:
-    """Return whether this standby is stuck before a consistent state, waiting for WAL; it then needs a base backup."""
+def accepts_queries() -> bool:
     with suppress(Refused):
-        sql("SELECT 1")
+        return bool(sql("SELECT 1"))
+    return False
+
+
+def is_stuck(upstream: Upstream) -> bool:
+    """Return whether this standby reaches no consistent state even with new WAL; it then needs a base backup."""
+    if accepts_queries():
         return False
-    return (at := find_recovery_segment()) is not None and not is_advancing(at)
+    # pg_rewind makes the source's insert position the point of consistency. On a source that is idle after a WAL
+    # switch, that position lies after the header of an empty segment, and only the next record reaches it.
+    upstream.write_wal_record()
+    return (at := find_recovery_segment()) is not None and not is_advancing(at) and not accepts_queries()
 
 
 def rebuild(upstream: Upstream, node: PatroniNode) -> None:
@@ -364,7 +376,7 @@ def catch_up(node: PatroniNode) -> None:
         if sql("SELECT pg_is_wal_replay_paused()") == "t":
             return
     upstream = Upstream(settings["superuser_password"])
-    if not replay_archive(upstream, first) or is_stuck():
+    if not replay_archive(upstream, first) or is_stuck(upstream):
         rebuild(upstream, node)
 
 
