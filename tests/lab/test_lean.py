@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from typing import Any
 
 import openstack
@@ -205,7 +206,12 @@ def test_tokens_leave_no_database_transaction_open(testcity: TestCity) -> None:
     """
     loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
     with openstack.connection.Connection(config=loader.get_one(cloud=testcity.raised.sites[0].entry)) as admin:
+        provider = {"service_provider": {"auth_url": "http://localhost", "sp_url": "http://localhost"}}
         for _ in range(40):
+            # The query that held its connection runs only when the list of service providers is not cached.
+            assert admin.identity.put("/OS-FEDERATION/service_providers/unused", json=provider).status_code == 201
+            admin.identity.delete("/OS-FEDERATION/service_providers/unused")
+            time.sleep(0.11)  # MariaDB refreshes innodb_trx only after 0.1 s without a reader.
             assert "admin" in roles_at(admin, str(admin.current_project_id))
             # Another service may be validating a token at this moment.
             assert int(run_sql(site.socket, open_transactions).split()[-1]) < 5
