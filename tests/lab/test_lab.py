@@ -26,6 +26,7 @@ from lab.services import SERVICES, OpenStackService
 from lab.site import LabSite
 from lab.status import read_lab_status
 from lab.up import start_lab
+from tests.lab import census
 from tests.lab.conftest import TestCity
 from topology.model import Zone
 
@@ -46,8 +47,7 @@ def quiet(*_: object) -> None:
 
 def connect(city: TestCity, site: str) -> openstack.connection.Connection:
     """Return an administrator's connection through the lab's clouds.yaml."""
-    loader = openstack.config.OpenStackConfig(config_files=[str(city.clouds_yaml)])
-    return openstack.connection.Connection(config=loader.get_one(f"testcity-{site}"))
+    return census.connect(f"testcity-{site}", city.clouds_yaml)
 
 
 def site_of(city: TestCity, name: str) -> LabSite:

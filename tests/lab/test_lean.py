@@ -14,6 +14,7 @@ from lab.openstack.database import run_sql
 from lab.openstack.install import venv_path
 from lab.openstack.template import openstack_environment
 from lab.up import load_sites
+from tests.lab import census
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 
@@ -158,9 +159,7 @@ def test_relationships_use_the_configured_loading_strategy(testcity: TestCity) -
 
 def test_unloaded_relationships_cannot_be_written(testcity: TestCity) -> None:
     """No extension or agent that writes them is enabled, and no extension name is misspelled."""
-    loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
-    site = loader.get_one(cloud=testcity.raised.sites[0].entry)
-    with openstack.connection.Connection(config=site) as connection:
+    with census.connect(testcity.raised.sites[0].entry, testcity.clouds_yaml) as connection:
         loaded = {extension.alias for extension in connection.network.extensions()}
         agents = list(connection.network.agents())
     found = probed(testcity, READ, "lean")
@@ -183,8 +182,7 @@ def test_finished_transaction_is_not_ended_again(testcity: TestCity) -> None:
 
 def test_granted_role_takes_effect_immediately(testcity: TestCity) -> None:
     """This includes a role that administrators grant themselves, although their roles are cached."""
-    loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
-    with openstack.connection.Connection(config=loader.get_one(cloud=testcity.raised.sites[0].entry)) as admin:
+    with census.connect(testcity.raised.sites[0].entry, testcity.clouds_yaml) as admin:
         role = admin.identity.post("/roles", json={"role": {"name": "late"}}).json()["role"]["id"]
         elsewhere = admin.identity.post("/projects", json={"project": {"name": "late"}}).json()["project"]["id"]
         for project in (elsewhere, str(admin.current_project_id)):
@@ -204,8 +202,7 @@ def test_tokens_leave_no_database_transaction_open(testcity: TestCity) -> None:
         SELECT count(*) FROM information_schema.innodb_trx
         JOIN information_schema.processlist ON id = trx_mysql_thread_id WHERE db = 'keystone'
     """
-    loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
-    with openstack.connection.Connection(config=loader.get_one(cloud=testcity.raised.sites[0].entry)) as admin:
+    with census.connect(testcity.raised.sites[0].entry, testcity.clouds_yaml) as admin:
         provider = {"service_provider": {"auth_url": "http://localhost", "sp_url": "http://localhost"}}
         for _ in range(40):
             # The query that held its connection runs only when the list of service providers is not cached.

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-import openstack
 import pytest
 
 from lab.edge.snapshot import tap_name
 from lab.layout import LabLayout
 from lab.namespaces import list_namespaces
 from lab.site import LabSite
+from tests.lab import census
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 from tests.lab.wires import answers, devices, eventually, ip, latency, plug, silent, sync
@@ -89,9 +89,8 @@ EXTERNAL = {
 @pytest.fixture(scope="module")
 def street(testcity: TestCity) -> Iterator[Street]:
     """The street, until the module's last test."""
-    loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
     site = testcity.raised.sites[0]
-    connection = openstack.connection.Connection(config=loader.get_one(cloud=site.entry))
+    connection = census.connect(site.entry, testcity.clouds_yaml)
     made = Street(site, connection)
     try:
         yield made

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
 
-import openstack
 import pytest
 
+from tests.lab import census
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB
 
@@ -56,9 +56,7 @@ class Site:
 
 @pytest.fixture
 def site(testcity: TestCity) -> Iterator[Site]:
-    loader = openstack.config.OpenStackConfig(config_files=[str(testcity.clouds_yaml)])
-    entry = loader.get_one(cloud=testcity.raised.sites[0].entry)
-    with openstack.connection.Connection(config=entry) as connection, ExitStack() as ends:
+    with census.connect(testcity.raised.sites[0].entry, testcity.clouds_yaml) as connection, ExitStack() as ends:
         yield Site(connection.network, ends)
 
 

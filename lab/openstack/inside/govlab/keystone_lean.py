@@ -82,7 +82,7 @@ def cache_roles() -> None:
 def release_provider_connections() -> None:
     """Patch Keystone to read the service providers of a token before it closes the database session.
 
-    Keystone 29.1 runs that query afterwards, so each token holds a connection until the next garbage collection.
+    Keystone 29.1 runs that query afterwards, so each cache miss holds a connection until the next garbage collection.
     The lab collects rarely (see `web.tune_interpreter`), and the connection pool would run out first.
     """
     build_query = Federation.get_enabled_service_providers
