@@ -236,8 +236,9 @@ def test_run_plays_killed_leaves_no_process_and_no_secret(killed: subprocess.Pop
 def leaks(folder: Path) -> list[str]:
     """Return the names of files below a folder's runs, and of processes, that show the canary."""
     needle = CANARY.encode()
-    files = [p for run in folder.glob("run-*") for p in run.rglob("*") if p.is_file()]
-    found = [path.name for path in files if needle in content(path)]
+    # Ansible removes temporary directories meanwhile. os.walk skips those, whereas Path.rglob raises an error.
+    files = [Path(parent, name) for run in folder.glob("run-*") for parent, _, names in os.walk(run) for name in names]
+    found = [path.name for path in files if path.is_file() and needle in content(path)]
     for process in Path("/proc").iterdir():
         if process.name.isdigit() and process.name != str(os.getpid()):
             shown = content(process / "cmdline") + content(process / "environ")
