@@ -283,7 +283,8 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         HEALTHY,
         _city_has_primary,
-        Text("the primary is at {leader}, and all standbys are replicating", "主库位于 {leader}，各备库均在复制"),
+        # This makes no claim about replication: etcd can list a standby that is not ready. The health checks test that.
+        Text("the primary is at {leader}; no failover or failback is needed", "主库位于 {leader}；无需切换或回切"),
         _SERVED,
     ),
     DiagnosisRule(
