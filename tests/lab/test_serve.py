@@ -14,6 +14,7 @@ from health.probes.application import look_up_receipt, submit_form
 from health.probes.patroni import read_patroni
 from inventories.components import Component
 from inventories.fleet import Host
+from tests.files import find_files
 from tests.lab.serve.citizen import Citizen
 from tests.lab.serve.deployed_city import DEPLOY_SECONDS, DeployedCity
 from tests.lab.single_site import LAB
@@ -167,9 +168,9 @@ def test_cluster_secrets_never_appear_in_plain_text(hall: DeployedCity) -> None:
     canaries = [text for text in hall.credentials.passwords.values() if len(text) > 15]
     assert canaries
     words = subprocess.run(["ps", "axww", "-o", "args"], capture_output=True, text=True, timeout=30, check=True).stdout
-    files = [p for root in ("/dev/shm", "/run") for p in Path(root).rglob("*govcloud*") if p.is_file()]
-    files += [path for path in hall.home.rglob("*") if path.is_file()]
-    files += [path for path in (hall.folder / "lab").rglob("*.log") if path.is_file()]
+    files = [path for root in ("/dev/shm", "/run") for path in find_files(Path(root), "*govcloud*")]
+    files += find_files(hall.home)
+    files += find_files(hall.folder / "lab", "*.log")
 
     found = [str(p) for p in files if any(secret.encode() in p.read_bytes() for secret in canaries)]
 

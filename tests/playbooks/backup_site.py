@@ -16,6 +16,7 @@ import pytest
 
 from playbooks.controller.plays import PLAYBOOKS_DIR
 from restore_process import PROGRAMS
+from tests.files import find_files
 
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []}
 
@@ -94,6 +95,6 @@ def backup_site() -> Iterator[BackupSite]:
             site.pgbackrest("stanza-create")
             yield site
         finally:
-            for pid_file in list(site.folder.rglob("postmaster.pid")):
+            for pid_file in find_files(site.folder, "postmaster.pid"):
                 stop = [PROGRAMS / "pg_ctl", "-D", pid_file.parent, "-m", "immediate", "stop"]
                 subprocess.run(stop, capture_output=True, timeout=90, check=False, cwd="/", **ACCOUNT)

@@ -19,6 +19,7 @@ from inventories.ansible import mark_unsafe
 from playbooks.controller.events import AnsibleEvent, PlayStarted, RunFinished, TaskOutcome, TaskResult
 from playbooks.controller.leftovers import RUN_FOLDER_VARIABLE, find_run_processes
 from playbooks.controller.runner import AnsibleRun, child_environment, run_plays
+from tests.files import find_files
 from tests.inventories.recorded import ROOT
 
 CANARY = "canary-7f3a-never-to-be-seen"
@@ -236,9 +237,8 @@ def test_run_plays_killed_leaves_no_process_and_no_secret(killed: subprocess.Pop
 def leaks(folder: Path) -> list[str]:
     """Return the names of files below a folder's runs, and of processes, that show the canary."""
     needle = CANARY.encode()
-    # Ansible removes temporary directories meanwhile. os.walk skips those, whereas Path.rglob raises an error.
-    files = [Path(parent, name) for run in folder.glob("run-*") for parent, _, names in os.walk(run) for name in names]
-    found = [path.name for path in files if path.is_file() and needle in content(path)]
+    files = [path for run in folder.glob("run-*") for path in find_files(run)]
+    found = [path.name for path in files if needle in content(path)]
     for process in Path("/proc").iterdir():
         if process.name.isdigit() and process.name != str(os.getpid()):
             shown = content(process / "cmdline") + content(process / "environ")
