@@ -119,3 +119,40 @@ def test_standby_rewound_from_an_idle_primary_starts_without_a_reseed() -> None:
             assert old.query("SELECT pg_is_in_recovery()")
         finally:
             os.kill(writer, signal.SIGCONT)
+
+
+def test_standby_that_crashed_beyond_a_fork_is_reseeded() -> None:
+    """It is left to Patroni while a rewind is possible, and left unchanged unless the failover was synchronous."""
+    with replicated_pair("wal_keep_size = 512MB") as (old, new):
+        diverge(old, new)
+        new.query("SELECT pg_create_physical_replication_slot('replica')", "CREATE TABLE kept ()")
+        check_as_postgres("touch", old.data / "standby.signal")
+        old.start()
+        old.stop()
+        old.start()
+        old.stop("immediate")
+        old.data.with_name("settings").write_text('{"superuser_password": ""}')
+        catch_up = "c.SETTINGS = c.DATA.with_name('settings')\nc.catch_up(node)"
+        assert not run_catchup(old, catch_up)
+        assert not old.data.with_name("rewind-failed").exists()
+
+        history = old.data / "pg_wal/00000002.history"
+        old.start()
+        old.stop()
+        check_as_postgres("cp", new.data / "pg_wal" / history.name, history)
+        assert not run_catchup(old, catch_up)
+        history.unlink()
+
+        old.start()
+        old.stop("immediate")
+        check_as_postgres("cp", new.data / "pg_wal" / history.name, history)
+        old.configure(f"primary_conninfo = '{new.conninfo}'")
+        with pytest.raises(AssertionError):
+            old.start()
+        assert "does not contain minimum recovery point" in (old.root / f"{old.port}.log").read_text()
+        assert "left unchanged" in run_catchup(old, catch_up)
+
+        assert not run_catchup(old, "c.systemctl = print\nc.list_upstream_failovers = lambda _: {1}\n" + catch_up)
+
+        old.start()
+        assert old.query("SELECT to_regclass('kept') IS NOT NULL AND to_regclass('diverged') IS NULL")

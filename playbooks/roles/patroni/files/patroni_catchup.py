@@ -27,6 +27,8 @@ from patroni_wal import (
     WalHistory,
     are_writes_saved,
     list_saved_tails,
+    list_synchronous_failovers,
+    list_upstream_failovers,
     parse_forks,
     parse_lsn,
     parse_segment,
@@ -137,26 +139,18 @@ def read_local_history() -> WalHistory:
     return WalHistory(control["Database system identifier"], timeline, max(map(parse_lsn, ends)), parse_forks(history))
 
 
-def list_synchronous_failovers(node: PatroniNode) -> set[int]:
-    """Return the timelines that ended because Patroni promoted a synchronous standby of this cluster.
+def has_crashed_beyond_fork() -> bool:
+    """Return whether this standby crashed with data beyond the point where its newest known timeline forks.
 
-    Patroni's history names the new primary only for the cluster's own promotions, not for a takeover by the DR site.
+    PostgreSQL then refuses to start, and pg_rewind needs a clean shutdown, so Patroni never tries a rewind.
     """
-    config = node.get("/config")
-    if not config.get("synchronous_mode") or config.get("standby_cluster"):
-        return set()
-    return {entry[0] for entry in node.history() if entry[4:] and entry[4]}
-
-
-def list_upstream_failovers(node: PatroniNode) -> set[int]:
-    """Return the synchronous failovers of the cluster that this standby cluster follows.
-
-    A DR standby can receive WAL that the synchronous standby never got. Timelines that the other cluster did not begin
-    are left out, because this server may have acknowledged writes on them as a primary.
-    """
-    hosts = (node.get("/config").get("standby_cluster") or {}).get("host", "")
-    found = {one for host in hosts.split(",") if host for one in list_synchronous_failovers(node.open_peer(host))}
-    return {timeline for timeline in found if timeline == 1 or timeline - 1 in found}
+    newest = max(DATA.glob("pg_wal/*.history"), default=None)
+    if not newest or not (DATA / "standby.signal").exists() or REWIND_MARKER.exists() or find_recovery():
+        return False
+    control = read_control_data()
+    fork = parse_forks(newest.read_text()).get(int(control["Min recovery ending loc's timeline"]))
+    crashed = control["Database cluster state"] == "in archive recovery"
+    return crashed and fork is not None and fork < parse_lsn(control["Minimum recovery ending location"])
 
 
 def may_be_replaced_by(upstream: WalHistory, failovers: Collection[int] = ()) -> bool:
@@ -350,7 +344,7 @@ def reseed_after_failed_rewind(node: PatroniNode, password: str) -> bool:
     upstream = Upstream(password, list_synchronous_failovers(node) | list_upstream_failovers(node))
     if upstream.history().contains(read_local_history()):
         return False
-    print("pg_rewind failed on this server")
+    print("this server could not be rewound")
     rebuild(upstream, node)
     return True
 
@@ -364,6 +358,8 @@ def catch_up(node: PatroniNode) -> None:
         elif is_healthy(node.status()):  # it was reseeded by hand, or pg_rewind had not changed anything yet
             REWIND_MARKER.unlink()
         return
+    if has_crashed_beyond_fork():
+        run("touch", FAILED_MARKER)
     if FAILED_MARKER.exists() and reseed_after_failed_rewind(node, settings["superuser_password"]):
         return
     if not is_standby_not_streaming(node) or (first := find_recovery_segment()) is None:

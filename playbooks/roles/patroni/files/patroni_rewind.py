@@ -16,7 +16,7 @@ from patroni_rest import DATA, PROGRAMS
 REWIND_MARKER = DATA.with_name("rewinding")
 """A marker file that is locked while pg_rewind runs. It remains if pg_rewind may have left the data half changed."""
 FAILED_MARKER = DATA.with_name("rewind-failed")
-"""A marker file that shows that pg_rewind failed before it changed any data."""
+"""A marker file that shows that pg_rewind cannot run, or failed before it changed any data."""
 FETCH_PROGRAM = Path(__file__).with_name("patroni_fetch.py")
 COPYING = b"need to copy"
 """The text that pg_rewind prints just before it starts to change data. Patroni runs it in the C locale."""

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from patroni_rest import DATA, PROGRAMS
+from patroni_rest import DATA, PROGRAMS, PatroniNode
 
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 SEGMENT_BYTES = 16 << 20
@@ -58,6 +58,28 @@ def parse_segment(file: str) -> int:
 
 def parse_forks(history: str) -> dict[int, int]:
     return {int(command): parse_lsn(lsn) for command, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
+
+
+def list_synchronous_failovers(node: PatroniNode) -> set[int]:
+    """Return the timelines that ended because Patroni promoted a synchronous standby of this cluster.
+
+    Patroni's history names the new primary only for the cluster's own promotions, not for a takeover by the DR site.
+    """
+    config = node.get("/config")
+    if not config.get("synchronous_mode") or config.get("standby_cluster"):
+        return set()
+    return {entry[0] for entry in node.history() if entry[4:] and entry[4]}
+
+
+def list_upstream_failovers(node: PatroniNode) -> set[int]:
+    """Return the synchronous failovers of the cluster that this standby cluster follows.
+
+    A DR standby can receive WAL that the synchronous standby never got. Timelines that the other cluster did not begin
+    are left out, because this server may have acknowledged writes on them as a primary.
+    """
+    hosts = (node.get("/config").get("standby_cluster") or {}).get("host", "")
+    found = {one for host in hosts.split(",") if host for one in list_synchronous_failovers(node.open_peer(host))}
+    return {timeline for timeline in found if timeline == 1 or timeline - 1 in found}
 
 
 def list_saved_tails(local: WalHistory) -> list[dict[str, Any]]:
