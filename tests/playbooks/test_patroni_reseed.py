@@ -122,7 +122,7 @@ def test_standby_rewound_from_an_idle_primary_starts_without_a_reseed() -> None:
 
 
 def test_standby_that_crashed_beyond_a_fork_is_reseeded() -> None:
-    """It is left to Patroni while a rewind is possible, and left unchanged unless the failover was synchronous."""
+    """It is left unchanged without a known fork, after a clean shutdown, or if the failover was not synchronous."""
     with replicated_pair("wal_keep_size = 512MB") as (old, new):
         diverge(old, new)
         new.query("SELECT pg_create_physical_replication_slot('replica')", "CREATE TABLE kept ()")

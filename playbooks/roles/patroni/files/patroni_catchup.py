@@ -142,7 +142,7 @@ def read_local_history() -> WalHistory:
 def has_crashed_beyond_fork() -> bool:
     """Return whether this standby crashed with data beyond the point where its newest known timeline forks.
 
-    PostgreSQL then refuses to start, and pg_rewind needs a clean shutdown, so Patroni never tries a rewind.
+    PostgreSQL then refuses to start. If Patroni has only just rewound the standby, it does not try another rewind.
     """
     newest = max(DATA.glob("pg_wal/*.history"), default=None)
     if not newest or not (DATA / "standby.signal").exists() or REWIND_MARKER.exists() or find_recovery():
