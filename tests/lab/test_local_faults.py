@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.files import find_files
 from tests.lab import town
 from tests.lab.command import PROGRAM, RunningCommand
 from tests.lab.conftest import TestCity
@@ -229,7 +230,7 @@ def test_secrets_never_appear_in_plain_text(twin: TwoSiteDeployment) -> None:
     ended = run.wait()
     secrets = _secrets(twin)
     exported = twin.govcloud.run("state", "export", f"{twin.name}.{twin.near}.s-keys").out
-    places = {str(path): path.read_bytes() for path in twin.govcloud.home.rglob("*") if path.is_file()}
+    places = {str(path): path.read_bytes() for path in find_files(twin.govcloud.home)}
     passphrase = places.pop(str(twin.govcloud.home / "passphrase"))
     places |= {"stdout": ended.out.encode(), "stderr": ended.err.encode(), "export": exported.encode()}
     places |= {line: line.encode() for line in lines}

@@ -9,7 +9,14 @@ import pytest
 
 import patroni_catchup
 from patroni_catchup import compute_slot_limit_mb
-from patroni_wal import SEGMENT_BYTES, WalHistory, parse_forks, parse_segment
+from patroni_wal import (
+    SEGMENT_BYTES,
+    WalHistory,
+    list_synchronous_failovers,
+    list_upstream_failovers,
+    parse_forks,
+    parse_segment,
+)
 
 FORK = 5 * SEGMENT_BYTES + 16
 UPSTREAM = WalHistory("7", 3, 300 * SEGMENT_BYTES, parse_forks("1\t0/5000010\tno target\n\n2\t0/9000000\tno target\n"))
@@ -104,7 +111,7 @@ def test_former_primary_is_reseeded_only_after_a_synchronous_failover(
     monkeypatch.setattr(patroni_catchup, "read_local_history", lambda: WalHistory("7", 1, FORK + 1, {}))
     node: Any = SimpleNamespace(get=lambda _: config, history=lambda: history)
 
-    assert patroni_catchup.may_be_replaced_by(UPSTREAM, patroni_catchup.list_synchronous_failovers(node)) is replaced
+    assert patroni_catchup.may_be_replaced_by(UPSTREAM, list_synchronous_failovers(node)) is replaced
 
 
 @pytest.mark.parametrize("busy", [True, False])
@@ -128,4 +135,4 @@ def test_dr_standby_trusts_only_failovers_within_the_active_sites(is_synchronous
     }
     node: Any = SimpleNamespace(get=lambda _: {"standby_cluster": {"host": "north,south"}}, open_peer=peers.get)
 
-    assert patroni_catchup.list_upstream_failovers(node) == expected
+    assert list_upstream_failovers(node) == expected
