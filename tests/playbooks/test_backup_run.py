@@ -80,6 +80,29 @@ def test_backup_waits_only_for_another_backups_lock(monkeypatch, refusal: str, c
     assert len(processes) == attempts
 
 
+@pytest.mark.usefixtures("repository")
+def test_aborted_backup_that_does_not_exit_is_stopped_and_reported(monkeypatch, capsys) -> None:
+    """The lines are those of pgBackRest 2.45 after one of its four workers was killed."""
+    error = "[039]: client state is 'data-get' but expected 'idle'"
+    end = "P00   INFO: backup command end: aborted with exception [039]"
+    processes = script_attempts(monkeypatch, f'echo "P00  ERROR: {error}"; sleep 0.1; echo "{end}"; exec sleep 10')
+
+    assert backup_run.main("db", "full", "0") == 39
+
+    assert processes[0].returncode == -signal.SIGKILL
+    assert read_state(due_record_name("db", "full")) == {"attempts": 1, "failures": 1}
+    assert error in capsys.readouterr().out
+
+
+@pytest.mark.usefixtures("repository")
+def test_completed_backup_is_left_to_expire_old_backups(monkeypatch) -> None:
+    """The same process runs the expire command after it has logged the end of the backup."""
+    processes = script_attempts(monkeypatch, "echo 'INFO: backup command end: completed successfully'; sleep 0.2")
+
+    assert backup_run.main("db", "full", "0") == 0
+    assert processes[0].returncode == 0
+
+
 def test_backup_that_outgrows_the_budget_is_stopped_and_gets_space(repository: FakeRepository, monkeypatch) -> None:
     """Without that space, an underestimated backup would be stopped at the same point on every retry."""
     repository.fulls = [4, 3]

@@ -27,6 +27,7 @@ from restore_process import Failed, count_bytes, start
 LOCKED, NO_PRIMARY, STOPPED = 50, 56, 62
 """Exit codes of pgBackRest."""
 OVER_BUDGET = 2
+ABORTED = re.compile(r"command end: aborted with exception \[(\d+)\]")
 WATCH_SECONDS, BUDGET_SECONDS = 1.0, 15.0
 LOCK_POLL_SECONDS = 10.0
 FAILOVER_SECONDS = 60.0
@@ -105,14 +106,20 @@ class BackupRun:
         return Outcome(outcome.code, outcome.message, failover=not same)
 
     def _watch(self, process: subprocess.Popen[str], timelines: set[str]) -> Outcome:
-        """Wait for the pgBackRest process, but return early on a failover or when the disk budget is exceeded.
+        """Wait for the pgBackRest process, but return early on an error, a failover or an exceeded disk budget.
 
-        pgBackRest could take long to notice that the primary is gone, and does not know about the budget.
+        After an error, pgBackRest can wait half an hour for a blocked worker before it exits. It could also take long
+        to notice that the primary is gone, and does not know about the budget.
         """
         measured = time.monotonic()
         while True:
-            with suppress(subprocess.TimeoutExpired):
+            try:
                 output, _ = process.communicate(timeout=WATCH_SECONDS)
+            except subprocess.TimeoutExpired as running:
+                output = (running.output or b"").decode(errors="replace")
+                if aborted := ABORTED.search(output):
+                    return Outcome(int(aborted[1]), output.strip())
+            else:
                 return Outcome(process.returncode, output.strip())
             if self._list_timelines() != timelines:
                 return Outcome(1, "", failover=True)
