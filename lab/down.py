@@ -10,7 +10,7 @@ from pathlib import Path
 from govcloud.polling import wait_until
 from lab import check, clouds
 from lab.commands import run_command
-from lab.hosts import cgroups, disks
+from lab.hosts import cgroups, disk_faults, disks
 from lab.hosts.lookup import HOSTS_DIR
 from lab.hosts.machine import LabMachine
 from lab.layout import LabLayout
@@ -34,6 +34,8 @@ def tear_down_lab(cloud_name: str, layout: LabLayout, *, wipe: bool = True) -> N
     with file_lock(layout.run / "up.lock"):
         if not wipe:
             _stop_databases(layout)
+        for folder in layout.sites.glob(f"*/{HOSTS_DIR}/*"):
+            disk_faults.resume_disk(folder)  # a process that waits for a stalled disk cannot be killed
         _kill_all(layout)
         _remove_nspawn_state(layout)
         for namespace in list_namespaces(layout.name_prefix):

@@ -11,7 +11,7 @@ from govcloud.errors import WrongUsage
 from govcloud.text import Text
 from lab import clock, cut, power
 from lab.commands import run_command
-from lab.hosts import cgroups
+from lab.hosts import cgroups, disk_faults
 from lab.hosts.lookup import find_machine
 from lab.hosts.machine import LabMachine
 from lab.layout import LabLayout
@@ -51,6 +51,8 @@ LOCK_TIMEOUT_S = 10.0
 API_TABLE = "govcloud_api_outage"
 TARGET_FIELDS = {"site": "sites", "link": "links", "carrier": "carriers", "host": "hosts"}
 DEGRADATIONS = {"slow-50ms": cut.LinkDegradation(latency_ms=50.0), "lossy-2pct": cut.LinkDegradation(loss=0.02)}
+ONE_WAY_MATCHES = {"drop-inbound": "oifname", "drop-outbound": "iifname"}
+"""How the bridge of a host's network recognises the packets that each one-way fault drops."""
 RECORDED_ELSEWHERE = {("power", "site"), *((fault, kind) for fault in ("cut", *DEGRADATIONS) for kind in TARGET_FIELDS)}
 """The (fault, target kind) pairs whose active state the injector does not record in its own state file.
 
@@ -86,6 +88,12 @@ class LabInjector:
             ),
             "stop-server": FaultHandler(self._shut_down, self._power_on),
             "disk-full": FaultHandler(self._fill_disk, self._free_disk),
+            "disk-stall": FaultHandler(self._stall_disk, self._resume_disk),
+            "disk-fail": FaultHandler(self._fail_disk, self._remount_disk),
+            **{
+                fault: FaultHandler(partial(self._drop_one_way, match), partial(self._restore_one_way, match))
+                for fault, match in ONE_WAY_MATCHES.items()
+            },
             "clock-step": FaultHandler(self._skew_clock, self._restore_clock),
             "api-outage": FaultHandler(self._block_api, self._unblock_api),
         }
@@ -122,6 +130,7 @@ class LabInjector:
         machine = self._machine(host)
         if machine.running():
             cgroups.freeze(machine.group, frozen=False)
+            disk_faults.resume_disk(machine.folder)
             self._run_in_host(host, "systemctl", "disable", "--now", PATRONI_UNIT)
         for top in (machine.root, machine.root_disk / "upper"):
             (top / "etc/systemd/system/multi-user.target.wants" / f"{PATRONI_UNIT}.service").unlink(missing_ok=True)
@@ -225,6 +234,32 @@ class LabInjector:
         self._run_in_host(name, "rm", "-f", BALLAST)
         self._start_database(kind, name)
 
+    def _stall_disk(self, _kind: str, name: str) -> None:
+        if (machine := self._machine(name)).running():
+            disk_faults.stall_disk(machine.folder, machine.data_disk_file)
+
+    def _resume_disk(self, _kind: str, name: str) -> None:
+        disk_faults.resume_disk(self._machine(name).folder)
+
+    def _fail_disk(self, _kind: str, name: str) -> None:
+        if (machine := self._machine(name)).running():
+            disk_faults.fail_disk(machine.folder, machine.data_disk_file, has_journal=bool(machine.spec.volumes))
+
+    def _remount_disk(self, kind: str, name: str) -> None:
+        """Power-cycle the host, because a file system that has shut down works only after it is mounted again."""
+        machine = self._machine(name)
+        if disk_faults.has_failed_disk(machine.folder) and machine.running():
+            machine.stop()
+            self._power_on(kind, name)
+
+    def _drop_one_way(self, match: str, _kind: str, name: str) -> None:
+        machine = self._machine(name)
+        run_in_namespace(machine.edge, "nft", "-f", "-", stdin=build_one_way_rules(machine, match, drop=True))
+
+    def _restore_one_way(self, match: str, _kind: str, name: str) -> None:
+        machine = self._machine(name)
+        run_in_namespace(machine.edge, "nft", "-f", "-", stdin=build_one_way_rules(machine, match, drop=False))
+
     def _skew_clock(self, kind: str, name: str) -> None:
         clock.skew_clock(self._machine(name).root, partial(self._run_in_host, name), PATRONI_UNIT)
         self._crash_database(kind, name)
@@ -258,6 +293,19 @@ def api_outage_rules() -> str:
     clear = CLEAR_TABLE_SCRIPT.format(family="inet", table=API_TABLE)
     chain = 'chain in { type filter hook input priority -300; policy accept; iifname != "lo" drop; }'
     return f"{clear}table inet {API_TABLE} {{\n  {chain}\n}}\n"
+
+
+def build_one_way_rules(machine: LabMachine, match: str, *, drop: bool) -> str:
+    """Return nftables rules that begin or end the loss of a host's IP packets in one direction.
+
+    ARP passes, because without it the other direction would soon fail too.
+    """
+    table = f"govcloud_{match}_{machine.uuid.replace('-', '')}"
+    clear = CLEAR_TABLE_SCRIPT.format(family="bridge", table=table)
+    hook = "prerouting" if match == "iifname" else "postrouting"
+    rules = "".join(f'{match} "{card.tap}" ether type ip drop; ' for card in machine.spec.cards)
+    chain = f"chain loss {{ type filter hook {hook} priority -400; policy accept; {rules}}}"
+    return f"{clear}table bridge {table} {{\n  {chain}\n}}\n" if drop else clear
 
 
 def _network_targets(kind: str, name: str) -> cut.NetworkTargets:

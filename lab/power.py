@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
 from govcloud.text import Text
 from lab import cut
-from lab.hosts import cgroups
-from lab.hosts.lookup import find_machine
+from lab.hosts import cgroups, disk_faults
+from lab.hosts.lookup import find_machine, list_machines
 from lab.hosts.machine import LabMachine
 from lab.layout import LabLayout
 from lab.locks import file_lock
@@ -116,6 +116,9 @@ def _kill_site(site: LabSite) -> None:
     ready_marker(site).unlink(missing_ok=True)
     locks = [*(site.lock(service) for service in KILL_ORDER), data_lock(site.data)]
     kill_processes([pid for lock in locks if (pid := lock_holder(lock))])
+    cgroups.kill(site.namespace, 0.0)
+    for machine in list_machines(site.namespace, site.folder):
+        disk_faults.resume_disk(machine.folder)  # a process that waits for a stalled disk cannot die
     if cgroups.is_populated(site.namespace) and not cgroups.kill(site.namespace):
         raise OutsideFailed(
             Text("some processes of the site's hosts could not be killed", "该站点主机的部分进程无法终止"),

@@ -14,7 +14,7 @@ from pathlib import Path
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from lab.commands import COMMAND_TIMEOUT_S, run_command
-from lab.hosts import cgroups, disks, image_setup, nics
+from lab.hosts import cgroups, disk_faults, disks, image_setup, nics
 from lab.hosts.seed import seed_host
 from lab.hosts.spec import AttachedVolume, MachineSpec, NicSpec, read_spec
 from lab.namespaces import NETNS, ensure_namespace, namespace_exists
@@ -70,6 +70,15 @@ class LabMachine:
         return self.folder / "own"
 
     @property
+    def root_disk_file(self) -> Path:
+        return self.folder / "disk.img"
+
+    @property
+    def data_disk_file(self) -> Path:
+        """The disk that holds the data of the host's service: its volume, or its root disk if it has none."""
+        return next((Path(volume.file) for volume in self.spec.volumes), self.root_disk_file)
+
+    @property
     def console(self) -> Path:
         return self.folder / "console.log"
 
@@ -108,6 +117,8 @@ class LabMachine:
         if self.running():
             return
         spec = self.spec
+        if disk_faults.has_disk_fault(self.folder):  # the host died, or was killed with its site
+            self.stop()
         self._mount(Path(spec.base), spec.disk_gb)
         ensure_namespace(self.namespace)
         self._ensure_edge_namespace()
@@ -125,7 +136,7 @@ class LabMachine:
                 raise
 
     def _mount(self, base: Path, disk_gb: int) -> None:
-        disks.mount_root_disk(self.folder / "disk.img", self.root_disk, disk_gb)
+        disks.mount_root_disk(self.root_disk_file, self.root_disk, disk_gb)
         for folder in (self.root_disk / "upper", self.root_disk / "work", self.root):
             folder.mkdir(exist_ok=True)
         if not self.root.is_mount():
@@ -200,19 +211,31 @@ class LabMachine:
             self.console.write_bytes(kept)
 
     def stop(self, grace: float = 0.0) -> None:
-        """Stop the host: allow `grace` seconds for a clean shutdown, then kill it."""
+        """Stop the host: allow `grace` seconds for a clean shutdown, then kill it. This ends its disk faults."""
         init = self.init_pid()
         if grace and init:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(init, POWER_OFF_SIGNAL)
             cgroups.wait_until_empty(self.group, grace)
         nics.set_nics_down(self.namespace)  # before the kill: a host that loses power does not close its connections
+        # A process that waits for a stalled disk cannot die. It is signalled first, so that it does no further work.
+        cgroups.kill(self.group, 0.0)
+        disk_faults.resume_disk(self.folder)
         if not cgroups.kill(self.group):
             raise OutsideFailed(
                 Text("some processes of the host could not be killed", "该主机的部分进程无法终止"),
                 code="lab-host-kill-failed",
                 where=self.uuid,
             )
+        self._reset_failed_disk()
+
+    def _reset_failed_disk(self) -> None:
+        """Make the next boot mount a failed root disk again. A volume is unmounted when its host stops."""
+        if disk_faults.has_failed_disk(self.folder):
+            if self.data_disk_file == self.root_disk_file:
+                disk_faults.release_mount(self.root)
+                disk_faults.release_mount(self.root_disk)
+            (self.folder / disk_faults.FAILED_MARKER).unlink(missing_ok=True)
 
     def remove(self) -> None:
         """Stop the host and delete its namespace, mounts, loop devices, cgroup and files."""
@@ -245,6 +268,7 @@ class LabMachine:
         spec = self.spec
         init = self.init_pid()
         for volume in [volume for volume in spec.volumes if volume.device == device]:
+            disk_faults.resume_disk(self.folder)
             if init:
                 disks.remove_device_node(init, volume)
             self._update_spec(replace(spec, volumes=tuple(other for other in spec.volumes if other != volume)))

@@ -132,6 +132,40 @@ FAULTS: tuple[FaultSpec, ...] = (
         ),
     ),
     FaultSpec(
+        "disk-stall",
+        ("host",),
+        Text(
+            "every write to the host's data volume blocks, while reads and the network keep working; on a lab host"
+            " without a volume, the root disk stalls",
+            "对主机数据卷的所有写入均被阻塞，读取和网络照常；实验环境中没有数据卷的主机则是根磁盘停滞",
+        ),
+        Text("the blocked writes complete", "被阻塞的写入继续完成"),
+    ),
+    FaultSpec(
+        "disk-fail",
+        ("host",),
+        Text(
+            "every access to the host's data volume fails with an I/O error; on a host without a volume, the root"
+            " disk fails",
+            "对主机数据卷的所有访问均返回 I/O 错误；没有数据卷的主机则是根磁盘故障",
+        ),
+        Text("the host is power-cycled, which mounts the disk again", "主机断电重启，重新挂载磁盘"),
+    ),
+    FaultSpec(
+        "drop-inbound",
+        ("host",),
+        Text(
+            "all packets to the host are dropped; its own packets arrive", "发往主机的报文全部丢失；主机发出的报文照常"
+        ),
+        Text("connectivity is restored", "恢复连通"),
+    ),
+    FaultSpec(
+        "drop-outbound",
+        ("host",),
+        Text("all packets from the host are dropped; it still receives", "主机发出的报文全部丢失；主机照常接收"),
+        Text("connectivity is restored", "恢复连通"),
+    ),
+    FaultSpec(
         "clock-step",
         ("host",),
         Text(

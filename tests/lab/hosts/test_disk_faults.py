@@ -1,0 +1,74 @@
+"""Disk faults on a real loop device, without a host."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from govcloud.errors import OutsideFailed
+from lab.commands import run_command
+from lab.hosts import disk_faults, disks
+from tests.lab.prerequisites import skip_unless_ci
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(params=["volume", "root"])
+def disk(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Path]:
+    """The file of a data volume or a root disk, which is mounted at `data` beside it."""
+    if not os.access("/dev/loop-control", os.W_OK):
+        skip_unless_ci("loop devices need root")
+    file = tmp_path / request.param
+    if request.param == "volume":
+        run_command("truncate", "--size=300M", file)
+        run_command("mkfs.xfs", "-q", file)
+    disks.mount_root_disk(file, tmp_path / "data", 1)
+    yield file
+    disk_faults.resume_disk(tmp_path)
+    disk_faults.release_mount(tmp_path / "data")
+
+
+def test_stall_blocks_writes_to_that_disk_until_it_is_resumed(disk: Path, tmp_path: Path) -> None:
+    """Both calls are idempotent, and the file system around the disk keeps working."""
+    for _ in range(2):
+        disk_faults.stall_disk(tmp_path, disk)
+    writer = subprocess.Popen(["touch", tmp_path / "data/row"])
+    with pytest.raises(subprocess.TimeoutExpired):
+        writer.wait(0.5)
+    run_command("touch", tmp_path / "outside")
+
+    for _ in range(2):
+        disk_faults.resume_disk(tmp_path)
+
+    assert writer.wait(10) == 0
+    assert not disk_faults.has_disk_fault(tmp_path)
+
+
+def test_failed_disk_returns_errors_and_keeps_flushed_data(disk: Path, tmp_path: Path) -> None:
+    """A stalled disk can fail too."""
+    (tmp_path / "data/kept").write_text("flushed")
+    disk_faults.stall_disk(tmp_path, disk)
+    for _ in range(2):
+        disk_faults.fail_disk(tmp_path, disk, has_journal=disk.name == "volume")
+
+    with pytest.raises(OSError, match="Input/output error"):
+        (tmp_path / "data/row").write_text("refused")
+    disk_faults.release_mount(tmp_path / "data")
+    disks.mount_root_disk(disk, tmp_path / "data", 1)
+    assert (tmp_path / "data/kept").read_text() == "flushed"
+
+
+def test_fault_never_hits_the_file_system_of_the_hosts_folder(
+    disk: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The test's own disk stands in for the machine's, and the mount has gone when the fault is applied."""
+    monkeypatch.setattr(disk_faults, "run_command", lambda *_: "")
+
+    with pytest.raises(OutsideFailed, match="not a disk of the lab"):
+        disk_faults.fail_disk(tmp_path / "data", disk, has_journal=True)
+
+    (tmp_path / "data/row").write_text("still works")
