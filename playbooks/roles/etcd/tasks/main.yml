@@ -11,10 +11,12 @@
       and the election timeout ({{ etcd_election_ms }} ms) must be at least five heartbeats ({{ etcd_heartbeat_ms }} ms)
     quiet: true
 
-- name: Install etcd, its membership script and its settings
+- name: Install etcd, its membership script, its disk watch and its settings
   govcloud_host:
     packages: [etcd-server, etcd-client]
-    files: "{{ etcd_files }}"
+    files: "{{ etcd_files + etcd_watch_files }}"
+    serve:
+      govcloud-etcd-watch: "{{ etcd_watch_files | map(attribute='path') | list + ['/etc/govcloud/etcd.json', '/etc/govcloud/tls'] }}"
 
 - name: Check whether the member has data
   govcloud_run:

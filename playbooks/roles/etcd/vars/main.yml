@@ -20,3 +20,8 @@ etcd_filter_settings:
     content: "{{ lookup('ansible.builtin.template', 'etcd-filter.nft.j2') }}"
     check: [/usr/sbin/nft, -c, -f, "%s"]
     run: [systemctl, try-reload-or-restart, govcloud-etcd-filter]
+etcd_watch_files:
+  - path: /usr/local/lib/govcloud/govcloud_stall.py
+    content: "{{ lookup('ansible.builtin.file', role_path ~ '/../../files/govcloud_stall.py', rstrip=false) }}"
+  - {path: /usr/local/lib/govcloud/etcd_watch.py, content: "{{ lookup('ansible.builtin.file', 'etcd_watch.py', rstrip=false) }}"}
+  - {path: /etc/systemd/system/govcloud-etcd-watch.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-etcd-watch.service', rstrip=false) }}"}

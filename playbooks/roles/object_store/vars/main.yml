@@ -39,7 +39,12 @@ object_store_files:
     check: [/usr/sbin/haproxy, -c, -f, "%s"]
   - path: /etc/systemd/system/govcloud-objects.service
     content: "{{ lookup('ansible.builtin.template', 'govcloud-objects.service.j2') }}"
+  - path: "{{ object_store_program }}/govcloud_stall.py"
+    content: "{{ lookup('ansible.builtin.file', role_path ~ '/../../files/govcloud_stall.py', rstrip=false) }}"
+  - path: /etc/systemd/system/govcloud-objects-watch.service
+    content: "{{ lookup('ansible.builtin.template', 'govcloud-objects-watch.service.j2') }}"
 object_store_units:
+  govcloud-objects-watch: ["{{ object_store_program }}", /etc/swift/store.json, /etc/systemd/system/govcloud-objects-watch.service]
   haproxy: [/etc/haproxy/haproxy.cfg, /etc/govcloud/tls]
   govcloud-objects:
     - "{{ object_store_program }}"

@@ -18,6 +18,7 @@ from objectstore.rings import write_rings_of
 from objectstore.schedule import Peers, Schedule
 from objectstore.settings import DEVICE, Server, load_settings
 from objectstore.takeover import is_takeover
+from objectstore.volume_watch import is_volume_writable
 
 POLL_SECONDS = 5
 PASS_SECONDS = 20
@@ -99,6 +100,7 @@ class Replicator(ObjectReplicator):
             "free_bytes": max(0, disk.free - disk.total * self.settings.reserve_percent // 100),
             "alone": self.settings.alone or self.takeover,
             "takeover": self.takeover,
+            "writable": is_volume_writable(),
         }
         if request.get("QUERY_STRING") == "format=prometheus":
             values = {name: state[name] for name in ("in_sync", "free_bytes", "alone", "takeover")}

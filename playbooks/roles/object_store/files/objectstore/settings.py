@@ -48,6 +48,10 @@ class Settings:
     def own(self) -> Server:
         return next(server for server in self.servers if server.name == self.name)
 
+    @property
+    def write_quorum(self) -> int:
+        return (len({server.replica for server in self.servers}) + 1) // 2
+
 
 def load_settings() -> Settings:
     fields = json.loads((CONFIGURATION / "store.json").read_text(encoding="utf-8"))

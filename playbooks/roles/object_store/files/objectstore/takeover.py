@@ -16,5 +16,5 @@ def is_takeover(settings: Settings, unreachable: Collection[str], promoted: Mapp
     replicas = {server.replica for server in settings.servers}
     others = (server for server in settings.servers if server.site != settings.own.site)
     missing = {server.replica for server in others if server.name in unreachable}
-    has_quorum = len(replicas - missing) >= (len(replicas) + 1) // 2
+    has_quorum = len(replicas - missing) >= settings.write_quorum
     return not has_quorum and bool(settings.databases) and all(promoted.get(name) for name in settings.databases)
