@@ -53,8 +53,8 @@ LAB_COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "lab power": CommandHelp(
         Text(
-            "Cut the power of sites, feeds or hosts abruptly, or restore it and restart what was running.",
-            "立即切断数据中心、供电线路或主机的电源，或恢复供电并重启断电前运行的服务。",
+            "Cut the power of sites, feeds or hosts abruptly, or restore it. A site's servers then stay off.",
+            "立即切断数据中心、供电线路或主机的电源，或恢复供电。数据中心恢复供电后，其云服务器仍保持关机。",
         ),
         (f"govcloud lab power off {_EXAMPLE} --feed grid-west", f"govcloud lab power on {_EXAMPLE} --feed grid-west"),
     ),

@@ -45,9 +45,18 @@ def power_on(console: Console, path: Path, targets: PowerTargets) -> int:
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    names = power_on(cloud, resolve_layout(cloud.name), targets, make_stage_printer(console))
+    names = power_on(cloud, resolve_layout(cloud.name), targets, make_stage_printer(console), start_servers=False)
     console.print_document({"ok": True, "exit_code": 0, "on": list(names)})
     _print_power_state(console, names, Text("is powered on", "已供电"))
+    if targets.sites or targets.feeds:
+        console.note(
+            Text(
+                f"as on a real cloud, the servers stay off: run govcloud recover {path}, "
+                f"or start all that were running with govcloud lab up {path}",
+                f"与真实云平台一样，云服务器仍处于关机状态：请执行 govcloud recover {path}，"
+                f"或用 govcloud lab up {path} 启动断电前运行的全部云服务器",
+            )
+        )
     return 0
 
 

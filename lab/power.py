@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection
 from dataclasses import dataclass
 
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
 from govcloud.text import Text
-from lab import cut
+from lab import cut, guests
 from lab.hosts import cgroups, disk_faults
 from lab.hosts.lookup import find_machine, list_machines
 from lab.hosts.machine import LabMachine
 from lab.layout import LabLayout
 from lab.locks import file_lock
-from lab.openstack import probe
 from lab.openstack.database import data_lock
 from lab.passwords import ensure_passwords
 from lab.power_state import read_powered_off, write_powered_off
@@ -25,11 +23,10 @@ from lab.up import StageListener, load_sites, ready_marker, start_lab
 from lab.wan.reconcile import read_faults
 from topology.model import Cloud
 
-HOST_START_TIMEOUT_S = 60.0
 KILL_ORDER = sorted(SERVICES, key=lambda service: service.name != "nova")
 """The order in which a site's OpenStack services are killed at a power-off: Nova first.
 
-If Nova saw its servers die, it would not boot them again when power returns.
+If Nova saw its servers die, they could not be told from those that were stopped on purpose.
 """
 
 
@@ -80,8 +77,12 @@ def power_off(cloud: Cloud, layout: LabLayout, targets: PowerTargets) -> tuple[s
     return (*names, *targets.hosts)
 
 
-def power_on(cloud: Cloud, layout: LabLayout, targets: PowerTargets, listen: StageListener) -> tuple[str, ...]:
-    """Restart what was running at the targets when they lost power, and return the names of the sites and hosts.
+def power_on(
+    cloud: Cloud, layout: LabLayout, targets: PowerTargets, listen: StageListener, *, start_servers: bool = True
+) -> tuple[str, ...]:
+    """Restore the power of the targets, and return the names of the sites and hosts.
+
+    Nova leaves a site's servers off. `start_servers` adds the operator's step of starting those that were running.
 
     Raises GateRefused for a host whose site is still powered off, OutsideFailed if something fails to start.
     """
@@ -91,14 +92,17 @@ def power_on(cloud: Cloud, layout: LabLayout, targets: PowerTargets, listen: Sta
     before = read_powered_off(layout)
     still_off = {name: cut_before for name, cut_before in before.items() if name not in names}
     _require_site_power(sites.values(), hosts, still_off)
+    password = ensure_passwords(layout.root).admin
     healed = tuple(name for name in names if before.get(name) is False)
     if healed:
         cut.heal_targets(cloud, layout, cut.NetworkTargets(sites=healed))
     if names:
         start_lab(cloud, layout, listen, power_on=names)
+    if start_servers:
+        guests.start_interrupted_hosts([site for site in sites.values() if site.name in names], password)
     write_powered_off(layout, still_off)  # written last, so a site that failed to start still counts as powered off
-    for host in hosts:
-        _start_host(layout, next(site for site in sites.values() if site.namespace == host.site), host)
+    by_namespace = {site.namespace: site for site in sites.values()}
+    guests.start_hosts([(by_namespace[host.site], host) for host in hosts], password)
     return (*names, *targets.hosts)
 
 
@@ -138,22 +142,3 @@ def _require_site_power(
                 where=site.name,
                 fix=Text(f"power on the site first, with --site {site.name}", f"请先给站点供电：--site {site.name}"),
             )
-
-
-def _start_host(layout: LabLayout, site: LabSite, host: LabMachine) -> None:
-    """Start a lab host through Nova, retrying until Nova has noticed that the server is off and accepts the request."""
-    password = ensure_passwords(layout.root).admin
-    accepted, end = False, time.monotonic() + HOST_START_TIMEOUT_S
-    while not host.running():
-        if time.monotonic() > end:
-            raise OutsideFailed(
-                Text(
-                    f"Nova did not start the host within {HOST_START_TIMEOUT_S:.0f} s",
-                    f"Nova 未在 {HOST_START_TIMEOUT_S:.0f} 秒内启动该主机",
-                ),
-                code="lab-host-power-on-timeout",
-                where=host.spec.name,
-                fix=Text(f"see {site.log}/nova.log", f"请查看 {site.log}/nova.log"),
-            )
-        accepted = accepted or probe.start_server(site, password, host.uuid)
-        time.sleep(0.2)

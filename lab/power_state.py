@@ -9,6 +9,8 @@ from lab.layout import LabLayout
 from lab.passwords import write_private
 
 FILE = "power.json"
+INTERRUPTED_MARKER = "interrupted"
+"""The file in a host's directory that says that it went down together with its site's Nova and has not booted since."""
 
 
 def read_powered_off(layout: LabLayout) -> dict[str, bool]:

@@ -14,6 +14,7 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from lab import check, clouds, network
 from lab.addresses import choose_slot
+from lab.guests import start_interrupted_hosts
 from lab.hosts.base import ensure_base_image
 from lab.hosts.limits import raise_kernel_limits
 from lab.layout import LabLayout
@@ -66,7 +67,8 @@ def start_lab(
 
     The listener receives the stages installed, checked, template, base and published for the machine (site ""), and
     prepared and ready for each site. `boot` selects which servers really boot; None keeps the stored mode. Powered-off
-    sites stay off unless they are listed in `power_on`.
+    sites stay off unless they are listed in `power_on`. Without `power_on`, the hosts that went down with their site
+    or with the lab are started too.
 
     Raises GateRefused if a prerequisite is missing or another `lab up` is running, OutsideFailed if a stage fails.
     """
@@ -135,6 +137,8 @@ def _start_lab(
     changed = _start_sites(powered_sites, installation, reporter, lambda: network.start_network(cloud, layout, sites))
     file = clouds.publish_entries(layout, entries)
     reporter.report("", "published")
+    if not power_on:
+        changed |= start_interrupted_hosts(powered_sites, passwords.admin)
     return LabStartResult(sites, file, changed, _clouds_yaml_hint(layout, file))
 
 
@@ -197,7 +201,7 @@ def _start_sites(
 ) -> bool:
     """Start the sites and wait until all their services respond; return whether anything had to be started.
 
-    The network is set up first, because Nova boots its existing servers as soon as it starts.
+    The network is set up first, because Nova completes interrupted boots as soon as it starts.
     """
 
     def prepare(site: LabSite) -> None:

@@ -202,7 +202,6 @@ def _nova(site: LabSite, password: str, hosting: BootSettings) -> Sections:
             "host": next(iter(hosts)),
             "my_ip": site.address,
             "compute_driver": "govlab.BootingHost",
-            "resume_guests_state_on_host_boot": "true",
             "enabled_apis": "osapi_compute",
             "cpu_allocation_ratio": "1.0",
             "ram_allocation_ratio": "1.0",

@@ -289,7 +289,7 @@ def test_delete_and_recreate_keeps_the_address_and_changes_the_keys(town: Town, 
 
 
 def test_site_power_cycle_restarts_only_running_hosts(town: Town, pair: tuple[Server, Server], server: Server) -> None:
-    """The site is unreachable while off, and a host that was stopped before stays stopped."""
+    """The site is unreachable while off. Nova starts nothing afterwards; `lab up` starts what was running."""
     other = next(one for one in pair if one.id != server.id)
     if town.state(other)[0] == "ACTIVE":
         town.cloud.compute.stop_server(other)
@@ -301,7 +301,12 @@ def test_site_power_cycle_restarts_only_running_hosts(town: Town, pair: tuple[Se
     assert not any(host.running for host in row.hosts)
     assert not start_lab(cloud, place, quiet).changed  # the power is taken; only `power on` gives it back
 
-    power.power_on(cloud, place, targets, quiet)
+    power.power_on(cloud, place, targets, quiet, start_servers=False)
+    town.await_state(server, "SHUTOFF")
+    assert not town.machine(server).running()
+
+    assert start_lab(cloud, place, quiet).changed
+    town.await_state(server, "ACTIVE")
     assert town.operator.run(town.address(server), "hostname") == server.name
     assert (town.state(server), town.state(other)) == (("ACTIVE", None), ("SHUTOFF", None))
 

@@ -193,6 +193,7 @@ def test_take_back_saves_the_writes_that_the_survivor_lacks(
         query(stage, SOUTH, "insert into receipts values (3)")
     finally:
         run("lab", "power", "on", stage.path, *lost, limit=LIMIT_S)
+        run("lab", "up", stage.path, limit=LIMIT_S)
     operator.wait_for_recovery_plan()
     # North and the DR site have an etcd quorum again, and north's failover agent refuses connections to south.
     time.sleep(BOOT_GUARD_S)

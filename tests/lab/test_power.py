@@ -50,6 +50,7 @@ def test_site_that_fails_to_start_stays_powered_off(
     """The site is recorded as powered on only after it has started."""
     place = LabLayout(city.name, tmp_path / "lab", tmp_path / "cache", tmp_path / "run", tmp_path / "clouds.yaml")
     place.run.mkdir()
+    place.root.mkdir()
     write_powered_off(place, {"east": True, "far": True})
 
     def fails(*_: object, power_on: tuple[str, ...]) -> None:

@@ -119,6 +119,7 @@ def test_survivor_serves_alone_until_the_others_are_back(town: Town) -> None:
     lost = told("two sites lost", outside.measure_impact())
     with BackgroundClients(hall, "two-back") as outside:
         town.lab("power on --site north --site away")
+        town.lab("up")
         nobody_leads(hall, "north", "away")
         assert duty.recover(0)["services"]["records"]["situation"] == "well"
     back = told("two sites back", outside.measure_impact())
@@ -141,6 +142,7 @@ def test_dr_site_serves_clients_with_only_its_own_resources(town: Town, tmp_path
     duty.govcloud.environ["GOVCLOUD_STORE"] = town.duty.govcloud.environ["GOVCLOUD_STORE"]
     with BackgroundClients(hall, "city-back") as outside:
         town.lab("power on --site north --site south")
+        town.lab("up")
         nobody_leads(hall, "north", "south")
         assert duty.recover(0, signed=True)["services"]["records"]["situation"] == "well"
     assert told("city back", outside.measure_impact()).lost == 0

@@ -235,6 +235,7 @@ def dr_site_leads_for_long(city: YearCity) -> None:
     outrun_slots(city, test_restore.DR)
     until("restorable", lambda: not city.run("restore", "--rehearse", "--from", "away", expect=None).code)
     city.run("lab power on", "--site=north", "--site=south")
+    city.run("lab up")
     duty.recover(0, signed=True)
     assert city.primary() in test_restore.CITY
 

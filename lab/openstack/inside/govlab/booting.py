@@ -12,7 +12,7 @@ from govlab import rooms
 rooms.make_packages_importable()
 
 from nova import conf, exception, objects
-from nova.compute import power_state
+from nova.compute import power_state, vm_states
 from nova.virt import event, hardware
 
 from govcloud.errors import GovcloudError
@@ -23,6 +23,7 @@ from govlab.watch import HostStopWatcher
 from lab.hosts import cgroups, disks
 from lab.hosts.machine import LabMachine
 from lab.hosts.spec import DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, read_volumes
+from lab.power_state import INTERRUPTED_MARKER
 
 MARK = "govcloud_service"
 CONSOLE_BYTES = 100 * 1024
@@ -42,12 +43,23 @@ class BootingHost(DeclaredCapacityDriver):
 
     def init_host(self, host: str) -> None:
         self._watch = HostStopWatcher(self._on_host_stopped)
+        self._interrupted: list[str] = []
         super().init_host(host)
 
     def _adopt(self, server: objects.Instance) -> None:
         super()._adopt(server)
-        if self._machine(server).running():
+        machine = self._machine(server)
+        if machine.running():
             self._watch_host(server.uuid)
+        elif server.vm_state == vm_states.ACTIVE and not server.task_state and self._should_boot(server):
+            machine.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            (machine.folder / INTERRUPTED_MARKER).touch()
+            self._interrupted.append(server.uuid)
+
+    def report_interrupted_hosts(self) -> None:
+        """Have Nova mark the servers that it found dead as SHUTOFF, as its periodic power state check would."""
+        while self._interrupted:
+            self._on_host_stopped(self._interrupted.pop())
 
     def _machine(self, server: objects.Instance) -> LabMachine:
         return LabMachine(conf.CONF.govlab.namespace, Path(conf.CONF.govlab.folder) / server.uuid)
@@ -86,6 +98,7 @@ class BootingHost(DeclaredCapacityDriver):
             machine.boot()
         except (GovcloudError, BaseImageUnavailable, OSError) as error:
             raise HostFailed(reason=str(error)) from error
+        (machine.folder / INTERRUPTED_MARKER).unlink(missing_ok=True)
         self._watch_host(server.uuid)
         EDGE_ROUTER.request_resync()
 
@@ -107,17 +120,6 @@ class BootingHost(DeclaredCapacityDriver):
         super().power_on(context, instance, network_info, *args, **kwargs)
         if self._should_boot(instance):
             self._start(instance, network_info, args[0] if args else kwargs.get("block_device_info"))
-
-    def resume_state_on_host_boot(
-        self,
-        context: Any,
-        instance: objects.Instance,
-        network_info: Any,
-        share_info: Any,
-        block_device_info: Any = None,
-    ) -> None:
-        if self._should_boot(instance):
-            self._start(instance, network_info, block_device_info)
 
     def power_off(self, instance: objects.Instance, timeout: int = 0, retry_interval: int = 0) -> None:
         super().power_off(instance, timeout, retry_interval)

@@ -74,6 +74,7 @@ def start_workers() -> list[nova_service.Service]:
             topic_alt=compute_rpcapi.RPC_TOPIC_ALT,
         )
         worker.start()
+        worker.manager.driver.report_interrupted_hosts()
         workers.append(worker)
     return workers
 
