@@ -32,10 +32,11 @@ class HostEffect:
     """The effect of a fault on one host: which traffic is dropped, and what is done to its running systemd `units`.
 
     The actions `crash` and `freeze` are applied once. `kill` and `freeze-all` are repeated if systemd restarts a unit.
+    `stall` freezes the database's volume and leaves the units running.
     """
 
     cut: TrafficCut | None = None
-    action: Literal["", "stop", "crash", "kill", "freeze", "freeze-all"] = ""
+    action: Literal["", "stop", "crash", "kill", "freeze", "freeze-all", "stall"] = ""
     units: tuple[str, ...] = ()
 
 
@@ -48,6 +49,7 @@ HOST_EFFECTS = {
     "stop-database": HostEffect(None, "stop", (DATABASE_UNIT,)),
     "stop-service": HostEffect(None, "stop", SERVICE_UNITS),
     "freeze-service": HostEffect(None, "freeze", SERVICE_UNITS),
+    "disk-stall": HostEffect(None, "stall", (DATABASE_UNIT,)),
 }
 
 

@@ -6,6 +6,7 @@ runs this program with `expire` to restore the services. A reboot also removes a
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import json
 import os
@@ -25,10 +26,11 @@ Record = dict[str, Any]
 """A fault on this host: `id`, `key`, `owner`, `lease_s`, `deadline`, `timer`, `renewal`, `action` and `units`."""
 RunTool = Callable[[Sequence[str], str], "subprocess.CompletedProcess[str]"]
 UNIT_PREFIX = "govcloud-fault-"
-DATABASE_UNIT = "patroni.service"
+DATABASE_UNIT, DATABASE_VOLUME = "patroni.service", "var/lib/postgresql"
 BOOT_CHECK_MARKER = "run/patroni/started"
 """A marker file. If it is missing, as after a boot, Patroni starts only after a check that no site took over."""
 PLAN_STOP_DROP_IN = "etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
+FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 TOOL_TIMEOUT_S = 20.0
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
 STOPPED_STATES = ("inactive", "failed")
@@ -89,7 +91,9 @@ class HostFaults:
             "expire": self._expire,
             "list": self._list,
         }
-        with self._hold_lock():
+        self._leased.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with _open_folder(self._leased) as folder:
+            fcntl.flock(folder, fcntl.LOCK_EX)
             return operations[operation](**arguments)
 
     def _describe(self) -> dict[str, str]:
@@ -136,6 +140,9 @@ class HostFaults:
 
     def _apply_action(self, record: Record) -> None:
         action, units = record["action"], record["units"]
+        if action == "stall" and not self._control_volume(FIFREEZE):
+            self._write({**record, "action": "", "units": {}})  # The undo must not end a freeze for a snapshot.
+            raise FaultRefused(f"/{DATABASE_VOLUME} is not a volume of its own, or is already frozen")
         if action in {"stop", "kill"} and DATABASE_UNIT in units:
             (self._root / BOOT_CHECK_MARKER).unlink(missing_ok=True)
         if action in {"freeze", "freeze-all"}:
@@ -144,6 +151,19 @@ class HostFaults:
             self._signal(record, signal.SIGKILL)
         if action in {"stop", "kill"}:  # It fails for a transient unit that is gone; `inspect` judges the result.
             self._run(("systemctl", "stop", "--no-block", "--", *units), "")
+
+    def _control_volume(self, request: int) -> bool:
+        """Freeze or thaw the database's volume, but never a system disk. Return whether that changed its state."""
+        path = self._root / DATABASE_VOLUME
+        system = {folder.stat().st_dev for folder in path.parents}
+        with _open_folder(path) as volume:
+            device = os.fstat(volume).st_dev  # A subvolume of the root disk has the major number 0.
+            try:  # Unlike fsfreeze(8), this call cannot outlive the lock and take effect after the undo.
+                return os.major(device) > 0 and device not in system and fcntl.ioctl(volume, request) == 0
+            except OSError as error:
+                if error.errno in {errno.EBUSY, errno.EINVAL}:
+                    return False
+                raise
 
     def _renew(self, fault_id: str) -> None:
         """Extend a fault's lease. Raises FaultRefused if the lease has already expired."""
@@ -159,6 +179,9 @@ class HostFaults:
             raise FaultRefused("the timer that ends the fault was removed")
         if record["action"] in {"kill", "freeze-all"} and self._list_unaffected(record):
             self._apply_action(record)  # On a host that is really off or frozen, systemd could not restart anything.
+        if record["action"] == "stall" and self._control_volume(FIFREEZE):
+            self._undo(record)
+            raise FaultRefused("someone thawed the volume")
         if record["action"] == "stop" and (started := self._list_started(record)):
             raise FaultRefused(f"someone started {', '.join(started)}")
 
@@ -167,9 +190,8 @@ class HostFaults:
         record = self._require_live(fault_id)
         pending, dropped = self._list_unaffected(record), 0
         if record["renewal"]:
-            listed = json.loads(self._call("nft", "-j", "list", "table", "inet", build_table_name(fault_id)))[
-                "nftables"
-            ]
+            table = build_table_name(fault_id)
+            listed = json.loads(self._call("nft", "-j", "list", "table", "inet", table))["nftables"]
             dropped = sum(entry["counter"]["packets"] for entry in listed if "counter" in entry)
             if not any(entry.get("set", {}).get("elem") for entry in listed):
                 pending.append("firewall rules")
@@ -190,9 +212,7 @@ class HostFaults:
         self._run(("systemctl", "stop", "--no-block", f"{record['timer']}.timer", f"{record['timer']}.service"), "")
         remaining = [name for name, unit in self._read_units(started).items() if _is_stopped(unit)]
         remaining += [f"process {pid}" for pid in self._list_pids(record) if _read_process_state(pid) == "T"]
-        return remaining + [
-            name for name in self._call("nft", "list", "tables").split() if name == build_table_name(fault_id)
-        ]
+        return [*remaining, *({build_table_name(fault_id)} & set(self._call("nft", "list", "tables").split()))]
 
     def _expire(self, fault_id: str) -> None:
         if record := self._read(fault_id):
@@ -210,6 +230,8 @@ class HostFaults:
         started: list[str] = []
         if record["action"] in {"freeze", "freeze-all"}:
             self._signal(record, signal.SIGCONT)
+        elif record["action"] == "stall" and record["units"]:
+            self._control_volume(FITHAW)
         elif record["units"]:
             self._run(("systemctl", "reset-failed", "--", *record["units"]), "")
             now = self._read_units(list(record["units"]))
@@ -242,9 +264,8 @@ class HostFaults:
     def _read_units(self, patterns: Sequence[str]) -> dict[str, dict[str, str]]:
         if not patterns:
             return {}
-        shown = self._call(
-            "systemctl", "show", "--property=Id,ActiveState,UnitFileState,ControlGroup,Job", "--", *patterns
-        )
+        properties = "--property=Id,ActiveState,UnitFileState,ControlGroup,Job"
+        shown = self._call("systemctl", "show", properties, "--", *patterns)
         units = [dict(line.partition("=")[::2] for line in block.splitlines()) for block in shown.split("\n\n")]
         return {unit["Id"]: unit for unit in units if "Id" in unit}
 
@@ -253,7 +274,7 @@ class HostFaults:
         return [name for name, unit in units.items() if unit["ActiveState"] == "active" and not unit.get("Job")]
 
     def _list_unaffected(self, record: Record) -> list[str]:
-        pids = self._list_pids(record)
+        pids = [] if record["action"] == "stall" else self._list_pids(record)
         if record["action"] in {"freeze", "freeze-all"}:
             pids = [pid for pid in pids if _read_process_state(pid) not in SUSPENDED_STATES]
         elif record["action"] == "crash":
@@ -316,15 +337,14 @@ class HostFaults:
             raise FaultRefused(f"{argv[0]} failed: {result.stderr.strip()}")
         return result.stdout
 
-    @contextmanager
-    def _hold_lock(self) -> Iterator[None]:
-        self._leased.mkdir(mode=0o700, parents=True, exist_ok=True)
-        folder = os.open(self._leased, os.O_RDONLY)
-        try:
-            fcntl.flock(folder, fcntl.LOCK_EX)
-            yield
-        finally:
-            os.close(folder)
+
+@contextmanager
+def _open_folder(path: Path) -> Iterator[int]:
+    folder = os.open(path, os.O_RDONLY)
+    try:
+        yield folder
+    finally:
+        os.close(folder)
 
 
 def build_table_name(fault_id: str) -> str:

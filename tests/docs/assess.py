@@ -67,6 +67,7 @@ DRILLS: dict[str, Drill] = {
 OUTSIDE = {
     "clock-step": "a process is killed and restarts",
     **dict.fromkeys(("host-network-loss", "server-stop", "service-freeze", "service-stop"), "any host may be chosen"),
+    "disk-stall": "a stalled volume is predicted separately",
     "primary-crash": "a process is killed and restarts",
     "site-network-loss-unattended": "the assessment assumes lease expiry, the fallback of the failover agents",
     "slow-direct-line": "links are slow, not cut",

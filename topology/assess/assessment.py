@@ -13,6 +13,7 @@ from topology.assess.counts import FailureCounter, GradeCounts
 from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.outage_phases import MeasuredDurations
 from topology.assess.search import FailureKey, FailureSearch, SubjectResults
+from topology.assess.stalls import assess_stalled_primaries
 from topology.assess.subjects import AssessedSubject, list_subjects
 from topology.derived.protection import Protection, label_applications, list_protection
 from topology.model import Cloud, SiteRole
@@ -52,6 +53,11 @@ class Assessment:
     def titles(self) -> Mapping[str, Text]:
         """The display name of each application: its title, followed by its name if the title is not unique."""
         return label_applications([one.application for one in self.protection])
+
+    @cached_property
+    def stalled_primaries(self) -> tuple[SubjectOutcome, ...]:
+        """For each database, the outcome of a stalled data volume on its primary. `singles` does not count these."""
+        return tuple(assess_stalled_primaries(self.cloud, (found.subject for found in self.findings)))
 
     @property
     def violations(self) -> tuple[tuple[FailureKey, AssessedSubject, GradedOutcome], ...]:

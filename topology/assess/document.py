@@ -13,6 +13,7 @@ from topology.assess.grading import Grade
 from topology.assess.outage_phases import apply_measured_durations, describe_phase
 from topology.assess.reasons import explain_outcome
 from topology.assess.search import FailureKey, SubjectResults
+from topology.assess.stalls import explain_stall
 from topology.assess.subjects import AssessedSubject
 
 JSON = dict[str, Any]
@@ -40,6 +41,10 @@ def serialize_assessment(assessment: Assessment) -> JSON:
         "failures": list(_serialize_failures(assessment)),
         "pairs": [row for found in assessment.findings for row in _serialize_pairs(assessment, found)],
         "city_lost": [serialize_outcome(assessment, one) for one in assessment.city_lost],
+        "stalled_primary": [
+            serialize_outcome(assessment, one) | {"why": explain_stall(assessment.cloud, *one)._asdict()}
+            for one in assessment.stalled_primaries
+        ],
         "terms": _serialize_phases(assessment),
     }
 
@@ -148,7 +153,7 @@ def _serialize_phases(assessment: Assessment) -> JSON:
     """Return, as JSON values, the description of each outage phase and the source of its predicted duration."""
     measured = assessment.measured
     graded = [one for found in assessment.findings for one in (*found.singles.values(), *found.doubles.values())]
-    graded += [one for _, one in assessment.city_lost]
+    graded += [one for _, one in (*assessment.city_lost, *assessment.stalled_primaries)]
     used = {phase.id: phase for one in graded for phase in apply_measured_durations(one.prediction.phases, measured)}
     descriptions = {id_: describe_phase(phase, measured) for id_, phase in sorted(used.items())}
     return {

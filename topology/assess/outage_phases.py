@@ -54,7 +54,17 @@ TAKE_OVER_S = AWAIT_LEASE.predicted_s - MIN_TTL
 STANDBY_LOSS_S = 6.8
 INSTANCE_LEASE, PROGRAM_START = "instance-lease", "program-start"
 INSTANCE_LEASE_S = 15
+STALL_DETECTION, STALL_HANDOVER = "stall-detection", "stall-handover"
+STALL_PHASES = (OutagePhase(STALL_DETECTION, 6), OutagePhase(STALL_HANDOVER, 4))
 OUTAGE_PHASES: dict[str, PhaseDescription] = {
+    STALL_DETECTION: PhaseDescription(
+        Text("the stall watch waits for a write to complete", "停滞监视等待写入完成"),
+        Text("its fixed time limit (docs/failover.md)", "其固定时限（docs/failover.md）"),
+    ),
+    STALL_HANDOVER: PhaseDescription(
+        Text("the synchronous standby is given the lease and is promoted", "同步备库获得租约并提升为主库"),
+        Text("an estimate, which the drill disk-stall checks", "估计值，可由演练 disk-stall 检验"),
+    ),
     LEASE: PhaseDescription(
         Text("the lease of the failed primary expires", "失效主库的租约到期"),
         Text("a third of the tier's RTO, limited to 20 to 30 s", "等级的 RTO：取其三分之一，20 至 30 秒"),

@@ -13,6 +13,7 @@ from topology.assess.counts import GradeCounts
 from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.protection_summary import summarize_protection
 from topology.assess.reasons import explain_outcome
+from topology.assess.stalls import explain_stall
 
 MAX_EXPLAINED = 5
 """How many failures the summary explains. The JSON document lists all of them."""
@@ -43,7 +44,17 @@ def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
             f"... and {len(ended) - MAX_EXPLAINED} more such failures",
             f"……另有 {len(ended) - MAX_EXPLAINED} 类此种故障",
         )
+    yield from _summarize_stalls(assessment)
     yield _summarize_doubles(assessment.doubles)
+
+
+def _summarize_stalls(assessment: Assessment) -> Iterator[Text]:
+    alike: dict[Text, list[str]] = {}
+    for subject, graded in assessment.stalled_primaries:
+        alike.setdefault(explain_stall(assessment.cloud, subject, graded), []).extend(subject.members)
+    for reason, names in alike.items():
+        who = labels.abbreviate_titles(names, assessment.titles)
+        yield Text(f"stalled volume on the primary of {who.en}: {reason.en}", f"{who.zh} 的主库数据卷停滞：{reason.zh}")
 
 
 def _summarize_singles(assessment: Assessment) -> Text:

@@ -76,6 +76,14 @@ _SERVER = FaultSupport(
     ),
     expires=False,
 )
+_VOLUME = FaultSupport(
+    True,
+    Text(
+        "The file system on the database's volume was frozen. The storage backend and stalled reads were not tested.",
+        "数据库数据卷上的文件系统被冻结，未检验存储后端和读取停滞。",
+    ),
+)
+_ONE_WAY = _refuse("only a lab can drop packets in one direction", "只有实验环境能单向丢弃报文", "host-network-loss")
 _DEGRADED = _refuse(
     "only a lab can delay or lose packets on a link", "只有实验环境能使线路延迟或丢包", "city-partition"
 )
@@ -99,6 +107,9 @@ _BY_FAULT_AND_KIND = {
     ("disk-full", "host"): _refuse(
         "only a lab may fill a database's disk", "只有实验环境允许写满数据库磁盘", "primary-crash"
     ),
+    ("disk-stall", "host"): _VOLUME,
+    ("disk-fail", "host"): _refuse("only a lab may make a disk fail", "只有实验环境允许使磁盘出错", "disk-stall"),
+    **{(fault, "host"): _ONE_WAY for fault in ("drop-inbound", "drop-outbound")},
     ("clock-step", "host"): _refuse(
         "only a lab may change a database's clock", "只有实验环境允许改动数据库的时钟", "primary-crash"
     ),
@@ -107,7 +118,7 @@ _BY_FAULT_AND_KIND = {
     ),
 }
 _UNKNOWN = _refuse("this fault cannot be injected into production", "该故障无法注入生产环境", "site-network-loss")
-_TAKEOVER_PLANS = frozenset({"city-failover", "takeover"})
+_TAKEOVER_PLANS = frozenset({"city-failover", "forced-failover", "takeover"})
 _TAKEOVER = ProductionObstacle(
     Text(
         "a takeover requires the lost sites to stay off, but faults injected into production expire by themselves",
@@ -123,6 +134,7 @@ SCENARIO_FAULTS: dict[str, tuple[tuple[str, str], ...]] = {
     "city-partition": (("cut", "direct-links"),),
     "clock-step": (("clock-step", "primary-host"),),
     "disk-full": (("disk-full", "primary-host"),),
+    "disk-stall": (("disk-stall", "primary-host"),),
     "dr-isolated": (("cut", "dr-links"),),
     "frozen-primary": (("freeze", "primary-host"),),
     "host-crash": (("power", "primary-host"),),

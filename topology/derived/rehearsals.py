@@ -19,7 +19,9 @@ from topology.model import Cloud
 PLATFORM_KINDS = frozenset({"etcd", "dns", "repository", "monitoring"})
 """The service kinds that hold no department's data, and so need no drill opt-in beyond the `rehearsals` section."""
 UNTIERED_STOP_LIMIT_S = 300.0
-_SERVER_FAULTS = frozenset({"cut", "power", "freeze", "stop-server", "disk-full"})
+_SERVER_FAULTS = frozenset(
+    {"cut", "power", "freeze", "stop-server", "disk-full", "disk-stall", "disk-fail", "drop-inbound", "drop-outbound"}
+)
 
 DrillImpact = Mapping[DrillKind, Collection[str]]
 """The names of services and applications, by the kind of drill that affects them."""

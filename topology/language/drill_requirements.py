@@ -31,6 +31,7 @@ SCENARIO_REQUIREMENTS: dict[str, ScenarioRequirements] = {
     "city-partition": ScenarioRequirements(gone=("direct-links",)),
     "clock-step": ScenarioRequirements(),
     "disk-full": ScenarioRequirements(),
+    "disk-stall": ScenarioRequirements(),
     "dr-isolated": ScenarioRequirements(gone=("dr-links",)),
     "false-alarm": _SITE,
     "frozen-primary": ScenarioRequirements(),

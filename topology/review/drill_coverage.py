@@ -26,7 +26,9 @@ MAX_INTERVAL = timedelta(days=372)
 """The longest interval between runs of a yearly drill: a year plus a week, for dates like "first Saturday of May"."""
 MIN_RECOVERY_WINDOW_S = 600
 MAX_WEEKLY_OUTAGES = 3
-_PRIMARY_SCENARIOS = frozenset({"primary-crash", "frozen-primary", "disk-full", "switchover-and-back", "full-failback"})
+_PRIMARY_SCENARIOS = frozenset(
+    {"primary-crash", "frozen-primary", "disk-full", "disk-stall", "switchover-and-back", "full-failback"}
+)
 """The drill scenarios that interrupt database writes without cutting off any host, link or site."""
 
 

@@ -163,6 +163,12 @@ class Scenario(Strict):
         return self
 
     @property
+    def tests_stall_watch(self) -> bool:
+        """Whether the unattended failover is up to the stall watch, which needs no `failover: fast`."""
+        faults = {one.fault for one in self.faults}
+        return self.recovery.by == "agent" and bool(faults) and faults <= {"disk-stall", "disk-fail"}
+
+    @property
     def is_recovery(self) -> bool:
         """Whether the scenario is a real recovery or switchover instead of a drill (`mends: true` in its file)."""
         return self.mends

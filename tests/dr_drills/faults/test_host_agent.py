@@ -18,7 +18,7 @@ from govcloud.polling import wait_until
 from tests.dr_drills.faults.simulated_host import CONNECTION, SimulatedHost
 
 PATRONI, LEASE_S = "patroni.service", 100.0
-PROCESS_FAULTS = [fault for fault, effect in HOST_EFFECTS.items() if effect.action]
+PROCESS_FAULTS = [fault for fault, effect in HOST_EFFECTS.items() if effect.action not in {"", "stall"}]
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -17,19 +18,30 @@ from tests.lab.prerequisites import skip_unless_ci
 pytestmark = pytest.mark.slow
 
 
+@contextmanager
+def mount_scratch_disk(file: Path, point: Path) -> Iterator[Path]:
+    if not os.access("/dev/loop-control", os.W_OK):
+        skip_unless_ci("loop devices need root")
+    disks.mount_root_disk(file, point, 1)
+    try:
+        yield point
+    finally:
+        with suppress(OutsideFailed, OSError):  # not frozen, or failed
+            if point.is_mount():
+                run_command("fsfreeze", "--unfreeze", point)
+        disk_faults.release_mount(point)
+
+
 @pytest.fixture(params=["volume", "root"])
 def disk(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Path]:
     """The file of a data volume or a root disk, which is mounted at `data` beside it."""
-    if not os.access("/dev/loop-control", os.W_OK):
-        skip_unless_ci("loop devices need root")
     file = tmp_path / request.param
     if request.param == "volume":
         run_command("truncate", "--size=300M", file)
         run_command("mkfs.xfs", "-q", file)
-    disks.mount_root_disk(file, tmp_path / "data", 1)
-    yield file
-    disk_faults.resume_disk(tmp_path)
-    disk_faults.release_mount(tmp_path / "data")
+    with mount_scratch_disk(file, tmp_path / "data"):
+        yield file
+        disk_faults.resume_disk(tmp_path)
 
 
 def test_stall_blocks_writes_to_that_disk_until_it_is_resumed(disk: Path, tmp_path: Path) -> None:

@@ -24,7 +24,7 @@ from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode
 
 RECOVERY_SCENARIOS = {
     *("city-failover", "failback", "failover", "reprotect", "restart", "take-back", "takeover"),
-    *("switchover", "city-switchover"),
+    *("switchover", "city-switchover", "forced-failover"),
 }
 """They carry out one plan by itself, are run by hand, and most cannot be foreseen where all is well."""
 ISSUED = {
@@ -32,7 +32,7 @@ ISSUED = {
     *("dr-isolated", "carrier-loss", "both-active-lost", "slow-direct-line", "disk-full", "api-outage"),
     *("switchover-and-back", "full-failback", "survivor-alone", "frozen-primary", "sync-lost-then-site-lost"),
     *("false-alarm", "site-network-loss-fast", "site-network-loss-unattended", "clock-step"),
-    *("host-network-loss", "server-stop", "service-freeze", "service-stop"),
+    *("host-network-loss", "server-stop", "service-freeze", "service-stop", "disk-stall"),
 }
 CATALOGUE = sorted(ISSUED | RECOVERY_SCENARIOS)
 NEEDED = {"site": "donghai", "carrier": "telecom", "host": "citizen-db-anxi-1"}
