@@ -47,12 +47,15 @@ def build_parser() -> argparse.ArgumentParser:
     command = add_command(commands, "failover", "Measure unattended failovers under pgbench.", 20)
     command.add_argument("-n", type=int, default=20, help="trials for each fault and mode")
     command.add_argument("--lease-n", type=int, help="trials in mode lease, if not -n")
-    command.add_argument("--fault", nargs="+", choices=failover.FAULTS, default=failover.FAULTS, help="what fails")
+    command.add_argument(
+        "--fault", nargs="+", choices=failover.FAULTS, default=failover.DEFAULT_FAULTS, help="what fails"
+    )
     command.add_argument("--mode", nargs="+", choices=failover.MODES, default=failover.MODES, help="lease: no agent")
     command.add_argument("--p95-limit", type=parse_positive, default=5.0, help="seconds allowed in mode fast")
-    command = add_command(commands, "stability", "Check that packet loss and CPU saturation cause no failover.", 20)
+    command = add_command(commands, "stability", "Check that packet loss, CPU and disk load cause no failover.", 20)
     command.add_argument("--minutes", type=parse_positive, default=30.0, help="duration")
     command.add_argument("--loss", type=parse_positive, default=2.0, help="percent of packets lost on every link")
+    command.add_argument("--disk-rate", type=parse_positive, default=32.0, help="MiB/s written to each data volume")
     command = add_command(commands, "soak", "Inject random faults under load and check the recovery.", 70)
     command.add_argument("--seed", type=int, nargs="+", default=[1, 2, 3, 4, 5], help="one run for each")
     command.add_argument("--faults", type=int, default=20, help="faults for each seed")
@@ -74,7 +77,7 @@ def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
             rounds = (options.seed, options.faults, options.scale, options.first_round, options.kind)
             return soak.run_soak(load, soak.SoakOptions(*rounds, options.recovery_timeout, options.logs))
         if options.command == "stability":
-            result = stability.run_stability(load, options.minutes, options.loss / 100)
+            result = stability.run_stability(load, options.minutes, options.loss / 100, options.disk_rate)
         else:
             counts = {"fast": options.n, "lease": options.n if options.lease_n is None else options.lease_n}
             counts = {mode: counts[mode] for mode in options.mode}

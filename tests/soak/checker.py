@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from itertools import combinations, count
+from itertools import combinations, count, pairwise
 from typing import Any, Self
 
 import psycopg
@@ -105,6 +105,13 @@ class Checker:
 
     def list_acknowledgements(self) -> list[Acknowledgement]:
         return [one for writer in self._writers for one in writer.acknowledgements.copy()]
+
+    def measure_longest_gap(self, start: float, end: float) -> float:
+        """Return the longest time between two moments in which no write was acknowledged through a proxy."""
+        writers = (self.client, *self.proxy_writers)
+        moments = sorted(one.received_at for writer in writers for one in writer.acknowledgements.copy())
+        inside = [start, *(moment for moment in moments if start < moment < end), end]
+        return max(later - earlier for earlier, later in pairwise(inside))
 
     def verify(self, server: Endpoint, acknowledgements: Sequence[Acknowledgement] | None = None) -> CheckResult:
         """Check a server against the given acknowledgements, by default all so far. Raises psycopg.Error."""

@@ -6,6 +6,7 @@ import os
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from govcloud.home import get_state_directory
@@ -81,6 +82,15 @@ class LabCity:
     def servers(self) -> tuple[Endpoint, ...]:
         """PostgreSQL's own port on every database host."""
         return tuple(self._build_endpoint(host.name, host.address, POSTGRESQL_PORT) for host in self.database_hosts)
+
+    @property
+    def other_tenant(self) -> Endpoint | None:
+        """The login, through a proxy, of a department's application that shares the cluster with the load."""
+        for one in self.database_hosts[0]._variables["patroni_databases"]:
+            if "limits" in one:
+                password = self._keys.passwords[one["secret_name"]]
+                return replace(self.proxies[0], database=one["name"], user=one["owner"], password=password)
+        return None
 
     def find_host(self, name_or_address: str) -> Host:
         return next(host for host in self.fleet.hosts if name_or_address in {host.name, host.address})

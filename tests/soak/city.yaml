@@ -31,5 +31,13 @@ services:
     placement: {north: 1, south: 1}
     openings: [{port: 443, source: any}, {port: 8080, source: core}]
     uses: [records, files]
+templates:
+  small: {flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}, zone: core}
 departments:
   town-hall: {title: {zh: 市民中心, en: Town hall}, quota: {vcpus: 64, ram_gb: 128, disk_gb: 2048}}
+  # The tenant whose accidents must not interrupt the load.
+  sports:
+    title: {zh: 体育局, en: Sports Bureau}
+    quota: {vcpus: 8, ram_gb: 8, disk_gb: 128}
+    applications:
+      halls: {template: small, tier: critical, data: needs, needs: {db: {database: records, connections: 10, size_gb: 5}}}

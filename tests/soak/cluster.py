@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -20,6 +21,11 @@ PATRONI_PORT = 8008
 WHO_IS_PRIMARY = """
 SELECT CASE WHEN NOT pg_is_in_recovery()
        THEN host(inet_server_addr()) || ' ' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END
+"""
+REVIEW_COPIES = """
+for copy in /var/lib/postgresql/diverged/timeline-*/; do
+    [ ! -d "$copy" ] || [ -e "$copy/reviewed" ] || { touch "$copy/reviewed" && echo "$copy"; }
+done
 """
 Result = TypeVar("Result")
 
@@ -107,6 +113,29 @@ def wait_for_replay(city: LabCity, timeout_s: float) -> None:
     )
     for name in (server.name for server in city.servers):
         wait_for(lambda host=name: require(city.run_sql_on(host, replayed) == "t", f"{host} is behind"), timeout_s, 1.0)
+
+
+def wait_for_lease_loss(city: LabCity, host: Host, timeout_s: float) -> None:
+    """Wait until a failed primary no longer holds the lease. Raises NotReady."""
+    member = next(one for one in city.etcd_hosts if one.site != host.site)
+
+    def probe() -> None:
+        holder = etcd.get(city.web, member.address, f"/service/{city.scope}/leader")
+        require(holder != host.name, f"{host.name} still holds the lease")
+
+    wait_for(probe, timeout_s)
+
+
+def review_diverged_copies(city: LabCity) -> list[str]:
+    """Mark the copies that hosts saved before a rewind as reviewed, as an operator would, and return the new ones.
+
+    This hides no loss: the checker knows which commits were acknowledged.
+    """
+    copies = []
+    for host in city.database_hosts:
+        with suppress(OutsideFailed):  # the host is off
+            copies += [f"{host.name}:{path}" for path in city.run_on(host.name, "sh", "-c", REVIEW_COPIES).split()]
+    return copies
 
 
 def find_agent_hosts(city: LabCity) -> list[str]:

@@ -17,7 +17,11 @@ from tests.soak.cluster import NotReady, Roles, wait_for, wait_for_roles
 from tests.soak.load import Load
 from tests.soak.writers import Acknowledgement
 
-FAULTS = ("site-cut", "host-power")
+FAULTS = {"site-cut": "cut", "host-power": "power", "disk-stall": "disk-stall"}
+"""Each fault with its name in the lab."""
+DEFAULT_FAULTS = ("site-cut", "host-power")
+STALL_LIMIT_S = 15.0
+"""For every trial in both modes, because the stall watch does not need the failover agents."""
 MODES = ("fast", "lease")
 FAILOVER_TIMEOUT_S = 120.0
 REJOIN_TIMEOUT_S = 120.0
@@ -47,7 +51,7 @@ class Trial:
     def describe(self) -> str:
         return (
             f"{self.fault} at {self.site}, {self.mode}: outage {self.outage_s:.2f} s "
-            f"(by {'the agent' if self.by_agent else 'the lease'}), {self.lost} lost, {self.tps_before:.0f} tps before, "
+            f"(by {'a handover' if self.by_agent else 'the lease'}), {self.lost} lost, {self.tps_before:.0f} tps before, "
             f"standby back after {self.rejoin_s:.0f} s{' and `recover`' if self.needed_recover else ''}"
             + "".join(f"\n  VIOLATION: {one}" for one in self.violations)
         )
@@ -67,8 +71,9 @@ def find_service_restored(acknowledgements: Sequence[Acknowledgement], old_timel
 
 @contextmanager
 def lose_primary(city: LabCity, roles: Roles, fault: str) -> Iterator[None]:
-    """Cut the primary's site or power off its host for the length of the block."""
-    target = ("cut", "site", roles.primary.site) if fault == "site-cut" else ("power", "host", roles.primary.name)
+    """Cut the primary's site, power off its host or stall its volume for the length of the block."""
+    place = ("site", roles.primary.site) if fault == "site-cut" else ("host", roles.primary.name)
+    target = (FAULTS[fault], *place)
     try:
         city.injector.inject(*target)
         yield
@@ -146,6 +151,16 @@ def summarize(trials: Sequence[Trial]) -> dict[str, Any]:
     }
 
 
+def list_missed_limits(series: dict[str, Any], p95_limit_s: float) -> list[str]:
+    if series["fault"] == "disk-stall":
+        statistic, limit_s = "max", STALL_LIMIT_S
+    else:
+        statistic, limit_s = "p95", p95_limit_s if series["mode"] == "fast" else math.inf
+    outage_s = series[f"{statistic}_s"]
+    missed = f"the {statistic} of {series['fault']} is {outage_s} s, above the limit of {limit_s} s"
+    return [missed] if outage_s > limit_s else []
+
+
 def run_benchmark(load: Load, faults: Sequence[str], counts: dict[str, int], p95_limit_s: float) -> dict[str, Any]:
     """Run `counts[mode]` trials for each fault and mode. A trial that does not finish ends the run."""
     if counts.get("fast") and not cluster.find_agent_hosts(load.city):
@@ -165,8 +180,7 @@ def run_benchmark(load: Load, faults: Sequence[str], counts: dict[str, int], p95
     for one in series:
         line = "{fault}, {mode}: n={n}, median {median_s:.2f} s, p95 {p95_s:.2f} s, max {max_s:.2f} s, {lost} lost"
         print(line.format(**one))
-        if one["mode"] == "fast" and one["p95_s"] > p95_limit_s:
-            failures.append(f"the p95 of {one['fault']} is {one['p95_s']} s, above the limit of {p95_limit_s} s")
+        failures += list_missed_limits(one, p95_limit_s)
     failures += dict.fromkeys(violation for trial in trials for violation in trial.violations)
     return {
         "series": series,

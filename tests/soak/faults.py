@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from functools import partial
 
 from govcloud.errors import OutsideFailed
@@ -11,9 +12,10 @@ from inventories.fleet import Host
 from inventories.units import list_units
 from lab import cut
 from lab.injector import FILL_DISK_SCRIPT
+from tests.lab.tenant_accidents import ACCIDENTS
 from tests.soak.city import LabCity
 from tests.soak.cluster import Roles
-from tests.soak.schedule import POSTGRES, PRIMARY, STANDBY, FaultTargets, PlannedFault
+from tests.soak.schedule import NEW_PRIMARY, POSTGRES, PRIMARY, STANDBY, TENANT_ACCIDENT, FaultTargets, PlannedFault
 
 LAB_FAULTS = {
     "host-freeze": ("freeze", "host"),
@@ -25,12 +27,20 @@ LAB_FAULTS = {
     "site-cut": ("cut", "site"),
     "site-flap": ("cut", "site"),
     "site-power": ("power", "site"),
+    "disk-stall": ("disk-stall", "host"),
+    "disk-fail": ("disk-fail", "host"),
 }
 """What the lab's injector does and undoes by itself."""
 FILLER = "govcloud-soak-filler"
-LIST_POSTGRES = (
-    "pid=$(head -1 /var/lib/postgresql/*/main/postmaster.pid) && echo $pid $(cat /proc/$pid/task/$pid/children)"
-)
+LIST_POSTGRES = r"""
+pid=$(head -1 /var/lib/postgresql/*/main/postmaster.pid) && children=$(cat /proc/$pid/task/$pid/children) || exit
+case $1 in
+postgres) echo $pid $children;;
+postmaster) echo $pid;;
+*) for child in $children; do ! grep -qsa ": $1\b" /proc/$child/cmdline || echo $child; done;;
+esac
+"""
+"""Prints the PIDs of all of PostgreSQL, of the postmaster, or of its children with a given title."""
 Undo = Callable[[], object]
 
 
@@ -45,7 +55,7 @@ def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
         host.name for host in city.fleet.hosts if "disk_path" in host._variables or "etcd_cluster" in host._variables
     ]
     links = {name: line.ends for name, line in cut.load_wiring(city.place).links.items()}
-    return FaultTargets(units, disks, city.fleet.sites, links)
+    return FaultTargets(units, disks, city.fleet.sites, links, list(ACCIDENTS))
 
 
 def _list_services(host: Host) -> list[str]:
@@ -62,7 +72,9 @@ class FaultRound:
         self.log: list[str] = []
         self.broken_units: list[tuple[str, str]] = []
         self.stopped_hosts: list[str] = []
-        self._city, self._roles = city, {PRIMARY: roles.primary, STANDBY: roles.standby}
+        self._city = city
+        self._roles = {PRIMARY: roles.primary, STANDBY: roles.standby, NEW_PRIMARY: roles.standby}
+        self._disk_faults: dict[str, str] = {}
         self._fillers: dict[str, str] = {}
         self._undo: dict[int, list[Undo]] = {}
 
@@ -79,16 +91,18 @@ class FaultRound:
             for moment, index, is_start in events:
                 time.sleep(max(0.0, started_at + moment - time.monotonic()))
                 if is_start:
-                    self._start(index, faults[index])
+                    self.start(index, faults[index])
                 else:
-                    self._end(index)
+                    self.end(index)
         finally:
-            for index in list(self._undo):
-                self._end(index)
-            for host in list(self._fillers):  # those of hosts that had no power when their time was up
-                self._remove_filler(host)
+            self.end_all()
 
-    def _start(self, index: int, fault: PlannedFault) -> None:
+    def end_all(self) -> None:
+        with ExitStack() as stack:  # which continues after an error
+            for index in self._undo:
+                stack.callback(self.end, index)
+
+    def start(self, index: int, fault: PlannedFault) -> None:
         stamp = time.strftime("%H:%M:%S")
         try:
             for target in fault.targets:
@@ -101,7 +115,7 @@ class FaultRound:
         else:
             self.injected += [] if fault in self.injected else [fault]
 
-    def _end(self, index: int) -> None:
+    def end(self, index: int) -> None:
         for undo in self._undo.pop(index, []):
             undo()
             self.log.append(f"{time.strftime('%H:%M:%S')} ended fault {index + 1}")
@@ -109,13 +123,20 @@ class FaultRound:
     def _inject(self, fault: PlannedFault, name: str, undo: list[Undo]) -> None:
         injector = self._city.injector
         if fault.kind.startswith(("host", "process", "disk")):
-            if injector.is_off(name) or ("freeze", "host", name) in injector.in_force():
-                raise NotApplicable(f"{name} is off or frozen")
+            self._claim_host(fault, name)
         elif fault.kind == "site-power":
-            self._thaw_site(name)
+            self._prepare_power_loss(name)
         if fault.kind in LAB_FAULTS:
             undo.append(partial(injector.heal, *LAB_FAULTS[fault.kind], name))
             injector.inject(*LAB_FAULTS[fault.kind], name)
+        elif fault.kind == "host-one-way":
+            undo.append(partial(injector.heal, f"drop-{fault.unit}", "host", name))
+            injector.inject(f"drop-{fault.unit}", "host", name)
+        elif fault.kind == TENANT_ACCIDENT:
+            assert self._city.other_tenant is not None
+            accident = ExitStack()
+            undo.append(accident.close)
+            accident.enter_context(ACCIDENTS[fault.unit](self._city.other_tenant.connect))
         elif fault.kind == "host-power":
             self._remove_filler(name)  # nobody can remove it from a host that stays off
             self._city.power_off_host(name)
@@ -127,15 +148,30 @@ class FaultRound:
         else:
             self._break_process(fault, name, undo)
 
-    def _thaw_site(self, site: str) -> None:
-        """Thaw a site's hosts before it loses power: the lab would otherwise boot them into a frozen control group."""
+    def _claim_host(self, fault: PlannedFault, host: str) -> None:
+        """Raise NotApplicable if a fault could not be injected or undone because of an earlier one on its host."""
+        if self._is_down(host) or ("freeze", "host", host) in self._city.injector.in_force():
+            raise NotApplicable(f"{host} is off or frozen, or its disk has failed")
+        if fault.kind.startswith("disk"):
+            if host in self._disk_faults:
+                raise NotApplicable(f"{host} already has {self._disk_faults[host]}")
+            self._disk_faults[host] = fault.kind
+
+    def _is_down(self, host: str) -> bool:
+        """A host with a failed disk may be unable to run a command, and reboots when that fault ends."""
+        return self._city.injector.is_off(host) or self._disk_faults.get(host) == "disk-fail"
+
+    def _prepare_power_loss(self, site: str) -> None:
+        """Undo what would outlast a site's power loss: its hosts stay off until `recover` starts them."""
         for host in self._city.fleet.hosts:
             if host.site == site:
                 self._city.injector.heal("freeze", "host", host.name)
+                self._remove_filler(host.name)
+                self.stopped_hosts.append(host.name)
 
     def _break_process(self, fault: PlannedFault, host: str, undo: list[Undo]) -> None:
-        pids = self._find_pids(host, fault.unit)
-        if fault.kind == "process-freeze":
+        pids = self._find_pids(host, fault)
+        if fault.kind in {"process-freeze", "process-pause"}:
             undo.append(partial(self._send_signal, host, "CONT", pids))
             self._send_signal(host, "STOP", pids)
             return
@@ -145,11 +181,15 @@ class FaultRound:
             self._city.run_on(host, "systemctl", "stop", "--no-block", fault.unit)
         self.broken_units.append((host, "patroni" if fault.unit == POSTGRES else fault.unit))
 
-    def _find_pids(self, host: str, unit: str) -> list[str]:
-        """Return the main process of a unit, or the postmaster followed by its children."""
+    def _find_pids(self, host: str, fault: PlannedFault) -> list[str]:
+        """Return the main process of a unit, or processes of PostgreSQL, of which the postmaster comes first."""
+        unit = fault.unit
+        is_postgres = unit == POSTGRES or (fault.kind == "process-pause" and unit != "patroni")
         show = ("systemctl", "show", "--property=MainPID", "--value", unit)
         try:
-            pids = self._city.run_on(host, *(("sh", "-c", LIST_POSTGRES) if unit == POSTGRES else show)).split()
+            pids = self._city.run_on(
+                host, *(("sh", "-c", LIST_POSTGRES, "list", unit) if is_postgres else show)
+            ).split()
         except OutsideFailed as error:
             raise NotApplicable(f"{unit} does not run on {host}") from error
         if pids[:1] in ([], ["0"]):
@@ -157,7 +197,7 @@ class FaultRound:
         return pids
 
     def _send_signal(self, host: str, name: str, pids: Sequence[str]) -> None:
-        if not self._city.injector.is_off(host):
+        if not self._is_down(host):
             # Some of the processes may have ended since they were listed.
             self._city.run_on(host, "sh", "-c", f'kill -{name} "$@" || true', "kill", *pids)
 

@@ -8,13 +8,19 @@ from dataclasses import dataclass
 
 PRIMARY, STANDBY = "primary", "standby"
 """Targets that stand for a host, or its site, by the role it has when the round starts."""
+NEW_PRIMARY = "new primary"
+"""The standby, once the first fault of the round has made it the primary."""
+SECOND_FAILURE, TENANT_ACCIDENT = "second-failure", "tenant-accident"
+"""Each of these kinds has a round to itself."""
 WEIGHTS = {
     "process-kill": 4,
     "process-stop": 3,
     "process-freeze": 4,
+    "process-pause": 5,
     "host-power": 4,
     "host-freeze": 2,
     "host-cut": 2,
+    "host-one-way": 3,
     "link-cut": 1,
     "link-flap": 2,
     "link-loss": 1,
@@ -23,11 +29,26 @@ WEIGHTS = {
     "site-flap": 1,
     "site-power": 1,
     "disk-full": 2,
+    "disk-stall": 4,
+    "disk-fail": 3,
+    TENANT_ACCIDENT: 7,
+    SECOND_FAILURE: 3,
 }
 NOT_UNDONE = frozenset({"process-kill", "process-stop", "host-power"})
 """The cloud itself or `govcloud recover` has to repair these."""
 POSTGRES = "postgres"
 """Not a unit: the server processes that Patroni starts."""
+PAUSED_PROCESSES = {
+    PRIMARY: ("patroni", POSTGRES, "postmaster", "walsender", "walwriter", "checkpointer"),
+    STANDBY: ("patroni", POSTGRES, "postmaster", "walreceiver", "startup"),
+}
+FIRST_FAULTS = (("process-pause", POSTGRES), ("process-pause", "patroni"), ("host-freeze", ""), ("disk-stall", ""))
+SECOND_FAULTS = ("host-power", "host-freeze", "host-cut")
+"""The faults of a second failure. The first of each is the worst case: Patroni resumes in the middle of a cycle."""
+WORST_CASE_EVERY = 20
+"""The first round of each seed, and every so many after it, is that worst case. Chance would leave it out of a run."""
+STALL_S, ACCIDENT_S = (4.0, 16.0), 15.0
+"""A short stall ends before, during or just after its detection. An accident outlasts the pause that it may cause."""
 SHORT_S, LONG_S = (2.0, 10.0), (25.0, 40.0)
 """Faults last either less than the leader's lease or, one time in four, longer."""
 
@@ -40,11 +61,15 @@ class FaultTargets:
     disks: Sequence[str]
     sites: Sequence[str]
     links: Mapping[str, tuple[str, str]]
+    accidents: Sequence[str]
 
 
 @dataclass(frozen=True)
 class PlannedFault:
-    """A fault that is in force during each of `periods`, in seconds from the start of its round."""
+    """A fault that is in force during each of `periods`, in seconds from the start of its round.
+
+    The faults of a second failure have no periods. `unit` is a process, a direction or an accident.
+    """
 
     kind: str
     targets: tuple[str, ...]
@@ -53,6 +78,8 @@ class PlannedFault:
 
     def describe(self) -> str:
         what = f"{self.kind} {f'{self.unit} on ' if self.unit else ''}{' + '.join(self.targets)}"
+        if not self.periods:
+            return what
         start, end = self.periods[0][0], self.periods[-1][1]
         return f"{what} at {start:.1f} s" if self.kind in NOT_UNDONE else f"{what} from {start:.1f} to {end:.1f} s"
 
@@ -63,30 +90,45 @@ def draw_round(
     """Return one to three overlapping faults. A round does not depend on earlier ones, so it can be replayed alone."""
     dice = random.Random(f"{seed}/{number}")
     allowed = [kind for kind in WEIGHTS if kind in kinds]
+    if SECOND_FAILURE in allowed and number % WORST_CASE_EVERY == 1:
+        return _plan_second_failure(*FIRST_FAULTS[0], SECOND_FAULTS[0])
+    (leading,) = dice.choices(allowed, [WEIGHTS[kind] for kind in allowed])
+    if leading == SECOND_FAILURE:
+        return _plan_second_failure(*dice.choice(FIRST_FAULTS), dice.choice(SECOND_FAULTS))
+    if leading == TENANT_ACCIDENT:
+        return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),), dice.choice(sorted(targets.accidents)))]
+    allowed = [kind for kind in allowed if kind not in {SECOND_FAILURE, TENANT_ACCIDENT}]
     faults, start = [], 0.0
-    for kind in dice.choices(allowed, [WEIGHTS[kind] for kind in allowed], k=dice.choice((1, 1, 2, 2, 3, 3))):
+    for kind in (leading, *dice.choices(allowed, [WEIGHTS[kind] for kind in allowed], k=dice.randint(0, 2))):
         names = _draw_targets(dice, kind, targets)
         periods = _draw_periods(dice, kind, start)
-        faults.append(PlannedFault(kind, names, periods, _draw_unit(dice, kind, targets.units.get(names[0], ()))))
+        faults.append(PlannedFault(kind, names, periods, _draw_unit(dice, kind, names[0], targets)))
         # The next fault starts while this one is in force, often in the middle of the failover that it causes.
         start = round(dice.uniform(start, min(periods[-1][1], start + 6.0)), 1)
     return faults
 
 
+def _plan_second_failure(first: str, unit: str, second: str) -> list[PlannedFault]:
+    return [PlannedFault(first, (PRIMARY,), (), unit), PlannedFault(second, (NEW_PRIMARY,), ())]
+
+
 def _draw_targets(dice: random.Random, kind: str, targets: FaultTargets) -> tuple[str, ...]:
     if kind.startswith("link"):
         return (dice.choice(sorted(targets.links)),)
+    if kind == "process-pause":
+        return (dice.choice((PRIMARY, STANDBY)),)
     if kind == "partition":
         ends = set(targets.links[dice.choice(sorted(targets.links))])
         return tuple(link for link in sorted(targets.links) if set(targets.links[link]) == ends)
-    others = targets.sites if kind.startswith("site") else targets.disks if kind == "disk-full" else targets.units
+    others = targets.sites if kind.startswith("site") else targets.disks if kind.startswith("disk") else targets.units
     other = dice.choice(sorted(set(others) - {PRIMARY, STANDBY}))
     return (dice.choices((PRIMARY, STANDBY, other), (7, 3, 10))[0],)
 
 
 def _draw_periods(dice: random.Random, kind: str, start: float) -> tuple[tuple[float, float], ...]:
     if not kind.endswith("flap"):
-        span = LONG_S if kind not in NOT_UNDONE and dice.random() < 0.25 else SHORT_S
+        short = STALL_S if kind in {"process-pause", "disk-stall", "disk-fail"} else SHORT_S
+        span = LONG_S if kind not in NOT_UNDONE and dice.random() < 0.25 else short
         return ((start, round(start + dice.uniform(*span), 1)),)
     periods = []
     for _ in range(dice.randint(3, 6)):
@@ -96,8 +138,13 @@ def _draw_periods(dice: random.Random, kind: str, start: float) -> tuple[tuple[f
     return tuple(periods)
 
 
-def _draw_unit(dice: random.Random, kind: str, units: Sequence[str]) -> str:
+def _draw_unit(dice: random.Random, kind: str, target: str, targets: FaultTargets) -> str:
+    if kind == "host-one-way":
+        return dice.choice(("inbound", "outbound"))
+    if kind == "process-pause":
+        return dice.choice(PAUSED_PROCESSES[target])
     if not kind.startswith("process"):
         return ""
+    units = targets.units[target]
     extra = [POSTGRES] if "patroni" in units and kind != "process-stop" else []
     return dice.choice(sorted([*units, *extra]))

@@ -4,27 +4,32 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
 from typing import Any
 
+import psycopg
+
 from tests.soak import cluster
+from tests.soak.checker import find_split_brain
 from tests.soak.city import LabCity
 from tests.soak.cluster import NotReady, Roles, wait_for, wait_for_roles
 from tests.soak.evidence import save_evidence
 from tests.soak.faults import FaultRound, survey_targets
 from tests.soak.jobs import HeavyJobs
 from tests.soak.load import READY_TIMEOUT_S, Load
-from tests.soak.schedule import FaultTargets, PlannedFault, draw_round
+from tests.soak.schedule import NEW_PRIMARY, TENANT_ACCIDENT, FaultTargets, PlannedFault, draw_round
+from tests.soak.second_failure import play_second_failure
 
 LEAD_IN_S = 2.0
 """The heavy jobs run for this long before the first fault of a round."""
 SELF_HEAL_S = 30.0
 """How long the cloud may take to become healthy before `recover` is run, and again after each run."""
-NEEDS_OPERATOR = frozenset({"process-stop", "host-power"})
+NEEDS_OPERATOR = frozenset({"process-stop", "host-power", "site-power"})
 """Nothing repairs these by itself, so there is no point in waiting before `recover`."""
+TENANT_PAUSE_LIMIT_S = 10.0
 
 
 @dataclass(frozen=True)
@@ -47,17 +52,23 @@ class RoundResult:
     seed: int
     number: int
     kinds: list[str] = field(default_factory=list)
+    is_second_failure: bool = False
+    longest_gap_s: float = 0.0
     recover_runs: int = 0
     recovery_s: float = 0.0
     failovers: int = 0
+    diverged_copies: list[str] = field(default_factory=list)
     failures: list[str] = field(default_factory=list)
     transcript: list[str] = field(default_factory=list)
 
 
-def wait_for_status(city: LabCity, timeout_s: float, transcript: list[str]) -> list[str]:
+def wait_for_status(
+    city: LabCity, timeout_s: float, transcript: list[str], after_failure: Callable[[], object] = lambda: None
+) -> list[str]:
     """Poll `govcloud status` until it passes. Return what it last complained of, or nothing once it has passed."""
     deadline = time.monotonic() + timeout_s
     while (ended := city.run_govcloud("status", "--json")).code:
+        after_failure()
         if time.monotonic() > deadline:
             transcript.append(ended.text)
             remarks = ended.document.get("remarks", []) if ended.out else []
@@ -71,12 +82,17 @@ def restore_health(city: LabCity, played: FaultRound, result: RoundResult, timeo
     """Wait for a healthy `status`, with no help but `govcloud recover --yes`. Raises NotReady."""
     deadline = time.monotonic() + timeout_s
     patience_s = 0.0 if NEEDS_OPERATOR.intersection(result.kinds) else SELF_HEAL_S
-    while complaints := wait_for_status(city, patience_s, result.transcript):
+
+    def review() -> None:
+        result.diverged_copies += cluster.review_diverged_copies(city)
+
+    while complaints := wait_for_status(city, patience_s, result.transcript, review):
         if time.monotonic() > deadline:
             raise NotReady(f"unhealthy after {result.recover_runs} runs of recover: {'; '.join(complaints)}")
         result.transcript.append(city.run_govcloud("recover", "--yes", timeout_s=timeout_s + 600).text)
         result.recover_runs += 1
         patience_s = SELF_HEAL_S
+    review()
     wait_for(lambda: require_repaired(city, played), SELF_HEAL_S)
 
 
@@ -100,6 +116,14 @@ def verify_all_servers(load: Load) -> list[str]:
     return list(dict.fromkeys(violation for result in results for violation in result.violations))
 
 
+def verify_acknowledging_server(load: Load) -> list[str]:
+    """Check what can be checked in a cloud that stays unhealthy, because a lost write is the graver finding."""
+    try:
+        return list(load.checker.verify(load.city.proxies[0]).violations)
+    except psycopg.Error as error:
+        return [f"lost writes could not be counted: {error}", *find_split_brain(load.checker.list_acknowledgements())]
+
+
 def run_round(
     load: Load, jobs: HeavyJobs, faults: Sequence[PlannedFault], result: RoundResult, timeout_s: float
 ) -> None:
@@ -110,16 +134,24 @@ def run_round(
         cluster.reset_handover_limit(city)
         played = FaultRound(city, before)
         result.transcript = played.log
+        result.is_second_failure = faults[-1].targets == (NEW_PRIMARY,)
         with jobs.running():
             time.sleep(LEAD_IN_S)
-            played.play(faults)
+            started_at = time.monotonic()
+            if result.is_second_failure:
+                play_second_failure(load, played, before, faults)
+            else:
+                played.play(faults)
         result.kinds, healed_at = [fault.kind for fault in played.injected], time.monotonic()
         restore_health(city, played, result, timeout_s)
         result.recovery_s = round(time.monotonic() - healed_at, 1)
         result.failovers = wait_for_roles(city, READY_TIMEOUT_S).timeline - before.timeline
         result.failures += verify_all_servers(load)
+        result.longest_gap_s = round(load.checker.measure_longest_gap(started_at, time.monotonic()), 1)
+        if TENANT_ACCIDENT in result.kinds and result.longest_gap_s > TENANT_PAUSE_LIMIT_S:
+            result.failures.append(f"another tenant's accident paused writes for {result.longest_gap_s} s")
     except NotReady as error:
-        result.failures.append(str(error))
+        result.failures += [*verify_acknowledging_server(load), str(error)]
 
 
 def run_seed(load: Load, jobs: HeavyJobs, targets: FaultTargets, seed: int, options: SoakOptions) -> list[RoundResult]:
@@ -139,12 +171,17 @@ def run_seed(load: Load, jobs: HeavyJobs, targets: FaultTargets, seed: int, opti
             print(f"  --seed {seed} --first-round {result.number} --faults 1")
             break
         helped = f"recover ran {result.recover_runs} times" if result.recover_runs else "by itself"
-        print(f"  healthy after {result.recovery_s:.0f} s ({helped}), {result.failovers} failovers, checks passed")
+        print(
+            f"  healthy after {result.recovery_s:.0f} s ({helped}), {result.failovers} failovers, "
+            f"writes paused for up to {result.longest_gap_s} s, checks passed"
+        )
     return results
 
 
 def run_soak(load: Load, options: SoakOptions) -> dict[str, Any]:
     city = load.city
+    if TENANT_ACCIDENT in options.kinds and city.other_tenant is None:
+        return {"failures": [f"no application has a database in {city.scope}: leave {TENANT_ACCIDENT} out of --kind"]}
     if complaints := wait_for_status(city, READY_TIMEOUT_S, []):
         return {"failures": [f"the city is unhealthy before the first fault: {'; '.join(complaints)}"]}
     targets = survey_targets(city, wait_for_roles(city, READY_TIMEOUT_S))
@@ -161,7 +198,9 @@ def run_soak(load: Load, options: SoakOptions) -> dict[str, Any]:
         "rounds": len(rounds),
         "faults": kinds.total(),
         "faults_by_kind": dict(kinds),
+        "second_failures": sum(one.is_second_failure for one in rounds),
         "failovers": sum(one.failovers for one in rounds),
+        "diverged_copies": [copy for one in rounds for copy in one.diverged_copies],
         "rounds_with_recover": sum(bool(one.recover_runs) for one in rounds),
         "longest_recovery_s": max((one.recovery_s for one in rounds), default=0.0),
         "acknowledged": len(load.checker.list_acknowledgements()),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.soak.cluster import NotReady
-from tests.soak.failover import Trial, find_service_restored, summarize
+from tests.soak.failover import Trial, find_service_restored, list_missed_limits, summarize
 from tests.soak.writers import Acknowledgement
 
 
@@ -24,6 +24,24 @@ def test_outage_does_not_end_before_writes_are_steady() -> None:
     """The benchmark keeps waiting."""
     with pytest.raises(NotReady):
         find_service_restored(acknowledge_at(1, 0, 1, 2, 3) + acknowledge_at(2, 4, 5), 1)
+
+
+@pytest.mark.parametrize(
+    ("fault", "mode", "outage_s", "is_missed"),
+    [
+        ("disk-stall", "fast", 14, False),
+        ("disk-stall", "lease", 16, True),
+        ("site-cut", "fast", 14, True),
+        ("site-cut", "lease", 25, False),
+    ],
+)
+def test_stalled_volume_has_its_own_limit_in_both_modes(
+    fault: str, mode: str, outage_s: int, *, is_missed: bool
+) -> None:
+    """A stall takes longer to detect than a lost host, but needs no failover agent."""
+    series = summarize([Trial(fault, mode, "north", outage_s, 0, 0, 0, True, False, 0, ())])
+
+    assert bool(list_missed_limits(series, 5.0)) == is_missed
 
 
 def test_p95_of_twenty_trials_is_the_second_slowest() -> None:
