@@ -111,6 +111,11 @@ class LabCity:
         """Power off a host without noting a fault in the lab, because the product is expected to start it again."""
         power.power_off(self.cloud, self.place, power.PowerTargets(hosts=(host,)))
 
+    def power_on_site(self, site: str) -> None:
+        """Restore a site's power and leave its servers off, as Nova does."""
+        targets = power.PowerTargets(sites=(site,))
+        power.power_on(self.cloud, self.place, targets, lambda *_: None, start_servers=False)
+
     def run_govcloud(self, command: str, *options: str, timeout_s: float = 900.0) -> CommandResult:
         """Run a govcloud command on this city's topology."""
         return RunningCommand((*command.split(), str(self.path), *options), self.environ).wait(timeout_s)

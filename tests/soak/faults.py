@@ -26,7 +26,6 @@ LAB_FAULTS = {
     "partition": ("cut", "link"),
     "site-cut": ("cut", "site"),
     "site-flap": ("cut", "site"),
-    "site-power": ("power", "site"),
     "disk-stall": ("disk-stall", "host"),
     "disk-fail": ("disk-fail", "host"),
 }
@@ -124,11 +123,13 @@ class FaultRound:
         injector = self._city.injector
         if fault.kind.startswith(("host", "process", "disk")):
             self._claim_host(fault, name)
-        elif fault.kind == "site-power":
-            self._prepare_power_loss(name)
         if fault.kind in LAB_FAULTS:
             undo.append(partial(injector.heal, *LAB_FAULTS[fault.kind], name))
             injector.inject(*LAB_FAULTS[fault.kind], name)
+        elif fault.kind == "site-power":
+            self._prepare_power_loss(name)
+            undo.append(partial(self._city.power_on_site, name))
+            injector.inject("power", "site", name)
         elif fault.kind == "host-one-way":
             undo.append(partial(injector.heal, f"drop-{fault.unit}", "host", name))
             injector.inject(f"drop-{fault.unit}", "host", name)

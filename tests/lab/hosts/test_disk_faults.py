@@ -12,7 +12,10 @@ import pytest
 
 from govcloud.errors import OutsideFailed
 from lab.commands import run_command
-from lab.hosts import disk_faults, disks
+from lab.down import tear_down_lab
+from lab.hosts import cgroups, disk_faults, disks
+from lab.hosts.machine import LabMachine
+from lab.layout import LabLayout
 from tests.lab.prerequisites import skip_unless_ci
 
 pytestmark = pytest.mark.slow
@@ -58,6 +61,28 @@ def test_stall_blocks_writes_to_that_disk_until_it_is_resumed(disk: Path, tmp_pa
 
     assert writer.wait(10) == 0
     assert not disk_faults.has_disk_fault(tmp_path)
+
+
+@pytest.mark.parametrize("ending", ["power-off", "lab-down"])
+def test_process_that_waits_for_a_stalled_disk_can_be_killed(disk: Path, tmp_path: Path, ending: str) -> None:
+    """SIGKILL alone would not end it."""
+    name = f"stall{os.getpid()}"
+    layout = LabLayout(name, tmp_path / "lab", tmp_path / "cache", tmp_path / "run", tmp_path / "clouds.yaml")
+    machine = LabMachine(f"{layout.name_prefix}solo", layout.sites / "solo/hosts" / name)
+    machine.folder.mkdir(parents=True)
+    try:
+        cgroups.create(machine.group, 64)
+        disk_faults.stall_disk(machine.folder, disk)
+        writer = subprocess.Popen(["sh", "-c", ": > data/row; exec sleep 30"], cwd=tmp_path)
+        (cgroups.UNIFIED / machine.group / "cgroup.procs").write_text(str(writer.pid))
+        assert not cgroups.wait_until_empty(machine.group, 0.3)
+
+        machine.stop() if ending == "power-off" else tear_down_lab(name, layout)
+
+        assert writer.wait(5) == -9
+        assert not disk_faults.has_disk_fault(machine.folder)
+    finally:
+        tear_down_lab(name, layout)
 
 
 def test_failed_disk_returns_errors_and_keeps_flushed_data(disk: Path, tmp_path: Path) -> None:
