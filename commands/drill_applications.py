@@ -9,7 +9,7 @@ from itertools import takewhile
 from statistics import median
 from typing import TYPE_CHECKING, Any
 
-from commands.drill_events import NOT_MEASURED, format_outage
+from commands.drill_events import NOT_MEASURED, format_longest_outage
 from govcloud.console import Table
 from govcloud.text import Text
 
@@ -22,7 +22,7 @@ MAX_NAMED = 3
 _COLUMNS = (
     Text("application", "应用"),
     Text("RTO", "RTO"),
-    Text("outage", "中断"),
+    Text("longest outage", "最长中断"),
     Text("after database", "晚于数据库"),
     Text("records lost", "丢失记录"),
     Text("files lost", "丢失文件"),
@@ -48,6 +48,7 @@ def summarize_application(
 
     The application is failing if the last attempt failed, or if none has succeeded for `max_pause_s`.
     """
+    now_s = max(now_s, *(one.ended_s for one in attempts))  # Attempts go on ending after the caller reads the clock.
     served_s = next((one.ended_s for one in reversed(attempts) if one.acknowledged), attempts[0].began_s)
     is_failing = not attempts[-1].acknowledged or now_s - served_s > max_pause_s
     recent = takewhile(lambda one: now_s - one.ended_s < WINDOW_S, reversed(attempts))
@@ -92,14 +93,10 @@ def _format_status(row: ApplicationStatus) -> Text:
 
 
 def _build_cells(entry: Mapping[str, Any]) -> tuple[Text | str, ...]:
+    from dr_drills.evidence.report.bounds import summarize_outages
+
     outage, after_s = entry["outage"], entry["outage"]["after_database_s"]
-    measured = format_outage(outage)
-    if count := outage["other_interruptions"]:
-        longest = "?" if outage["longest_high_s"] is None else f"{outage['longest_high_s']:.1f}"
-        measured = Text(
-            f"{measured.en}; {count} more outage(s), longest overall {longest} s",
-            f"{measured.zh}；另有 {count} 次，全部中断最长 {longest} 秒",
-        )
+    measured = format_longest_outage(outage, summarize_outages(outage))
     records = _format_losses(entry["records"]) if entry["records"] or entry["data"] == "none" else NOT_MEASURED
     after = "-" if after_s is None else f"{after_s:.1f} s"
     return Text(**entry["title"]), f"{entry['limit_s']:g} s", measured, after, records, _format_losses(entry["files"])

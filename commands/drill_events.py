@@ -43,6 +43,16 @@ def format_outage(outage: Mapping[str, Any] | None) -> Text:
     return Text(f"{text.en}, not confirmed stable", f"{text.zh}，未能确认持续稳定")
 
 
+def format_longest_outage(outage: Mapping[str, Any] | None, summary: Mapping[str, Any] | None) -> Text:
+    """Format the longest outage and, if there were several, their total. `summary` comes from `summarize_outages`."""
+    from dr_drills.evidence.report.words import describe_outage_total
+
+    if not outage or not summary:
+        return NOT_MEASURED
+    text, total = format_outage({**outage, **summary}), describe_outage_total(summary)
+    return Text(f"{text.en}, {total.en}", f"{text.zh}，{total.zh}") if summary["count"] > 1 else text
+
+
 def format_rows_lost(ledger: Mapping[str, Any] | None) -> Text:
     """Format the number of acknowledged rows that were lost."""
     if not ledger:
@@ -152,7 +162,10 @@ def _format_approval(data: Mapping[str, Any]) -> Text:
 
 
 def _format_measured(data: Mapping[str, Any]) -> Text:
-    rto, lost = format_outage(data.get("whole")), format_rows_lost(data.get("ledger"))
+    from dr_drills.evidence.report.bounds import summarize_outages
+
+    summary = summarize_outages(data.get("whole"), data.get("early") or ())
+    rto, lost = format_longest_outage(data.get("whole"), summary), format_rows_lost(data.get("ledger"))
     return Text(f"RTO {rto.en}; rows lost: {lost.en}", f"RTO {rto.zh}；丢失记录：{lost.zh}")
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from commands.drill_client_status import CLIENT_KINDS, has_duplicate_kind
-from commands.drill_events import NOT_MEASURED, format_outage, format_rows_lost
+from commands.drill_events import NOT_MEASURED, format_longest_outage, format_rows_lost
 from govcloud.console import Cell, Table
 from govcloud.text import NOTHING, Text
 from topology.language.labels import VERDICTS
@@ -20,16 +20,19 @@ _ROW_COUNT_KEYS = ("acknowledged", "lost", "recovered", "unexpected", "indetermi
 def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any]:
     """Return a drill's objectives and measured results, taken from its JSON report. Unmeasured values are None.
 
-    The keys are {run, verdict, promised, whole, clients: [{service, kind, clients, ...}], rows, rejoin_s, report},
+    The keys are {run, verdict, promised, whole, longest_outage, clients: [{service, ...}], rows, rejoin_s, report},
     plus `objects` if the run wrote to object storage, `applications` if the cloud has any, and `environment` and
     `not_tested` if the run recorded them.
     """
+    from dr_drills.evidence.report.bounds import find_longest_outage
+
     ledger = report.get("ledger")
     return {
         "run": report["run"],
         "verdict": verdict,
         "promised": report.get("expect"),
         "whole": _extract_outage(report.get("whole")),
+        "longest_outage": find_longest_outage(report) or None,
         "clients": list(_group_outages_by_kind(report.get("outages") or ())),
         "rows": {name: ledger[name] for name in _ROW_COUNT_KEYS} if ledger else None,
         **{name: report[name] for name in _OPTIONAL_KEYS if name in report},
@@ -42,13 +45,12 @@ def summary_table(summary: Mapping[str, Any]) -> Table:
     """Return a table of a drill's objectives (RTO, RPO) next to the measured outage and data loss."""
     columns = (Text("metric", "项目"), Text("objective", "目标"), Text("measured", "实测"))
     several = has_duplicate_kind(row["kind"] for row in summary["clients"])
-    rows: list[tuple[Cell, ...]] = []
-    rows.append(
-        (Text("all clients (RTO)", "全部客户端（RTO）"), _describe_rto(summary), format_outage(summary["whole"]))
-    )
+    overall = format_longest_outage(summary["whole"], summary["longest_outage"])
+    rows: list[tuple[Cell, ...]] = [(Text("all clients (RTO)", "全部客户端（RTO）"), _describe_rto(summary), overall)]
     for row in summary["clients"]:
         name, prefix = CLIENT_KINDS[row["kind"]], f"{row['service']} " if several else ""
-        rows.append((Text(f"  {prefix}{name.en}", f"  {prefix}{name.zh}"), "", format_outage(row)))
+        outage = format_longest_outage(row, row["longest_outage"])
+        rows.append((Text(f"  {prefix}{name.en}", f"  {prefix}{name.zh}"), "", outage))
     rejoin_s = summary["rejoin_s"]
     rejoined = NOT_MEASURED if rejoin_s is None else Text(f"{rejoin_s:.1f} s", f"{rejoin_s:.1f} 秒")
     rows += [
@@ -87,17 +89,24 @@ def _extract_outage(document: Mapping[str, Any] | None) -> dict[str, Any] | None
 
 def _group_outages_by_kind(outages: Iterable[Mapping[str, Any]]) -> Iterable[dict[str, Any]]:
     """Yield one row per service and client kind: the worst outage of its clients and their total attempts."""
+    from dr_drills.evidence.report.bounds import summarize_outages
+
     groups: dict[tuple[str, str], list[Mapping[str, Any]]] = {}
     for one in outages:
         groups.setdefault((one["service"], one["kind"]), []).append(one)
     kinds = list(CLIENT_KINDS)
     for service, kind in sorted(groups, key=lambda group: (kinds.index(group[1]), group[0])):
         found = groups[service, kind]
-        worst = max(found, key=lambda one: (one["seconds"] is None, one["seconds"] or 0.0))
+        worst = max(found, key=_rank_outage)
         sums = {name: sum(one[name] for one in found) for name in ("attempts", "failed")}
         worst_outage = {name: worst.get(name) for name in _OUTAGE_KEYS}
+        worst_outage["longest_outage"] = max(filter(None, map(summarize_outages, found)), key=_rank_outage)
         held = all(one["held"] for one in found)
         yield {"service": service, "kind": kind, "clients": len(found), **worst_outage, **sums, "held": held}
+
+
+def _rank_outage(outage: Mapping[str, Any]) -> tuple[bool, float]:
+    return outage["seconds"] is None, outage["seconds"] or 0.0
 
 
 def _describe_rto(summary: Mapping[str, Any]) -> Text:

@@ -16,6 +16,7 @@ from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
     from dr_drills.evidence.journal.verify import JournalFinding
+    from dr_drills.evidence.report.reassessment import Reassessment
 
 _EXIT_CODES = {"pass": 0, "fail": 1, "unknown": 5}
 _RULE_COLUMNS = (Text("rule", "规则"), Text("verdict", "判定"), Text("requirement", "要求"), Text("finding", "依据"))
@@ -31,8 +32,15 @@ _DIVERGED_COLUMNS = (Text("service", "服务"), Text("writes after the timelines
 _OUTAGE_COLUMNS = (
     Text("client", "客户端"),
     Text("service", "服务"),
-    Text("outage s", "中断（秒）"),
+    Text("longest outage s", "最长中断（秒）"),
     Text("bounds s", "上下界（秒）"),
+    Text("total s", "合计（秒）"),
+)
+_REASSESSMENT_COLUMNS = (
+    Text("item", "项目"),
+    Text("stored", "原报告"),
+    Text("today", "现行规则"),
+    Text("reason", "原因"),
 )
 _FINDING_COLUMNS = (Text("rule", "规则"), Text("verdict", "判定"), Text("line", "行"), Text("problem", "问题"))
 
@@ -62,6 +70,7 @@ class VerifyEvidenceResult:
 
     path: Path
     findings: tuple[JournalFinding, ...]
+    reassessments: tuple[Reassessment, ...] = ()
 
     @property
     def exit_code(self) -> int:
@@ -89,6 +98,7 @@ class VerifyEvidenceResult:
             "ok": not self.exit_code,
             "path": str(self.path),
             "findings": [finding.document() for finding in self.findings],
+            "judged_differently": [one.document() for one in self.reassessments],
         }
 
 
@@ -118,14 +128,19 @@ def verify_evidence(
     of the last event. These copies reveal a truncated or replaced journal.
     """
     from dr_drills.drills.remote_journals import fetch_journal_heads
+    from dr_drills.evidence.journal.file import HEAD
     from dr_drills.evidence.report.files import verify_run
+    from dr_drills.evidence.report.reassessment import list_reassessments
 
     kept = fetch_journal_heads(path, head_from, console.note) if head_from else ()
-    checked = VerifyEvidenceResult(
-        path, verify_run(path, head, kept, _read_key_fingerprint(supervisor) if supervisor else "")
-    )
-    if not checked.findings:
+    findings = verify_run(path, head, kept, _read_key_fingerprint(supervisor) if supervisor else "")
+    lacks_only_off_site_head = {one.rule for one in findings} == {"V08"} and (path / HEAD).is_file()
+    if not findings:
         console.say(Text(f"{path}: complete and unmodified", f"{path}：完整且未被改动"))
+    elif lacks_only_off_site_head:
+        console.say(Text(f"{path}: all files match the journal", f"{path}：所有文件均与日志一致"))
+    is_consistent = not findings or lacks_only_off_site_head
+    checked = VerifyEvidenceResult(path, findings, list_reassessments(path) if is_consistent else ())
     return console.print_report(checked, finding_tables)
 
 
@@ -183,26 +198,38 @@ def report_tables(shown: ShowReportResult) -> Iterator[Table]:
         yield Table(
             _DIVERGED_COLUMNS, tuple((str(row["service"]), Text(row["en"], row["zh"])) for row in report["saved"])
         )
-    yield Table(
-        _OUTAGE_COLUMNS,
-        tuple(
-            (
-                str(r["client"]),
-                str(r["service"]),
-                _format_number(r["seconds"]),
-                f"{_format_number(r['low_s'])} - {_format_number(r['high_s'])}",
-            )
-            for r in report["outages"]
-        ),
-    )
+    yield Table(_OUTAGE_COLUMNS, tuple(map(_build_outage_row, report["outages"])))
 
 
 def finding_tables(checked: VerifyEvidenceResult) -> Iterator[Table]:
-    """Yield the table of integrity problems that `report verify` found, each with its line number in the journal."""
+    """Yield the table of integrity problems that `report verify` found, and that of what today's rules change."""
     yield Table(
         _FINDING_COLUMNS,
         tuple((f.rule, VERDICTS[str(f.verdict)], str(f.line or "-"), f.message) for f in checked.findings),
     )
+    if checked.reassessments:
+        yield Table(
+            _REASSESSMENT_COLUMNS,
+            tuple(
+                (one.subject, _format_result(one.stored), _format_result(one.current), one.reason)
+                for one in checked.reassessments
+            ),
+            Text("today's rules judge this run differently", "现行规则对本次执行的判定有所不同"),
+        )
+
+
+def _format_result(value: str | float | None) -> Text | str:
+    if isinstance(value, str):
+        return VERDICTS[value]
+    return "-" if value is None else f"{value:.2f} s"
+
+
+def _build_outage_row(outage: Mapping[str, Any]) -> tuple[str, ...]:
+    from dr_drills.evidence.report.bounds import summarize_outages
+
+    summary = summarize_outages(outage) or {}
+    longest, low, high, total = (_format_number(summary[name]) for name in ("seconds", "low_s", "high_s", "total_s"))
+    return str(outage["client"]), str(outage["service"]), longest, f"{low} - {high}", total
 
 
 def _step_row(row: Mapping[str, Any]) -> tuple[str, ...]:

@@ -81,4 +81,4 @@ def test_changed_fact_in_the_old_report_does_not_verify(
     """Negative control: only wording may differ."""
     (run / file).write_text(change((run / file).read_text(encoding="utf-8")), encoding="utf-8")
 
-    assert verify(run) == [(rule, "unknown")]
+    assert [found for found, _ in verify(run)] == [rule]

@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 
 from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
 from dr_drills.evidence.journal.event import Event, EventKind
-from dr_drills.evidence.report.application_rules import APPLICATION_RULES, build_application_entries
+from dr_drills.evidence.report.application_rules import APPLICATION_RULES, COVERAGE_RULE, build_application_entries
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import DeclaredApplication, find_application, list_applications
@@ -25,7 +25,7 @@ SINGLE_HOST_KINDS = frozenset({"service", "host"})
 SWITCHOVER_PLANS = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER})
 PRODUCTION, LAB = "production", "lab"
 _LOSS_FAULTS = frozenset({"cut", "power", "freeze", "stop-server"})
-_APPLICATION_RULE_IDS = frozenset(rule.id for rule in APPLICATION_RULES)
+_APPLICATION_RULE_IDS = frozenset(rule.id for rule in APPLICATION_RULES) | {COVERAGE_RULE}
 
 
 class Subject(NamedTuple):

@@ -57,7 +57,8 @@ def measure_application_outage(
         return [*(span for span in before if span.began_s < times.fault_s and times.begun_s < times.fault_s), *later]
 
     possible, certain = list_others(whole.spans, early.spans), list_others(whole.observed, early.observed)
-    highs = [document["high_s"], *(None if span.back_s is None else span.back_s - span.began_s for span in possible)]
+    others = [None if span.back_s is None else span.back_s - span.began_s for span in possible]
+    highs, durations = [document["high_s"], *others], [document["seconds"], *others]
     is_comparable = bool(document["seconds"]) and database_back_s is not None
     return {
         **document,
@@ -66,6 +67,8 @@ def measure_application_outage(
         "other_interruptions": len(possible),
         "longest_low_s": max([document["low_s"], *(span.low_s - span.began_s for span in certain)]),
         "longest_high_s": None if None in highs else max(highs),
+        "longest_s": None if None in durations else max(durations),
+        "total_s": None if None in durations else sum(durations),
         "after_database_s": max(0.0, (outage.back_s or 0.0) - (database_back_s or 0.0)) if is_comparable else None,
     }
 

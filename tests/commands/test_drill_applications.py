@@ -27,3 +27,8 @@ def test_status_of_many_applications_names_only_the_failing_ones() -> None:
 
     assert ("热线" in few.zh, "税务" in few.zh) == (True, True)
     assert ("Hotline" in many.en, "Tax" in many.en, "9/10" in many.en) == (False, True, True)
+
+
+def test_failing_time_is_never_negative() -> None:
+    """Attempts go on ending between reading the clock and reading the attempts."""
+    assert summarize_application(TITLE, [*SLOW, attempt(9.0, DOUBT, took_s=0.5)], 8.1, 8.0).failing_s == 0.5

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from dr_drills.evidence.journal.event import JSON, EventKind
-from dr_drills.evidence.report.record import RunRecord
+from dr_drills.evidence.report.record import FIRST_REVISION, RunRecord
 from dr_drills.evidence.report.rule_result import RuleResult
 from govcloud.text import Text
 from health.verdicts import Verdict, combine_verdicts
@@ -17,6 +17,11 @@ Entry = Mapping[str, JSON]
 """One application in the journal's `measured` event."""
 MAX_NAMED_APPLICATIONS = 5
 NOT_MEASURED = "not-measured"
+COVERAGE_RULE = "R19"
+COVERAGE_REQUIREMENT = Text(
+    "Every affected, protected application was measured, or excluded by name.",
+    "每个受影响且已保护的应用均已测量，或已被点名排除。",
+)
 COUNTED_PARTS = {"records": Text("records", "条记录"), "files": Text("files", "个文件")}
 
 
@@ -38,6 +43,25 @@ def evaluate_application_rules(record: RunRecord) -> Iterator[tuple[ApplicationR
             verdict = combine_verdicts(result.verdict for _, result in results)
             worst = [(entry["title"], result.message) for entry, result in results if result.verdict is verdict]
             yield rule, RuleResult(verdict, _join_findings(worst))
+
+
+def evaluate_coverage_rule(record: RunRecord) -> Iterator[tuple[str, Text, RuleResult]]:
+    """Yield R19 if a drill did not measure an affected, protected application. It does not apply to a real recovery.
+
+    Older journals do not say which applications were affected, so all of them count.
+    """
+    if record.revision == FIRST_REVISION or record.facts.get("script", {}).get("scenario", {}).get("mends"):
+        return
+    unmeasured = [
+        entry
+        for entry in record.measured.get("applications") or ()
+        if entry["not_measured"] and entry["protection"] == "protected" and entry.get("affected", True)
+    ]
+    if unmeasured:
+        missed = [entry for entry in unmeasured if not entry.get("excluded")]
+        en, zh = _join_findings([(entry["title"], Text(**entry["not_measured"])) for entry in missed or unmeasured])
+        result = _build_result(Verdict.UNKNOWN if missed else Verdict.PASS, f"not measured: {en}", f"未测量：{zh}")
+        yield COVERAGE_RULE, COVERAGE_REQUIREMENT, result
 
 
 def build_application_entries(record: RunRecord) -> list[dict[str, Any]]:

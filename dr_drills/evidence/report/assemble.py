@@ -9,8 +9,9 @@ from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.heads import build_head
 from dr_drills.evidence.journal.verify import JournalFinding
 from dr_drills.evidence.report.application_rules import build_application_entries
+from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.client_lanes import build_application_lanes, build_client_lanes
-from dr_drills.evidence.report.record import RunRecord
+from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION, RunRecord
 from dr_drills.evidence.report.rules import VerdictInput, evaluate_verdict
 from dr_drills.workloads.attempts import Attempt
 
@@ -42,6 +43,7 @@ def build_drill_report(
     attempts: Sequence[Attempt] = (),
     copies: Iterable[str] = (),
     application_attempts: Sequence[Attempt] = (),
+    revision: int = RULES_REVISION,
 ) -> dict[str, Any]:
     """Build a drill's JSON report: its verdict, measurements, phases, steps, faults and approvals.
 
@@ -49,11 +51,13 @@ def build_drill_report(
     the hash of its last event. Times (`t`, `*_t`) are seconds since the run began. The verdict is never "pass" if the
     run is unfinished, a fault is not confirmed as healed, or the journal is corrupt.
     """
-    record = RunRecord(tuple(events))
+    record = RunRecord(tuple(events), revision)
     verdict, reasons = evaluate_verdict(VerdictInput(record, findings, attempts))
     measured, applications = record.measured, build_application_entries(record)
+    longest = summarize_outages(measured.get("whole"), measured.get("early") or ())
     return {
         "format": REPORT_FORMAT,
+        **({} if revision == FIRST_REVISION else {"rules_revision": revision, "longest_outage": longest}),
         **{name: record.facts.get(name) for name in RUN_METADATA_KEYS},
         **{name: record.facts[name] for name in OPTIONAL_METADATA_KEYS if name in record.facts},
         "verdict": str(verdict),

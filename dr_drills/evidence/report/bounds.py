@@ -1,4 +1,4 @@
-"""Computes a lower and an upper bound for the duration of the longest outage in a drill."""
+"""Computes the longest outage in a drill, its lower and upper bound, and the total of all outages."""
 
 from __future__ import annotations
 
@@ -22,6 +22,39 @@ def bound_longest_outage(whole: Mapping[str, JSON], early: Sequence[Mapping[str,
     spans = whole.get("spans") or ()
     possible, certain = list_bounds(spans), list_bounds(whole.get("observed", spans))
     return max(low for low, _ in certain), max(high for _, high in possible), len(possible)
+
+
+def summarize_outages(
+    outage: Mapping[str, JSON] | None, early: Sequence[Mapping[str, JSON]] = ()
+) -> dict[str, JSON] | None:
+    """Return {seconds, low_s, high_s} of the longest outage of a client or application, and {count, total_s} of all.
+
+    `seconds` is None if an outage never ended. `total_s` is also None for an application of an older run.
+    """
+    if not outage:
+        return None
+    first = {name: outage.get(name) for name in ("seconds", "low_s", "high_s")}
+    seconds, count = first["seconds"], int(first["seconds"] != 0)
+    if others := outage.get("other_interruptions"):  # An application's interruptions are recorded only as a summary.
+        low, high = outage["longest_low_s"], outage["longest_high_s"]
+        longest = {"seconds": outage.get("longest_s", high), "low_s": low, "high_s": high}
+        return {**longest, "count": count + others, "total_s": outage.get("total_s")}
+    back_s = outage.get("back_s")
+    later = [span for span in outage.get("spans") or () if back_s is not None and span["began_s"] > back_s]
+    if seconds is None or not (early or later):
+        return {**first, "count": count, "total_s": seconds}
+    durations = [_bound_span(span)[1] for span in (*early, *later)]
+    low, high, _ = bound_longest_outage(outage, early)
+    figures = {"seconds": max(seconds, *durations), "low_s": low, "high_s": high, "total_s": seconds + sum(durations)}
+    return {
+        **{name: None if math.isinf(one) else one for name, one in figures.items()},
+        "count": count + len(durations),
+    }
+
+
+def find_longest_outage(report: Mapping[str, JSON]) -> Mapping[str, JSON]:
+    """Return `summarize_outages` for all clients of a report of any revision; empty if nothing was measured."""
+    return report.get("longest_outage") or summarize_outages(report.get("whole")) or {}
 
 
 def _bound_span(span: Mapping[str, JSON]) -> tuple[float, float]:

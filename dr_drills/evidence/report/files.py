@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import operator
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
@@ -16,8 +17,9 @@ from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import JournalFinding, JournalHead, read_intact_prefix, verify_journal
 from dr_drills.evidence.report import restores, signatures
 from dr_drills.evidence.report.assemble import build_drill_report
-from dr_drills.evidence.report.comparison import has_same_facts, shows_same_facts
+from dr_drills.evidence.report.comparison import find_different_line, list_different_facts
 from dr_drills.evidence.report.page import render_report_html
+from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION, RunRecord
 from dr_drills.evidence.report.signatures import verify_approval_signatures
 from dr_drills.workloads.attempt_log import (
     APPLICATION_ATTEMPTS_FILE,
@@ -27,7 +29,7 @@ from dr_drills.workloads.attempt_log import (
 )
 from dr_drills.workloads.attempts import Attempt
 from govcloud.errors import InputInvalid
-from govcloud.text import Text
+from govcloud.text import Text, make_printable
 from health.verdicts import Verdict
 
 REPORT_JSON, REPORT_HTML = "report.json", "report.html"
@@ -37,6 +39,13 @@ DIGEST_KEYS = {
     APPLICATION_ATTEMPTS_FILE: "applications_sha256",
 }
 """For each log of test requests, the field of the journal's `measured` event that holds the log's SHA-256."""
+LAST_CODE_WITHOUT_REVISION = "7a829b7962df8467cdeeb0b5d33bcb3cb58948b11a41c7f0767a1e6f0217a962"
+"""The `made_by` of the code that defines the first revision of the rules. Earlier code may have judged differently."""
+COPIED_KEYS = frozenset(
+    {"run", "cloud", "scenario", "operator", "began", "ended", "expect", "whole", "outages", "ledger", "watcher"}
+)
+"""The keys of report.json that every version has copied unchanged from the journal."""
+MAX_NAMED_DIFFERENCES = 5
 VERIFY_RULES: dict[str, Text] = {
     "V10": Text("The client attempt logs match the digests in the journal.", "客户端尝试记录与日志中的摘要一致。"),
     "V11": Text("report.json matches the journal.", "report.json 与日志一致。"),
@@ -48,7 +57,9 @@ VERIFY_RULES: dict[str, Text] = {
 }
 
 
-def derive_report(folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None) -> dict[str, Any]:
+def derive_report(
+    folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None, revision: int = RULES_REVISION
+) -> dict[str, Any]:
     """Build the JSON report of a drill or restore from its journal. Raises InputInvalid if there is no journal.
 
     The journal is checked against the hash of its last event in head.json, or against `head` if that file is missing.
@@ -64,7 +75,9 @@ def derive_report(folder: Path, copies: Iterable[str] = (), head: JournalHead | 
         document = restores.build_restore_report(events, findings, copies)
     else:
         application_attempts = read_run_attempts(folder, APPLICATION_ATTEMPTS_FILE)
-        document = build_drill_report(events, findings, read_run_attempts(folder), copies, application_attempts)
+        document = build_drill_report(
+            events, findings, read_run_attempts(folder), copies, application_attempts, revision
+        )
     return {**document, "made_by": compute_report_code_digest()}
 
 
@@ -100,7 +113,7 @@ def verify_run(
     if path.is_dir():
         found.update(dict.fromkeys(_verify_attempt_logs(folder, events)))
         if heads and not any(finding.verdict is Verdict.FAIL for finding in found):
-            found.update(dict.fromkeys(_verify_report_files(folder, heads[-1])))
+            found.update(dict.fromkeys(_verify_report_files(folder, heads[-1], RunRecord(events))))
     return tuple(found)
 
 
@@ -184,27 +197,25 @@ def _verify_attempt_logs(folder: Path, events: tuple[Event, ...]) -> Iterator[Jo
             )
 
 
-def _verify_report_files(folder: Path, head: JournalHead) -> Iterator[JournalFinding]:
+def _verify_report_files(folder: Path, head: JournalHead, record: RunRecord) -> Iterator[JournalFinding]:
     if not (folder / REPORT_JSON).is_file():
         return
     try:
         document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
         copies = [str(name) for name in document["chain"]["copies"]]
+        revision = operator.index(document.get("rules_revision", FIRST_REVISION))
         page = (folder / REPORT_HTML).read_text(encoding="utf-8") if (folder / REPORT_HTML).is_file() else None
     except (ValueError, TypeError, KeyError, RecursionError):
         yield _build_failure(
             "V11", f"{REPORT_JSON} or {REPORT_HTML} cannot be read", f"{REPORT_JSON} 或 {REPORT_HTML} 无法读取"
         )
         return
-    yield from _compare_with_journal(document, derive_report(folder, copies, head), page)
-
-
-def _compare_with_journal(
-    document: Mapping[str, Any], derived: Mapping[str, Any], page: str | None
-) -> Iterator[JournalFinding]:
-    if document.get("made_by", derived["made_by"]) != derived["made_by"]:
-        yield from _compare_across_versions(document, derived, page)
+    # A report cannot claim older, more lenient rules than those under which its run began.
+    revision = min(RULES_REVISION, max(revision, record.facts.get("rules_revision", FIRST_REVISION)))
+    if document.get("made_by", compute_report_code_digest()) != compute_report_code_digest():
+        yield from _compare_across_versions(document, derive_report(folder, copies, head, revision), page, record)
         return
+    derived = derive_report(folder, copies, head)
     if {**document, "made_by": derived["made_by"]} != derived:
         yield _build_failure("V11", f"{REPORT_JSON} does not match the journal", f"{REPORT_JSON} 与日志不符")
     if page is not None and page != render_report_html(derived):
@@ -212,21 +223,32 @@ def _compare_with_journal(
 
 
 def _compare_across_versions(
-    document: Mapping[str, Any], derived: Mapping[str, Any], page: str | None
+    document: Mapping[str, Any], derived: Mapping[str, Any], page: str | None, record: RunRecord
 ) -> Iterator[JournalFinding]:
-    """Compare a report that another govcloud version wrote with the one that this version derives from the journal.
+    """Compare a report of another govcloud version with the one that its revision of the rules gives.
 
-    Different facts get the verdict unknown rather than fail, because a verdict rule may have been corrected since.
+    A difference is unknown rather than a failure only if that version's rules are not known and could explain it.
     """
-    if not has_same_facts(document, derived):
-        rule, name = "V11", REPORT_JSON
-    elif page is not None and not shows_same_facts(page, render_report_html(derived)):
-        rule, name = "V12", REPORT_HTML
+    if keys := list_different_facts(document, derived):
+        listed = make_printable(", ".join(keys[:MAX_NAMED_DIFFERENCES]))
+        rule, name, where = "V11", REPORT_JSON, Text(listed, listed)
+    elif page is not None and (line := find_different_line(page, render_report_html(derived))):
+        rule, name, where = "V12", REPORT_HTML, Text(f"line {line}", f"第 {line} 行")
     else:
         return
-    en = f"{name} is from another version and differs in more than wording; `report show` regenerates it"
-    zh = f"{name} 由其他版本生成，且差异不限于措辞；可用 `report show` 依据日志重新生成"
-    yield JournalFinding(rule, Verdict.UNKNOWN, 0, Text(en, zh))
+    en, zh = f"{name} does not match the journal at {where.en}", f"{name} 与日志不符：{where.zh}"
+    verdicts = (derived["verdict"], record.ended.data.get("verdict") if record.ended else None)
+    if (
+        document["made_by"] == LAST_CODE_WITHOUT_REVISION
+        or ("rules_revision" in derived and document.get("rules_revision", FIRST_REVISION) <= RULES_REVISION)
+        or document.get("verdict") not in verdicts
+        or any(key.partition(".")[0] in COPIED_KEYS for key in keys)
+    ):
+        yield _build_failure(rule, en, zh)
+    else:
+        en = f"{en}; it was edited, or the version that wrote it had other rules. `report show` regenerates it"
+        zh = f"{zh}；该文件被改动过，或生成它的版本规则不同。可用 `report show` 重新生成"
+        yield JournalFinding(rule, Verdict.UNKNOWN, 0, Text(en, zh))
 
 
 def _build_failure(rule: str, en: str, zh: str) -> JournalFinding:

@@ -9,6 +9,7 @@ from statistics import median
 from typing import Any, NamedTuple
 
 from dr_drills.evidence.journal.event import JSON
+from dr_drills.evidence.report.bounds import find_longest_outage
 from govcloud.home import StateDirectory
 from topology.assess.evidence import DrillEvidence
 from topology.assess.outage_phases import MeasuredDuration
@@ -80,7 +81,7 @@ def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[
             str(report["scenario"]),
             str(report.get("verdict")),
             str(report["ended"])[:10],
-            (report.get("whole") or {}).get("seconds"),
+            find_longest_outage(report).get("seconds"),
             (report.get("ledger") or {}).get("lost"),
             str(report.get("topology_sha256") or ""),
         )

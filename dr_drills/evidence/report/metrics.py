@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
+from dr_drills.evidence.report.bounds import find_longest_outage, summarize_outages
 from dr_drills.evidence.report.history import read_drill_reports, read_rehearsal_reports
 from govcloud.home import StateDirectory
 
@@ -18,7 +19,7 @@ COMMON_METRICS: MetricReaders = {
 }
 DRILL_METRICS: MetricReaders = {
     **COMMON_METRICS,
-    "outage_seconds": lambda report: (report.get("whole") or {}).get("seconds"),
+    "outage_seconds": lambda report: find_longest_outage(report).get("seconds"),
     "lost_rows": lambda report: (report.get("ledger") or {}).get("lost"),
 }
 REHEARSAL_METRICS: MetricReaders = {
@@ -29,7 +30,7 @@ APPLICATION_METRICS: MetricReaders = {
     "passed": lambda entry: int(entry["result"] == "pass"),
     "measured": lambda entry: int(not entry["not_measured"]),
     "rto_seconds": lambda entry: entry.get("limit_s"),
-    "outage_seconds": lambda entry: (entry.get("outage") or {}).get("seconds"),
+    "outage_seconds": lambda entry: (summarize_outages(entry.get("outage")) or {}).get("seconds"),
     "after_database_seconds": lambda entry: (entry.get("outage") or {}).get("after_database_s"),
     "lost_records": lambda entry: _read_lost(entry, "records"),
     "lost_files": lambda entry: _read_lost(entry, "files"),

@@ -11,6 +11,7 @@ from typing import Any
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from dr_drills.evidence.report import words
+from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.site_map import BOX_H, BOX_W, build_site_map
 from dr_drills.evidence.report.timeline import LABEL_COLUMN_WIDTH, PHASE_H, WIDTH, build_timeline_panels
 from govcloud.text import Text
@@ -38,6 +39,7 @@ def render_report_html(document: Mapping[str, Any]) -> str:
         return TEMPLATES.get_template("restore.html").render(context)
     return TEMPLATES.get_template("report.html").render(
         context,
+        headline=summarize_outages if "longest_outage" in document else dict,
         map=build_site_map(document),
         panels=build_timeline_panels(document),
         box=(BOX_W, BOX_H),

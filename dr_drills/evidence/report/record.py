@@ -11,6 +11,12 @@ from typing import Any
 from dr_drills.evidence.journal.event import JSON, Event, EventKind, find_outage_start_event
 
 ReportEntry = dict[str, JSON]
+FIRST_REVISION, RULES_REVISION = 1, 2
+"""The revisions of the rules that turn a journal into a report. A stored report is verified under its own revision.
+
+Any change to the verdicts, figures or markup for an existing journal needs a new revision, and the earlier ones must
+stay reproducible. Revision 2 adds R19 and leads with the longest outage.
+"""
 DECISION_GATES = frozenset({"two-observers", "by-cluster", "by-person"})
 """Ids of the `gate` events that record who decided on a failover. Other `gate` events record a health check."""
 _FAULT_KINDS = frozenset({EventKind.FAULT_INTENT, EventKind.FAULT_INJECTED, EventKind.HEAL_INTENT, EventKind.HEALED})
@@ -21,6 +27,7 @@ class RunRecord:
     """A read-only view of a drill's journal. Times (`*_t`) are seconds since the drill began; None if not reached."""
 
     events: tuple[Event, ...]
+    revision: int = RULES_REVISION
 
     @cached_property
     def facts(self) -> Mapping[str, JSON]:

@@ -9,7 +9,7 @@ from typing import Any
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from dr_drills.evidence.journal.event import JSON, EventKind
 from dr_drills.evidence.journal.verify import JournalFinding
-from dr_drills.evidence.report.application_rules import evaluate_application_rules
+from dr_drills.evidence.report.application_rules import evaluate_application_rules, evaluate_coverage_rule
 from dr_drills.evidence.report.bounds import bound_longest_outage
 from dr_drills.evidence.report.client_lanes import MAX_ATTEMPT_GAP_S, find_longest_attempt_gap, group_by_client
 from dr_drills.evidence.report.flow_rules import evaluate_flow_rules
@@ -73,7 +73,7 @@ def evaluate_verdict(run: VerdictInput, *, ended: bool = True) -> tuple[Verdict,
     rules = (*VERDICT_RULES, OBJECT_RULE) if run.record.measured.get("objects") else VERDICT_RULES
     results = [(r.id, r.reason, r.judge(run)) for r in rules if ended or r.judge is not _check_finished]
     results += [(rule.id, rule.reason, result) for rule, result in evaluate_application_rules(run.record)]
-    results += evaluate_flow_rules(run.record)
+    results += [*evaluate_flow_rules(run.record), *evaluate_coverage_rule(run.record)]
     verdict = combine_verdicts(result.verdict for _, _, result in results)
     return verdict, [result.document(name, reason) for name, reason, result in results]
 

@@ -142,6 +142,13 @@ def change(entry: Mapping[str, Any]) -> Text:
     return Text(*map("".join, zip(*parts, strict=True)))
 
 
+def describe_outage_total(summary: Mapping[str, Any]) -> Text:
+    """Return the words that follow the longest of several outages. `summary` comes from `summarize_outages`."""
+    count, total_s = summary["count"], summary["total_s"]
+    en, zh = f"longest of {count}", f"{count} 次中最长"
+    return Text(en, zh) if total_s is None else Text(f"{en}, {total_s:.1f} s in total", f"{zh}，合计 {total_s:.1f} 秒")
+
+
 def list_application_notes(entry: Mapping[str, Any]) -> list[Text]:
     """Return the notes below an application's row in the report: further outages, lost data, and missing protection."""
     notes, outage = [], entry["outage"]

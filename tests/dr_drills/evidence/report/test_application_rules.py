@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from commands.drill_applications import build_application_tables
 from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.history import DRILLS_FOLDER, REPORT_FILE
 from dr_drills.evidence.report.metrics import render_report_metrics
@@ -117,13 +118,36 @@ def test_loss_at_a_dr_takeover_is_judged_by_the_applications_rpo(counts: dict[st
 
 
 def test_only_a_measured_and_protected_application_passes() -> None:
-    """The others do not fail the drill."""
+    """Of the others, only a protected one keeps the drill from passing."""
     states = ("unprotected", "unverified", "claimed")
     ready_only = application(protection="unverified", records=None, files=None, control=None)
     document = report(*(unmeasured(one, one) for one in (*states, "protected")), ready_only)
 
     assert [one["result"] for one in document["applications"]] == [*states, "not-measured", "unverified"]
-    assert document["verdict"] == "pass"
+    assert (document["verdict"], list_not_passed(document)) == ("unknown", {"R19": "unknown"})
+    assert report(*(unmeasured(one, one) for one in states), ready_only)["verdict"] == "pass"
+
+
+def test_unmeasured_application_is_accepted_only_with_a_reason() -> None:
+    """It was excluded, the drill did not affect it, or the run was a real recovery. One exclusion covers no other."""
+    wiki = unmeasured("wiki", "protected")
+
+    assert report({**wiki, "excluded": True})["verdict"] == report({**wiki, "affected": False})["verdict"] == "pass"
+    assert report(wiki, script={"scenario": {"mends": True}})["verdict"] == "pass"
+    assert report({**wiki, "excluded": True}, unmeasured("shop", "protected"))["verdict"] == "unknown"
+
+
+def test_longest_outage_leads_in_the_terminal_and_on_the_page() -> None:
+    """The outage at the fault was the shorter one."""
+    later = {"other_interruptions": 2, "longest_low_s": 41.0, "longest_high_s": 42.7, "longest_s": 42.7}
+    document = report(application(outage=outage(28.1, **later, total_s=75.0)))
+    page = render_report_html(document)
+
+    assert "'42.7 s (41.0 to 42.7), longest of 3, 75.0 s in total'" in str(
+        next(build_application_tables(document["applications"]))
+    )
+    assert ">42.7 s</b>" in page
+    assert "75.0 s in total" in page
 
 
 def test_page_shows_titles_and_probe_output_as_text() -> None:

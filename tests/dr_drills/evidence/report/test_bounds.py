@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from commands.drill_summary import summarize_run, summary_table
 from dr_drills.evidence.report.assemble import build_drill_report
+from dr_drills.evidence.report.metrics import DRILL_METRICS
+from dr_drills.evidence.report.page import render_report_html
 from dr_drills.workloads.outage import combine_outages, compute_client_outage
 from tests.dr_drills.evidence.report.runs import CLOCK_S, FAULT_T, attempts, site_lost
 
@@ -40,3 +43,21 @@ def test_pause_raises_only_the_upper_bound(down_s, pause, expected):
 def test_run_measured_by_an_earlier_release_keeps_its_verdict():
     """Its stored report is compared with a new evaluation of its journal."""
     assert judge(14.0, (18.5, 20.0), is_legacy=True)[0] == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("later_s", "shown", "on_page"),
+    [(30.0, "30.0 s (29.0 to 30.0), longest of 2, 35.0 s in total", "30.00"), (None, "did not recover", "–")],
+)
+def test_later_and_longer_outage_is_the_headline(later_s, shown, on_page):
+    """The outage at the fault lasted 5 s. One that never ended is not hidden behind it."""
+    tried = attempts([("writer", "db", "writer", 5.0)])
+    whole = compute_client_outage(tried, CLOCK_S + FAULT_T, 10.0).document() | {"seconds": 5.0}
+    span = {"began_s": CLOCK_S + 50, "low_s": CLOCK_S + 79, "back_s": later_s and CLOCK_S + 50 + later_s}
+    whole |= {name: [*whole[name], span] for name in ("spans", "observed")}
+    client = {"client": "writer", "service": "db", "kind": "writer", **whole}
+    report = build_drill_report(site_lost({"whole": whole, "outages": [client]}), (), tried)
+
+    assert str(summary_table(summarize_run(report, "pass", ""))).count(shown) == 2
+    assert f'class="big">{on_page}<small> s' in render_report_html(report)
+    assert DRILL_METRICS["outage_seconds"](report) == later_s

@@ -22,10 +22,11 @@ from dr_drills.evidence.report.files import (
     verify_run,
     write_report,
 )
+from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from govcloud.errors import InputInvalid
 from tests.dr_drills.evidence.journal.destination import FolderDestination
-from tests.dr_drills.evidence.report.folders import good_run
+from tests.dr_drills.evidence.report.folders import good_run, write_run
 from tests.dr_drills.evidence.report.runs import FACTS, measured, site_lost
 
 
@@ -133,15 +134,26 @@ def test_audit_with_the_head_only_elsewhere_compares_all(tmp_path: Path) -> None
 
 
 @pytest.mark.slow
-def test_report_of_another_version_with_other_facts_is_unknown(tmp_path: Path) -> None:
-    """A rule may have been corrected since, so the difference is neither a failure nor a pass."""
+def test_report_of_another_version_with_other_facts_does_not_verify(tmp_path: Path) -> None:
+    """That is a failure, unless the report names a later revision of the rules, which might explain it."""
     folder = good_run(tmp_path / "run")
     document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
     (folder / REPORT_JSON).write_text(json.dumps({**document, "made_by": "0" * 64}), encoding="utf-8")
     assert verify_run(folder, kept(folder)) == ()
 
-    (folder / REPORT_JSON).write_text(json.dumps({**document, "made_by": "0" * 64, "reasons": []}), encoding="utf-8")
-    assert [(finding.rule, finding.verdict) for finding in verify_run(folder, kept(folder))] == [("V11", "unknown")]
+    for revision, verdict in ((RULES_REVISION, "fail"), (RULES_REVISION + 1, "unknown")):
+        changed = {**document, "made_by": "0" * 64, "reasons": [], "rules_revision": revision}
+        (folder / REPORT_JSON).write_text(json.dumps(changed), encoding="utf-8")
+        assert [(finding.rule, finding.verdict) for finding in verify_run(folder, kept(folder))] == [("V11", verdict)]
+
+
+def test_report_cannot_claim_older_rules_than_its_journal(tmp_path: Path) -> None:
+    """The forged report is exactly what the older rules give."""
+    folder = write_run(tmp_path / "run", site_lost(rules_revision=RULES_REVISION), ())
+    forged = {**derive_report(folder, revision=FIRST_REVISION), "made_by": "0" * 64}
+    (folder / REPORT_JSON).write_text(json.dumps(forged), encoding="utf-8")
+
+    assert [(finding.rule, finding.verdict) for finding in verify_run(folder, kept(folder))] == [("V11", "fail")]
 
 
 def test_report_of_a_real_journal_passes_its_audit(tmp_path: Path) -> None:
