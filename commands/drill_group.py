@@ -7,12 +7,23 @@ from __future__ import annotations
 
 from importlib import import_module
 from pathlib import Path
+from typing import Annotated
 
 from commands import options as o
+from commands.parameters import build_option
 from commands.registration import command, create_group
 from govcloud.console import Console
 
 drill = create_group("drill")
+ExcludedApplications = Annotated[
+    list[str],
+    build_option(
+        "--exclude-application",
+        "do not measure this application, and accept that it may be failing (repeatable)",
+        "不测量该应用，并接受其可能已不可用（可重复）",
+        "NAME",
+    ),
+]
 
 
 @command(drill, "list", "drill")
@@ -67,6 +78,7 @@ def drill_run(
     plan: o.PlanDigest = "",
     window: o.Window = "",
     vouched: o.AttestationFiles = [],
+    excluded: ExcludedApplications = [],
 ) -> int:
     from commands import drills as c
     from commands.scheduled_runs import run_and_record
@@ -75,7 +87,16 @@ def drill_run(
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
     scenario, chosen, named = resolve_drill_name(path, scenario, level, named)
-    options = DrillOptions(chosen, named, approval, allow_data_loss, plan, window, attestation_files=tuple(vouched))
+    options = DrillOptions(
+        chosen,
+        named,
+        approval,
+        allow_data_loss,
+        plan,
+        window,
+        attestation_files=tuple(vouched),
+        excluded_applications=tuple(excluded),
+    )
     invocation = Invocation(scenario, chosen, named, window)
     return run_and_record(console, path, invocation, lambda: c.run_drill(console, path, scenario, options))
 

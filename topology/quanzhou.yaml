@@ -484,6 +484,9 @@ departments:
             - {get: "/issues/{id}.json", contains: "{mark}"}
             - {get: "/attachments/download/{file}", contains: "{mark}", counts: file}
           cleanup:
+            - get: "/issues.json?project_id=probe&status_id=*&limit=1&subject=~{mark}"
+              contains: "{mark}"
+              keep: {id: issues.0.id}
             - {delete: "/issues/{id}.json"}
   grain-reserves:
     title: {zh: 泉州市粮食和物资储备局, en: Grain and Reserves Bureau}

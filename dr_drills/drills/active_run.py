@@ -13,6 +13,7 @@ from dr_drills.drills.alert_mark import mark_drill
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
 from dr_drills.drills.environment import EventCallback, NoteCallback, RunEnvironment, RunListener, build_run_environment
 from dr_drills.drills.history import is_production_run
+from dr_drills.drills.leftovers import describe_clean_command, has_leftovers
 from dr_drills.drills.masked_power import MaskedPowerControl
 from dr_drills.drills.publish import publish_metrics
 from dr_drills.drills.resolution import ResolvedScenario
@@ -69,6 +70,9 @@ class ActiveRun:
                 write_report(journal.folder, journal.flush())
                 note(Text(f"report: {page}", f"报告：{page}"))
             raise
+        finally:
+            if has_leftovers(journal.folder):
+                note(describe_clean_command(self.connection.path, journal.folder.name))
         reasons = tuple(journal.events[-1].data.get("reasons", ()))
         return DrillResult(verdict, reasons, journal.folder, write_report(journal.folder, journal.flush()), page)
 
@@ -86,7 +90,7 @@ class ActiveRun:
         Unlike a drill, a real recovery or switchover ignores `drill stop`, and its alerts get no drill label.
         """
         connection, resolved, name = self.connection, self.resolved, self.journal.folder.name
-        environment = build_run_environment(connection, name, resolved.services, listener)
+        environment = build_run_environment(connection, name, resolved.services, listener, self.journal.events[0].data)
         if resolved.scenario.is_recovery or not self.is_stoppable:
             return environment
         has_faults = is_production_run(self.journal.events) and bool(resolved.faults)

@@ -29,6 +29,7 @@ AGENT_TIMEOUTS = RequestTimeouts(0.5, 2.0)
 MAX_STEP_TIMEOUT_S = 30
 """The cap on the timeout of each step of an application's probe, so that no probe delays a recovery for long."""
 NO_PROBE = Text("it has no probe", "没有配置探针")
+EXCLUDED = Text("the operator excluded it with --exclude-application", "操作员已用 --exclude-application 将其排除")
 
 
 @dataclass(frozen=True)
@@ -37,7 +38,7 @@ class DrilledApplication:
 
     `skip_reason` is set if the run has no test client for the application. `database_services` identifies the database
     test clients that use the same PostgreSQL clusters as the application. `start_timeout_s` is how long its program may
-    take to start.
+    take to start. `is_affected` says whether the run's faults or plans can interrupt it.
     """
 
     protection: Protection
@@ -46,13 +47,14 @@ class DrilledApplication:
     skip_reason: Text | None = None
     database_services: frozenset[str] = frozenset()
     start_timeout_s: float = 0.0
+    is_affected: bool = True
 
     @property
     def name(self) -> str:
         return self.protection.application.name
 
     def document(self) -> dict[str, Any]:
-        """Return the part of the application's entry in the report that comes from the topology."""
+        """Return the part of the application's entry in the report that is known before the run."""
         application = self.protection.application
         return {
             "name": application.name,
@@ -63,6 +65,8 @@ class DrilledApplication:
             "data": application.spec.data,
             "protection": str(self.protection.state),
             "protection_reason": self.protection.reason._asdict(),
+            "affected": self.is_affected,
+            "excluded": self.skip_reason == EXCLUDED,
         }
 
 
@@ -79,11 +83,17 @@ class ApplicationSelection:
 
 
 def select_applications(
-    connection: CloudConnection, services: Collection[str], folder: Path, note: Callable[[Text], None]
+    connection: CloudConnection,
+    services: Collection[str],
+    folder: Path,
+    note: Callable[[Text], None],
+    affected: Collection[str] | None = None,
+    excluded: Collection[str] = (),
 ) -> ApplicationSelection:
     """Return the cloud's applications, with a test client for each one that the run can measure.
 
-    `services` are the database services that the run covers, and `folder` is the run's directory.
+    `services` are the database services that the run covers, and `folder` is the run's directory. An `affected`
+    application is measured even if it needs another database service.
     """
     fleet, receipts = connection.fleet, ReceiptLog(folder / RECEIPTS_FILE)
     deployed = {application.name: _limit_timeout(application) for application in fleet.list_applications()}
@@ -93,7 +103,9 @@ def select_applications(
     for protection in list_protection(connection.cloud):
         spec, application = protection.application.spec, deployed.get(protection.application.name)
         clusters = _list_clusters(protection, connection)
-        reason = _explain_skip(application, clusters - set(services))
+        name, uncovered = protection.application.name, clusters - set(services)
+        is_affected = not uncovered if affected is None else name in affected
+        reason = EXCLUDED if name in excluded else _explain_skip(application, () if is_affected else uncovered)
         if application and not reason:
             servers = [host.address for host in fleet.running(Component.DNS) if host.service == application.dns_service]
             probe = TransactionProbe(application, connection.credentials, run_on_host)
@@ -101,7 +113,9 @@ def select_applications(
         tier = connection.cloud.tiers[spec.tier]
         writers = frozenset(target.service for target in targets if target.cluster in clusters)
         start_s = float(spec.program.start_timeout) if spec.program else 0.0
-        applications.append(DrilledApplication(protection, float(tier.rto), float(tier.rpo), reason, writers, start_s))
+        applications.append(
+            DrilledApplication(protection, float(tier.rto), float(tier.rpo), reason, writers, start_s, is_affected)
+        )
     return ApplicationSelection(applications, ApplicationWorkload(clients, receipts, folder, note), _is_starting)
 
 

@@ -9,8 +9,10 @@ from contextlib import contextmanager
 from hashlib import sha256
 from typing import Any
 
-from dr_drills.drills.application_selection import ApplicationSelection, DrilledApplication
-from dr_drills.drills.history import find_first_action_s, find_outage_start_s
+from dr_drills.drills.application_selection import EXCLUDED, ApplicationSelection, DrilledApplication
+from dr_drills.drills.baseline import BaselineClient
+from dr_drills.drills.guards.capacity import READINESS_RULES
+from dr_drills.drills.history import find_first_action_s, find_outage_start_s, has_made_changes
 from dr_drills.drills.monitor import APPLICATION_PREFIX, compute_check_interval
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import Event, EventKind
@@ -63,16 +65,39 @@ class ApplicationWatch:
         if not self._workload.clients:
             yield
             return
+        self._workload.backoff.is_baseline = not (
+            self._resolved.scenario.is_recovery or has_made_changes(self._log.events)
+        )
         with self._workload.run_clients() as self._runner:
             for name in self._read_excluded():
                 self._runner.stop_client(name)
             yield
 
-    def check_baseline(self) -> None:
-        """Stop measuring each application that already fails before the run changes anything, and journal its name."""
+    def list_required_clients(self) -> list[BaselineClient]:
+        """Return the clients of the applications that must work before a drill begins."""
+        return [
+            BaselineClient.from_runner(
+                self._runner, one.name, self._workload.compute_max_pause_s(one), is_application=True
+            )
+            for one in self._list_watched()
+            if self._runner and self._is_required(one.name)
+        ]
+
+    def list_blocking_findings(self, findings: Sequence[str]) -> list[str]:
+        """Return the `status` findings that a required application is not ready. It may have no probe to show that."""
+        names = filter(self._is_required, self._declared)
+        prefixes = tuple(f"{APPLICATION_PREFIX}{rule} {name} " for name in names for rule in READINESS_RULES)
+        return [line for line in findings if line.startswith(prefixes)]
+
+    def end_baseline(self) -> None:
+        """Let the clients overlap their requests, as an outage is expected from now on."""
+        self._workload.backoff.is_baseline = False
+
+    def drop_failing_clients(self) -> None:
+        """Stop measuring each application that already fails and is not required, and journal its name."""
         limit_s = RECOVERY_BASELINE_LIMIT_S if self._resolved.scenario.is_recovery else BASELINE_LIMIT_S
         until_s = self._clock.monotonic() + limit_s
-        pending = self._list_watched()
+        pending = [client for client in self._list_watched() if not self._is_required(client.name)]
         while (pending := [one for one in pending if not self._has_been_up_for(one, BASELINE_S)]) and (
             self._clock.monotonic() < until_s
         ):
@@ -168,6 +193,12 @@ class ApplicationWatch:
             "in_doubt": sum(one.outcome is AttemptOutcome.INDETERMINATE for one in attempts),
             "control": (known.control or "unknown") if client.kind.writes else None,
         }
+
+    def _is_required(self, name: str) -> bool:
+        application = self._declared[name]
+        return (
+            application.is_affected and application.skip_reason != EXCLUDED and not self._resolved.scenario.is_recovery
+        )
 
     def _explain_exclusion(self, failure: str | None, attempts: Sequence[Attempt]) -> Text | None:
         if failure is not None:

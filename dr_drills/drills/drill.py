@@ -12,6 +12,7 @@ from pathlib import Path
 from threading import Event as Flag
 
 from dr_drills.drills.active_run import ActiveRun
+from dr_drills.drills.application_scope import build_scope_facts
 from dr_drills.drills.attestation import verify_attestations
 from dr_drills.drills.cloud import CloudConnection, build_fleet, build_ssh_hosts, connect_to_cloud
 from dr_drills.drills.environment import EventCallback, NoteCallback
@@ -21,6 +22,7 @@ from dr_drills.drills.guards.policy import require_permitted
 from dr_drills.drills.healing import heal_run
 from dr_drills.drills.history import has_made_changes, has_run_ended, is_production_run
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabCommandRunner, LabFaultInjector, OutOfBandAccess
+from dr_drills.drills.leftovers import describe_clean_command, has_leftovers
 from dr_drills.drills.planning import DrillOptions, PlannedDrill, describe_operator, plan_resolved_scenario
 from dr_drills.drills.remote_journals import (
     EtcdUnavailable,
@@ -80,6 +82,7 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
 
     Raises GateRefused if a precondition fails, for example a stale plan, a missing approval or a closed time window.
     """
+    scope = build_scope_facts(planned, options.excluded_applications)
     require_injectable_faults(planned)
     require_executable_plan(planned, options.plan)
     approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
@@ -96,7 +99,7 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
         require_no_open_run(folder, for_recovery=is_recovery)
         ends_at = None if is_recovery else require_permitted(planned, production=is_production).ends_at
         # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
-        run, facts = generate_run_name(name), planned.build_facts()
+        run, facts = generate_run_name(name), planned.build_facts() | scope
         with (
             allow_interrupts(0),
             Journal.begin(folder / run, run, facts, targets=get_journal_replicas(connection)) as journal,
@@ -187,6 +190,8 @@ def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback,
             injector = host_injector() if has_host_faults else LabFaultInjector(run_lab)
             out_of_band = _build_out_of_band(hosts, run_lab, inventory, note)
             remaining.update(_heal_one_run(run, out_of_band, injector, replicas, on_event, note))
+            if has_leftovers(run.folder):
+                note(describe_clean_command(path, run.name))
         remaining |= LabFaultInjector(lab).in_force()
         if lab is None and cloud.rehearsals is not None and not chosen:
             remaining |= host_injector().in_force()

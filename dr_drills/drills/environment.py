@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from typing import Any
 
 from dr_drills.drills.application_selection import ApplicationSelection, select_applications
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
@@ -54,11 +55,15 @@ class RunEnvironment:
 
 
 def build_run_environment(
-    connection: CloudConnection, run: str, services: Collection[str], listener: RunListener
+    connection: CloudConnection, run: str, services: Collection[str], listener: RunListener, facts: Mapping[str, Any]
 ) -> RunEnvironment:
-    """Return the real (not simulated) dependencies of the named run, which covers the databases `services`."""
+    """Return the real (not simulated) dependencies of the named run, which covers the databases `services`.
+
+    `facts` is the data of its `run-began` event.
+    """
     folder = get_drills_directory(connection.state_directory) / run
-    applications = select_applications(connection, services, folder, listener.note)
+    affected, excluded = facts.get("affected_applications"), facts.get("excluded_applications", ())
+    applications = select_applications(connection, services, folder, listener.note, affected, excluded)
     connection.application_workload = applications.workload
     return RunEnvironment(
         driver=build_database_driver(connection, listener.note),

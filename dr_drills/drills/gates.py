@@ -58,7 +58,22 @@ def _check_step_requirements(planned: PlannedDrill) -> None:
 
 def _require_failover_agents(planned: PlannedDrill) -> None:
     cloud, resolved = planned.connection.cloud, planned.resolved
-    if resolved.scenario.recovery.by == "agent" and not any(
+    if resolved.scenario.tests_stall_watch:
+        for name in resolved.services:
+            if cloud.services[name].sync != "city" or not cloud.services[name].volume_gb:
+                raise GateRefused(
+                    Text(
+                        "this drill needs a database with a data volume and a synchronous standby",
+                        "该演练需要数据库具有数据卷和同步备库",
+                    ),
+                    code="stall-drill-unsupported",
+                    where=name,
+                    fix=Text(
+                        "set `volume_gb` and `sync: city` and deploy, or choose another database with --service",
+                        "请设置 `volume_gb` 和 `sync: city` 并部署，或用 --service 选择其他数据库",
+                    ),
+                )
+    elif resolved.scenario.recovery.by == "agent" and not any(
         has_fast_failover(cloud, name) for name in resolved.services
     ):
         raise GateRefused(

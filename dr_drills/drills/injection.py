@@ -17,14 +17,25 @@ GetEvidence = Callable[[ActiveFault], Mapping[str, Any]]
 
 
 def inject_faults(
-    log: RunLog, injector: FaultInjector, faults: tuple[PlannedFault, ...], clock: TimeSource, get_evidence: GetEvidence
+    log: RunLog,
+    injector: FaultInjector,
+    faults: tuple[PlannedFault, ...],
+    clock: TimeSource,
+    get_evidence: GetEvidence,
+    await_baseline: Callable[[], None],
 ) -> None:
-    """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken."""
+    """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken.
+
+    `await_baseline` is called directly before the first fault. Later faults are meant to strike a degraded cloud.
+    """
     if not faults:
         return
     with log.phase("inject"):
-        began = clock.monotonic()
-        for offset_s, fault, is_injection in sorted(_build_fault_schedule(faults), key=lambda entry: entry[0]):
+        schedule = sorted(_build_fault_schedule(faults), key=lambda entry: entry[0])
+        clock.sleep(schedule[0][0])
+        await_baseline()
+        began = clock.monotonic() - schedule[0][0]
+        for offset_s, fault, is_injection in schedule:
             clock.sleep(max(0.0, began + offset_s - clock.monotonic()))
             if is_injection:
                 _inject_fault(log, injector, fault, clock, get_evidence)

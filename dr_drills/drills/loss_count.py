@@ -9,6 +9,7 @@ from typing import Any
 from dr_drills.drills.application_watch import ApplicationWatch
 from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.history import find_first_action_s, find_outage_start_s
+from dr_drills.drills.leftovers import delete_rows_and_objects
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.run_log import RunLog
@@ -62,17 +63,7 @@ class LossCounter:
 
     def delete_test_data(self) -> None:
         """Delete the run's test rows and objects, and warn about any that could not be deleted."""
-        try:
-            self._workload.delete_markers()
-        except GovcloudError as error:
-            self._note(
-                Text(
-                    f"the drill's test rows could not be deleted: {error.say('en')}",
-                    f"测试标记未能清除：{error.say('zh')}",
-                )
-            )
-        if self.objects and (remaining := self.objects.delete_objects()):
-            self._note(Text(f"{remaining} test objects could not be deleted", f"{remaining} 个测试对象未能删除"))
+        delete_rows_and_objects(self._workload, self._folder, self._note)
 
     def _measure_outcome(self, after: frozenset[str] | None, rejoin_s: float | None) -> Mapping[str, Any]:
         events = self._log.events

@@ -26,6 +26,7 @@ from dr_drills.drills.scenarios.scenario import DrillLevel, Scenario
 from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.report.history import collect_step_durations, read_drill_reports
+from dr_drills.evidence.report.record import RULES_REVISION
 from dr_drills.evidence.report.site_map import describe_sites_and_links
 from govcloud.errors import GateRefused
 from govcloud.text import Text
@@ -50,6 +51,7 @@ class DrillOptions:
     break_glass: bool = False
     signature_files: tuple[Path, ...] = ()
     attestation_files: tuple[Path, ...] = ()
+    excluded_applications: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -91,6 +93,7 @@ class PlannedDrill:
             "topology_sha256": self.connection.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
+            "rules_revision": RULES_REVISION,
             **self.describe_environment(),
             **describe_operator(),
         }

@@ -17,7 +17,7 @@ from topology.model import Cloud, SiteRole
 from topology.planning.cluster_state import NO_SITE, UNKNOWN_SITE, ClusterState
 from topology.planning.steps import PlanContext, PlanKind
 
-TAKEOVER_PLANS = frozenset({PlanKind.CITY_FAILOVER, PlanKind.TAKEOVER})
+TAKEOVER_PLANS = frozenset({PlanKind.CITY_FAILOVER, PlanKind.TAKEOVER, PlanKind.FORCED_FAILOVER})
 """Plans that keep the lost sites' databases stopped until a later plan rejoins them."""
 DEGRADING_PLANS = TAKEOVER_PLANS | {PlanKind.FAILOVER, PlanKind.CITY_SWITCHOVER}
 """Plans after which the cloud serves clients with reduced redundancy until a later plan restores it."""

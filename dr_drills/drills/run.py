@@ -9,9 +9,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
+from functools import partial
 
 from dr_drills.drills.application_selection import select_no_applications
 from dr_drills.drills.application_watch import ApplicationWatch
+from dr_drills.drills.baseline import BaselineClient, require_clean_baseline
 from dr_drills.drills.decisions import FailoverDecider
 from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.gates import describe_active_faults, require_no_findings
@@ -48,14 +50,15 @@ from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
+from dr_drills.workloads.objects import RESPONSE_TIMEOUT_S
 from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
+from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import GovcloudError
 from govcloud.interrupts import act_or_undo, allow_interrupts
-from govcloud.parallel import Unknown, call_parallel
+from govcloud.parallel import call_parallel
 from govcloud.text import Text
 
-BASELINE_S = 5.0
-BASELINE_LIMIT_S = 30.0
+RECOVERY_BASELINE_S = 5.0
 HOLD_LIMIT_S = 180.0
 REJOIN_LIMIT_S = 300.0
 HANDOVER_CLEANUP_S = 5.0
@@ -83,6 +86,7 @@ class RunController:
         self._decider = FailoverDecider(resolved, self._log, self._clock, approvals.operator)
         self._errors: list[Mapping[str, str]] = []
         self._rejoin_s: float | None = None
+        self._uploads: WorkloadRunner | None = None
         self._supervisor, self._is_cut_short, self._is_rolling_back = environment.supervisor, False, False
         applications = environment.applications or select_no_applications(journal.folder)
         self._applications = ApplicationWatch(applications, resolved, self._log, self._clock, self._note)
@@ -109,8 +113,8 @@ class RunController:
             self._check_health_gate()
         self._record_approval()
         self._prepare_markers()
-        uploads = self._counter.objects.run_uploads() if self._counter.objects else nullcontext()
-        attempt_log = self._folder / ATTEMPTS_FILE
+        self._uploads = self._counter.objects.run_uploads() if self._counter.objects else None
+        uploads, attempt_log = self._uploads or nullcontext(), self._folder / ATTEMPTS_FILE
         lag = self._counter.flows.sample_lag() if self._counter.flows else nullcontext()
         with lag, uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
             self._run_observed_phases(
@@ -180,11 +184,11 @@ class RunController:
         heals_next = should_skip_recovery(events, all_faults_active=all(fault.key in active for fault in faults))
         if is_new:
             self._measure_baseline(waiter)
-        if is_new and self._supervisor.faults_expire:  # The baseline can take a minute, so the gate's result is old.
-            require_no_findings(list_platform_findings(self._environment.monitor.list_findings()))
         with self._environment.monitor.observe_sites(self._decider.sites_to_confirm) as observers:
             if is_new:
-                inject_faults(self._log, injector, faults, self._clock, self._supervisor.get_fault_evidence)
+                recheck = partial(self._require_clean_baseline, waiter)
+                inject_faults(self._log, injector, faults, self._clock, self._supervisor.get_fault_evidence, recheck)
+                self._applications.end_baseline()
             decided = not heals_next and self._decide(waiter, observers)
         if not heals_next:
             self._recover(waiter, decided=decided)
@@ -209,12 +213,28 @@ class RunController:
 
     def _measure_baseline(self, waiter: ClientWaiter) -> None:
         with self._log.phase("baseline"):
-            is_recovery = self._resolved.scenario.is_recovery
-            served = waiter.wait_until_healthy(BASELINE_S, BASELINE_S if is_recovery else BASELINE_LIMIT_S)
-            if not served and not is_recovery:
-                raise build_baseline_error(self._folder / ATTEMPTS_FILE)
-            if served or not list_cut_off_clients(waiter.clients, self._clock.monotonic()):
-                self._applications.check_baseline()
+            if self._resolved.scenario.is_recovery:
+                served = waiter.wait_until_healthy(RECOVERY_BASELINE_S, RECOVERY_BASELINE_S)
+                if served or not list_cut_off_clients(waiter.clients, self._clock.monotonic()):
+                    self._applications.drop_failing_clients()
+                return
+            self._require_clean_baseline(waiter)
+            self._applications.drop_failing_clients()
+            if self._supervisor.faults_expire:  # The baseline can take a minute, so the gate's result is old.
+                found = self._environment.monitor.list_findings()
+                require_no_findings([*list_platform_findings(found), *self._applications.list_blocking_findings(found)])
+            self._require_clean_baseline(waiter)
+
+    def _require_clean_baseline(self, waiter: ClientWaiter) -> None:
+        clients = [BaselineClient(name, partial(waiter.clients.attempts, name)) for name in waiter.clients.rates()]
+        if not clients:
+            raise build_baseline_error(self._folder, {})
+        if uploads := self._uploads:
+            clients += [
+                BaselineClient.from_runner(uploads, name, RESPONSE_TIMEOUT_S, is_application=False)
+                for name in uploads.rates()
+            ]
+        require_clean_baseline([*clients, *self._applications.list_required_clients()], self._clock, self._folder)
 
     def _decide(self, waiter: ClientWaiter, observers: SiteObservers) -> bool:
         """Wait for the failover decision and return whether the recovery plans may start."""
@@ -336,8 +356,8 @@ class RunController:
         stop = error if isinstance(error, DrillStopped) else None
         try:
             self._roll_back(error)
-            if stop:
-                self._delete_test_data_briefly()
+            if stop:  # `recover` may be waiting for the drill lock, so the rest is left to `drill clean`.
+                call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)
             else:
                 self._delete_test_data()
         finally:
@@ -345,14 +365,9 @@ class RunController:
             self._end_run(is_stopped=stop is not None)
 
     def _delete_test_data(self) -> None:
-        if has_made_changes(self._log.events):
+        if has_made_changes(self._log.events) or (self._folder / ATTEMPTS_FILE).exists():
             self._counter.delete_test_data()
         self._applications.delete_test_records(is_abort=True)
-
-    def _delete_test_data_briefly(self) -> None:
-        """Try for a few seconds only to delete the test data, as `recover` may be waiting for the drill lock."""
-        if isinstance(call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)["delete"], Unknown):
-            self._note(_TEST_DATA_LEFT_TEXT)
 
     def _end_run(self, *, is_stopped: bool = False) -> str:
         is_left_to_recover = is_stopped and may_have_promoted(self._log.events)
@@ -369,8 +384,4 @@ class RunController:
 _STOPPING_TEXT = Text("stopping the drill: undoing its injected faults first", "正在停止演练：先撤除已注入的故障")
 _CONTROLLER_DIED_TEXT = Text(
     "the fault's lease was not renewed while the drill was interrupted", "演练中断期间故障未被续期"
-)
-_TEST_DATA_LEFT_TEXT = Text(
-    "test data may remain: the table drill_* in each database, and records and objects marked drill-",
-    "可能留有测试数据：各数据库中的 drill_* 表，以及带 drill- 标记的记录和对象",
 )

@@ -8,7 +8,7 @@ from pathlib import Path
 from dr_drills.failover.next_steps import RECOVER_HINT
 from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed
-from govcloud.text import Text
+from govcloud.text import Text, make_printable
 
 
 def build_verdict_reason(error: BaseException) -> Mapping[str, str]:
@@ -21,15 +21,23 @@ def build_verdict_reason(error: BaseException) -> Mapping[str, str]:
     return {"rule": "D03", "en": f"internal error: {detail}", "zh": f"程序缺陷：{detail}"}
 
 
-def build_baseline_error(attempt_log: Path) -> GateRefused:
-    return GateRefused(
-        Text(
-            "the probe clients are already failing before the drill has started", "演练开始前探测客户端的请求就已失败"
-        ),
-        code="drill-baseline-failed",
-        where=str(attempt_log),
-        fix=Text("check the cloud first: govcloud status", "请先查看：govcloud status"),
-    )
+def build_baseline_error(folder: Path, failures: Mapping[str, str], applications: Sequence[str] = ()) -> GateRefused:
+    """`failures` has each failing client's last error, and is empty if the cloud has no test client at all."""
+    what = Text("the drill was refused: it has no test client", "演练被拒绝：没有可用的测试客户端")
+    if failures:
+        first, detail = next(iter(failures.items()))
+        names, example = ", ".join(failures), make_printable(f"{first}: {detail}")
+        what = Text(
+            f"the drill was refused before any fault, because requests are already failing: {names} ({example})",
+            f"请求已在失败，演练在注入任何故障之前被拒绝：{names}（{example}）",
+        )
+    fix = Text("check the cloud and its load first: govcloud status", "请先检查云的状态与负载：govcloud status")
+    if options := " ".join(f"--exclude-application {name}" for name in applications):
+        fix = Text(
+            f"{fix.en}; to drill without measuring an application, add {options}",
+            f"{fix.zh}；如不测量应用而照常演练，请加上 {options}",
+        )
+    return GateRefused(what, code="drill-baseline-failed", where=str(folder), fix=fix)
 
 
 def build_unhealed_error(remaining: tuple[ActiveFault, ...]) -> OutsideFailed:

@@ -47,6 +47,7 @@ PHASE_BY_ACTION: dict[StepAction, str] = {
             StepAction.RELEASE_LEASE,
             StepAction.AWAIT_LEASE,
             StepAction.FORCE_STORE,
+            StepAction.FORCE_PROMOTION,
             StepAction.PROMOTE_DR,
             StepAction.DEMOTE_DR,
             StepAction.ATTACH_CITY,

@@ -12,14 +12,14 @@ from threading import Event
 
 from dr_drills.workloads.attempt_log import APPLICATION_ATTEMPTS_FILE, read_attempt_log
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from dr_drills.workloads.backoff import LoadBackoff
 from dr_drills.workloads.read_back import ControlResult, TransactionReader, WorkProgress, is_undecided, list_present
 from dr_drills.workloads.receipt_log import ReceiptLog
-from dr_drills.workloads.transaction_clients import TransactionClient
+from dr_drills.workloads.transaction_clients import MARK_PREFIX, TransactionClient
 from dr_drills.workloads.workload_runner import UNFINISHED_DETAIL, WorkloadRunner
 from govcloud.parallel import BackgroundCalls, describe_unexpected
 from govcloud.text import Text, make_printable
-from health.probes.step_values import list_placeholders
-from health.probes.transaction import Presence, WriteReceipt
+from health.probes.transaction import Presence, ReadResult, WriteReceipt, can_delete_by_mark
 
 ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND = 1.0, 20.0
 """The request rate of one application's test client, and the limit for all of them together."""
@@ -46,6 +46,7 @@ class ApplicationWorkload:
         self.clients, self.receipts, self._note = tuple(clients), receipts, note
         self.attempt_log = folder / APPLICATION_ATTEMPTS_FILE
         self.hz = min(ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND / max(1, len(clients)))
+        self.backoff = LoadBackoff({client.name: client.attempt_limit_s for client in clients})
         self.runner: WorkloadRunner | None = None
         """The clients' runner, while they are running."""
 
@@ -53,7 +54,9 @@ class ApplicationWorkload:
     def run_clients(self) -> Iterator[WorkloadRunner]:
         """Run the clients for the duration of the block."""
         wait_s = min(MAX_SHUTDOWN_WAIT_S, max(client.attempt_limit_s for client in self.clients))
-        with WorkloadRunner(self.clients, self.hz, self.attempt_log, MAX_CONCURRENT_ATTEMPTS, wait_s) as runner:
+        with WorkloadRunner(
+            self.clients, self.hz, self.attempt_log, MAX_CONCURRENT_ATTEMPTS, wait_s, self.backoff
+        ) as runner:
             self.runner = runner
             try:
                 yield runner
@@ -96,19 +99,49 @@ class ApplicationWorkload:
 
     def delete_transactions(self, limit_s: float = math.inf) -> None:
         """Delete the test records that `count_at_end` found, and warn about any that remain in an application."""
-        attempts = self.read_attempts()
-        self._run_for_each_application(partial(self._delete_found, attempts), DELETING, CLEANUP_STALL_S, limit_s)
+        self._run_for_each_application(
+            partial(self._delete_found, self.list_remaining()), DELETING, CLEANUP_STALL_S, limit_s
+        )
+        remaining = self.list_remaining()
         for client in self.clients:
-            known, title = self.receipts.get_receipts(client.name), client.application.title
+            if marks := remaining.get(client.name):
+                self._note(self._describe_remaining(client, marks))
+
+    def delete_leftovers(self) -> None:
+        """Delete the records that an ended run left. Each is read again first: its ID may be a user's by now."""
+        if remaining := self.list_remaining():
+            for name, marks in remaining.items():
+                unread = ReadResult(Presence.UNKNOWN, None, "")
+                self.receipts.add_final_count(name, dict.fromkeys(marks, unread), ControlResult.UNKNOWN)
+            self._run_for_each_application(self._count_transactions, READING, CLEANUP_STALL_S)
+            self.delete_transactions()
+
+    def list_remaining(self) -> dict[str, list[str]]:
+        """Return the marks of the test records that may still exist, for each application that has any."""
+        logged = read_attempt_log(self.attempt_log) if self.attempt_log.exists() else ()
+        sent = [one for one in logged if one.marker and one.outcome is not AttemptOutcome.REFUSED]
+        remaining = {}
+        for name in {one.client for one in sent} | {client.name for client in self.clients}:
+            known = self.receipts.get_receipts(name)
+            # The runner logs an attempt that it cut short without the prefix.
+            marks = {MARK_PREFIX + one.marker.removeprefix(MARK_PREFIX) for one in sent if one.client == name}
             lost = {mark for mark, result in known.final.items() if result.record is Presence.MISSING}
-            in_doubt = {one.marker for one in attempts[client.name] if one.outcome is AttemptOutcome.INDETERMINATE}
-            if left := len((known.receipts.keys() | in_doubt) - lost - known.deleted):
-                self._note(
-                    Text(
-                        f"up to {left} test records remain in {title.en}; each has a marker starting with `drill-`",
-                        f"{title.zh}中最多留有 {left} 条测试记录，其标记以 `drill-` 开头",
-                    )
-                )
+            if left := (marks | known.receipts.keys()) - lost - known.deleted:
+                remaining[name] = sorted(left)
+        return remaining
+
+    def _describe_remaining(self, client: TransactionClient, marks: Sequence[str]) -> Text:
+        title, known = client.application.title, self.receipts.get_receipts(client.name)
+        en = f"up to {len(marks)} test records remain in {title.en}; each has a marker starting with `drill-`"
+        zh = f"{title.zh}中最多留有 {len(marks)} 条测试记录，其标记以 `drill-` 开头"
+        has_ids = known.receipts.keys() >= set(marks) and known.control != ControlResult.FOUND
+        if can_delete_by_mark(client.steps) or (client.steps.cleanup and has_ids):
+            return Text(en, zh)
+        return Text(
+            f"{en}. To delete them, its probe needs `cleanup` steps that find a record by {{mark}} "
+            "(docs/application-probes.md)",
+            f"{zh}。要删除这些记录，其探针须有按 {{mark}} 查找记录的 `cleanup` 步骤（见 docs/application-probes.md）",
+        )
 
     def _count_transactions(self, reader: TransactionReader) -> None:
         name = reader.client.name
@@ -118,25 +151,20 @@ class ApplicationWorkload:
         found = reader.read_transactions([one for one in unread if one.mark not in known.deleted])
         control = known.control
         if control in {"", ControlResult.UNKNOWN}:
-            present = list_present(receipts, known.final | found)
+            present = list_present((one for one in receipts if one.mark not in known.deleted), known.final | found)
             control = reader.run_negative_control(present[-1] if present else None)
         self.receipts.add_final_count(name, found, control)
 
-    def _delete_found(self, attempts: Mapping[str, Sequence[Attempt]], reader: TransactionReader) -> None:
+    def _delete_found(self, remaining: Mapping[str, Sequence[str]], reader: TransactionReader) -> None:
         """Delete only records that are certainly the drill's: after data loss, a user's record may reuse an ID."""
         client = reader.client
         known = self.receipts.get_receipts(client.name)
-        names = {name for step in client.steps.cleanup for name in list_placeholders(step)}
-        kept = {name for step in (*client.steps.write, *client.steps.read) for name in step.keep}
-        if "mark" in names and not names & kept:  # Deleting by mark is always safe, and needs no receipt.
-            in_doubt = (one for one in attempts[client.name] if one.outcome is AttemptOutcome.INDETERMINATE)
-            receipts = [*known.receipts.values(), *(WriteReceipt(one.marker, {}) for one in in_doubt)]
-        elif client.steps.cleanup and known.control == ControlResult.MISSING:
-            receipts = list_present(known.receipts.values(), known.final)
-        else:
-            return
-        remaining = [one for one in receipts if one.mark not in known.deleted]
-        reader.delete_transactions(remaining, partial(self.receipts.add_deletion, client.name))
+        marks = remaining.get(client.name, ())
+        receipts = {mark: WriteReceipt(mark, {}) for mark in marks} if can_delete_by_mark(client.steps) else {}
+        if client.steps.cleanup and known.control == ControlResult.MISSING:
+            left = (known.receipts[mark] for mark in marks if mark in known.receipts)
+            receipts |= {one.mark: one for one in list_present(left, known.final)}
+        reader.delete_transactions(list(receipts.values()), partial(self.receipts.add_deletion, client.name))
 
     def _run_for_each_application(
         self, work: Callable[[TransactionReader], None], activity: Text, stall_s: float, limit_s: float = math.inf

@@ -14,6 +14,7 @@ from typing import Self
 
 from dr_drills.workloads.attempt_log import AttemptLog
 from dr_drills.workloads.attempts import Attempt, WorkloadClient
+from dr_drills.workloads.backoff import LoadBackoff
 
 MAX_CONCURRENT_ATTEMPTS = 12
 """The limit on one client's concurrent attempts, which caps the load on a stalled site.
@@ -63,8 +64,9 @@ class _ClientState:
 class WorkloadRunner:
     """A context manager that runs each client at `hz` attempts per second, on a fixed schedule, in several threads.
 
-    A slow attempt does not delay the next; a scheduled attempt is skipped if `concurrency` attempts are running. Each
-    attempt is logged as soon as it ends. Leaving the block raises GovcloudError if one could not be written.
+    A slow attempt does not delay the next; a scheduled attempt is skipped if `concurrency` attempts are running, or
+    if `backoff` does not allow it. Each attempt is logged as soon as it ends. Leaving the block raises GovcloudError if
+    one could not be written.
     """
 
     def __init__(
@@ -74,10 +76,11 @@ class WorkloadRunner:
         attempt_log: Path,
         concurrency: int = MAX_CONCURRENT_ATTEMPTS,
         shutdown_wait_s: float | None = None,
+        backoff: LoadBackoff | None = None,
     ) -> None:
         # Each client's write IDs (markers) get a new random prefix, so that a resumed drill never reuses an ID.
         self._states = {client.name: _ClientState(client, secrets.token_hex(5)) for client in clients}
-        self._hz, self._path, self._concurrency = hz, attempt_log, concurrency
+        self._hz, self._path, self._concurrency, self._backoff = hz, attempt_log, concurrency, backoff
         self._shutdown_wait_s = SHUTDOWN_WAIT_S if shutdown_wait_s is None else shutdown_wait_s
         self._lock, self._stop = Lock(), Event()
 
@@ -130,6 +133,10 @@ class WorkloadRunner:
             states = [self._states[name]] if name else self._states.values()
             return tuple(attempt for state in states for attempt in state.finished)
 
+    def find_oldest_running_s(self, name: str) -> float | None:
+        """Return when the client's oldest unfinished attempt began; None if none is running."""
+        return min(self._copy_running_attempts(self._states[name]).values(), default=None)
+
     def _run_worker(self, state: _ClientState) -> None:
         while not self._stop.is_set():
             slot = self._claim_next_slot(state)
@@ -139,6 +146,9 @@ class WorkloadRunner:
             marker = f"{state.marker_prefix}-{slot:06d}"
             began_s = time.monotonic()
             with self._lock:
+                name, running_s = state.client.name, state.running.values()
+                if self._backoff and not self._backoff.allows_start(name, state.finished, running_s, began_s):
+                    continue
                 state.running[marker] = began_s
             self._record_attempt(state, marker, self._run_attempt(state, marker, began_s))
 

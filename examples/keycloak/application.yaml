@@ -35,4 +35,5 @@ probe:
     # A search reads the database, whereas a request by ID could be answered from Keycloak's cache.
     - {get: "/admin/realms/master/groups?exact=true&search={mark}", contains: "{mark}"}
   cleanup:
+    - {get: "/admin/realms/master/groups?exact=true&search={mark}", contains: "{mark}", keep: {id: 0.id}}
     - {delete: "/admin/realms/master/groups/{id}"}

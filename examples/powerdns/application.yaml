@@ -30,4 +30,4 @@ probe:
     # The prefix makes the record match, and not only the zone's name.
     - {get: "/api/v1/servers/localhost/zones/{zone}", contains: "mark={mark}"}
   cleanup:
-    - {delete: "/api/v1/servers/localhost/zones/{zone}"}
+    - {delete: "/api/v1/servers/localhost/zones/{mark}.probe.invalid."}

@@ -35,4 +35,7 @@ probe:
     - {get: "/issues/{id}.json", contains: "{mark}"}
     - {get: "/attachments/download/{file}", contains: "{mark}", counts: file}
   cleanup:
+    - get: "/issues.json?project_id=probe&status_id=*&limit=1&subject=~{mark}"
+      contains: "{mark}"
+      keep: {id: issues.0.id}
     - {delete: "/issues/{id}.json"}

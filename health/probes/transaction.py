@@ -21,7 +21,15 @@ from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.connections import is_forwarded
 from topology.language.model_applications import Probe, ProbeStep
 
-__all__ = ["Presence", "ReadResult", "RunOnHost", "StepRejected", "TransactionProbe", "WriteReceipt"]
+__all__ = [
+    "Presence",
+    "ReadResult",
+    "RunOnHost",
+    "StepRejected",
+    "TransactionProbe",
+    "WriteReceipt",
+    "can_delete_by_mark",
+]
 
 CONNECT_TIMEOUT_S = 2.0
 GONE_STATUSES = frozenset({404, 410})
@@ -165,6 +173,10 @@ class TransactionProbe:
                 return
         for number, step in enumerate(self._probe.cleanup, 1):
             try:
+                if number == 1 and _is_lookup(step):
+                    if self._explain_absence(session, step) and not step.keep.keys() <= receipt.kept.keys():
+                        return
+                    continue
                 response = self._send_logged_in(session, step, writes=True)
                 if response.status not in GONE_STATUSES:
                     self._accept_response(session, step, response)
@@ -289,6 +301,22 @@ class TransactionProbe:
             for name, value in kept.items()
             if value not in self._secrets.values() and not any(text in format_value(value) for text in private)
         }
+
+
+def can_delete_by_mark(probe: Probe) -> bool:
+    """Return whether the cleanup steps need no receipt, so that they can delete a write that was never answered."""
+    unknown = _list_kept_names((*probe.write, *probe.read))
+    for step in probe.cleanup:
+        if unknown & list_placeholders(step):
+            return False
+        if _is_lookup(step):
+            unknown -= step.keep.keys()
+    return any("mark" in list_placeholders(step) for step in probe.cleanup)
+
+
+def _is_lookup(step: ProbeStep) -> bool:
+    """Return whether a cleanup step searches for the record by its mark, and saves values such as its ID."""
+    return bool(step.get and step.keep) and "{mark}" in (step.contains or "")
 
 
 def _list_kept_names(steps: Iterable[ProbeStep]) -> set[str]:

@@ -23,10 +23,10 @@ from tests.inventories import application_clouds, clouds
 PROBE_KEYS = ProbeCredentials(AUTHORITY.certificate, passwords={"application/govcloud_probe": "secret"})
 
 
-def select(data: dict[str, Any], services: tuple[str, ...], folder: Path) -> ApplicationSelection:
+def select(data: dict[str, Any], services: tuple[str, ...], folder: Path, **scope: Any) -> ApplicationSelection:
     hosts = clouds.hosts(data)
     connection = SimpleNamespace(cloud=hosts.cloud, fleet=build_fleet(hosts), credentials=PROBE_KEYS, hosts=None)
-    return select_applications(cast("CloudConnection", connection), services, folder, print)
+    return select_applications(cast("CloudConnection", connection), services, folder, print, **scope)
 
 
 def test_only_applications_with_a_probe_get_a_client(tmp_path: Path) -> None:
@@ -47,6 +47,16 @@ def test_application_whose_database_is_outside_the_run_is_skipped(tmp_path: Path
 
     assert select(data, ("another-db",), tmp_path).workload.clients == ()
     assert len(select(data, ("citizen-db",), tmp_path).workload.clients) == 1
+
+
+def test_affected_application_is_measured_unless_excluded_by_name(tmp_path: Path) -> None:
+    """A site loss interrupts it even if --service names another database."""
+    data, names = application_clouds.topology(), ["roads-portal"]
+    excluded = select(data, ("citizen-db",), tmp_path, affected=names, excluded=names)
+
+    assert [one.name for one in select(data, ("another-db",), tmp_path, affected=names).workload.clients] == names
+    assert excluded.workload.clients == ()
+    assert [one.name for one in excluded.applications if one.document()["excluded"]] == names
 
 
 def test_cluster_without_the_demo_is_drilled_through_its_proxies() -> None:

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from commands.drill_applications import build_application_tables
-from dr_drills.drills import application_watch, decisions, run
+from dr_drills.drills import application_watch, baseline, decisions, run
 from dr_drills.drills.application_selection import NO_PROBE, ApplicationSelection, DrilledApplication
 from dr_drills.drills.environment import RunListener
 from dr_drills.drills.monitor import APPLICATION_PREFIX
@@ -79,6 +79,7 @@ class Drill:
     notes: list[Text] = field(default_factory=list)
     rto_s: float = 30.0
     is_starting: bool = False
+    is_affected: bool = True
     instances: Sequence[Any] = INSTANCES
 
     def run(
@@ -88,7 +89,7 @@ class Drill:
         folder = self.cloud.folder / RUN
         resolved = replace(resolved, scenario=resolved.scenario.model_copy(update={"hold": 1}))
         declared = [
-            declare("tickets", ProtectionState.PROTECTED, self.rto_s),
+            replace(declare("tickets", ProtectionState.PROTECTED, self.rto_s), is_affected=self.is_affected),
             declare("archive", ProtectionState.UNPROTECTED, 60.0, NO_PROBE),
         ]
         workload = build_workload(self.service, folder, self.notes, self.instances, **probe)
@@ -116,7 +117,9 @@ def drill(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
     for name, value in short.items():
         monkeypatch.setattr(application_watch, name, value)
     monkeypatch.setattr(decisions, "DETECT_TIMEOUT_S", 0.1)
-    monkeypatch.setattr(run, "BASELINE_S", 0.3)
+    monkeypatch.setattr(run, "RECOVERY_BASELINE_S", 0.3)
+    for name, value in {"WINDOW_S": 0.5, "WINDOW_AFTER_RELAPSE_S": 1.0, "DOWN_LIMIT_S": 1.0}.items():
+        monkeypatch.setattr(baseline, name, value)
     monkeypatch.setattr(applications, "ATTEMPTS_PER_SECOND", 8.0)
     monkeypatch.setattr(applications, "FIRST_COUNT_STALL_S", 1.0)
     monkeypatch.setattr(read_back, "RETRY_DELAY_S", 0.02)
@@ -169,9 +172,10 @@ def test_application_only_at_the_lost_site_fails_without_a_wait(drill: Drill) ->
     assert drill.run(drill.stop_for(math.inf))["result"] == "fail"
 
 
-@pytest.mark.parametrize("resolved", [BY_LEASE, SWITCHOVER], ids=["drill", "real operation"])
+@pytest.mark.parametrize("resolved", [BY_LEASE, SWITCHOVER], ids=["unaffected by the drill", "real operation"])
 def test_application_that_is_already_down_is_not_measured(drill: Drill, resolved: ResolvedScenario) -> None:
     """Neither the health gate nor the rejoin waits for it, and no rule judges it."""
+    drill.is_affected = resolved.scenario.is_recovery
     drill.service.down_until_s = math.inf
     drill.cloud.unhealthy = (f"{APPLICATION_PREFIX}S33 roads-tickets roads-tickets-a-1: HTTP 503",)
     entry = drill.run(resolved=resolved)
@@ -179,6 +183,17 @@ def test_application_that_is_already_down_is_not_measured(drill: Drill, resolved
     assert (entry["result"], drill.list_rules()) == ("not-measured", {})
     assert "503" in entry["not_measured"]["en"]
     assert drill.report["events"][-1]["what"] == "pass"
+
+
+def test_affected_application_that_is_down_refuses_the_drill(drill: Drill) -> None:
+    """No fault is injected, and the error names the way to exclude the application."""
+    drill.service.down_until_s = math.inf
+
+    with pytest.raises(GateRefused) as refusal:
+        drill.run(lambda: pytest.fail("a fault was injected"))
+
+    assert "503" in refusal.value.what.en
+    assert "--exclude-application roads-tickets" in refusal.value.say("zh")
 
 
 def test_finding_about_the_platform_still_refuses_the_drill(drill: Drill) -> None:

@@ -88,16 +88,19 @@ def test_application_without_dns_name_moves_on_from_a_failed_instance(service: T
     assert len(InstanceFinder(replace(application, dns_name="", instances=()), []).list_instances()) == 1
 
 
-def test_slow_application_gets_a_bounded_number_of_requests(service: TicketService, tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_baseline", [False, True])
+def test_slow_application_gets_a_bounded_number_of_requests(
+    service: TicketService, tmp_path: Path, *, is_baseline: bool
+) -> None:
     """At 50 scheduled attempts a second, only as many run as the concurrency limit allows."""
     workload = build_workload(service, tmp_path, [])
-    workload.hz, service.delay_s = 50.0, 0.4
+    workload.hz, service.delay_s, workload.backoff.is_baseline = 50.0, 0.4, is_baseline
     with workload.run_clients():
         time.sleep(1.0)
     attempts = workload.read_attempts()[NAME]
 
     running = [sum(other.began_s <= one.began_s < other.ended_s for other in attempts) for one in attempts]
-    assert max(running) == applications.MAX_CONCURRENT_ATTEMPTS
+    assert max(running) == (1 if is_baseline else applications.MAX_CONCURRENT_ATTEMPTS)
 
 
 def test_lost_records_and_lost_files_are_counted_separately(service: TicketService, tmp_path: Path) -> None:
@@ -203,3 +206,35 @@ def test_transactions_without_receipts_are_not_checked(service: TicketService, t
     (tmp_path / RECEIPTS_FILE).unlink()
 
     assert count(build_workload(service, tmp_path, []))[0]["unverified"] == 2
+
+
+def test_later_cleanup_reads_each_record_again_before_deleting(service: TicketService, tmp_path: Path) -> None:
+    """The run found all three records but could not delete them. Since then, a user's record has taken one ID."""
+    first = build_workload(service, tmp_path, [])
+    write(first, 3)
+    count(first)
+    service.tickets[3] = "a citizen's ticket"
+    later = build_workload(service, tmp_path, [])
+    assert len(later.list_remaining()[NAME]) == 3
+    later.delete_leftovers()
+
+    assert (service.tickets, later.list_remaining()) == ({3: "a citizen's ticket"}, {})
+
+
+def test_unanswered_writes_are_deleted_once_the_probe_can_look_them_up(service: TicketService, tmp_path: Path) -> None:
+    """One of the two took effect. Without a lookup, the note says what the probe lacks."""
+    notes: list[Text] = []
+    first = build_workload(service, tmp_path, notes)
+    service.down_until_s = math.inf
+    write(first, 2)
+    service.down_until_s = 0.0
+    service.add_ticket("a citizen's ticket")
+    service.add_ticket(first.list_remaining()[NAME][0])
+    first.delete_leftovers()
+    assert (len(service.tickets), "`cleanup`" in notes[-1].en) == (2, True)
+
+    write(first, 1, "answered")
+    lookup = {"get": "/find/{mark}", "contains": "{mark}", "keep": {"id": "0.id"}}
+    later = build_workload(service, tmp_path, [], cleanup=[lookup, {"delete": "/tickets/{id}"}])
+    later.delete_leftovers()
+    assert (service.tickets, later.list_remaining()) == ({1: "a citizen's ticket"}, {})

@@ -65,6 +65,8 @@ class TicketService:
                 return 503, "down"
             if method == "POST":
                 return 201, {"id": self.add_ticket(body["subject"])}
+            if path.startswith("/find/"):
+                return 200, [{"id": n, "subject": one} for n, one in self.tickets.items() if path == f"/find/{one}"]
             if path.startswith(("/ready", "/search")):
                 return 200, f"results for {path}"
             return self._handle_stored(method, *path.strip("/").split("/"))

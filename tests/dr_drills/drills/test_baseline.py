@@ -1,0 +1,82 @@
+"""A drill injects its first fault only while every client is served."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pytest
+
+from dr_drills.drills.baseline import WAIT_LIMIT_S, WINDOW_AFTER_RELAPSE_S, BaselineClient
+from dr_drills.drills.history import find_first_action_s
+from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.evidence.journal.file import read_events
+from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from govcloud.errors import GateRefused
+from tests.dr_drills.drills.simulated_cloud import BY_LEASE, RUN, THERE_AND_BACK, SimulatedCloud, build_scenario
+
+DELAYED = replace(BY_LEASE, faults=(replace(BY_LEASE.faults[0], after_s=15.0),))
+
+
+@dataclass
+class FailingCloud(SimulatedCloud):
+    """A cloud that `status` calls healthy, but whose client fails at the given seconds since the run began."""
+
+    fails_at: Callable[[float], bool] = lambda _: False
+
+    def attempts(self, name: str) -> Sequence[Attempt]:
+        return [
+            replace(one, outcome=AttemptOutcome.REFUSED) if self.fails_at(one.ended_s - 100) else one
+            for one in super().attempts(name)
+        ]
+
+    def find_start_s(self, resolved: ResolvedScenario) -> float:
+        with self.begin(resolved) as journal:
+            assert self.run_drill(resolved, journal) == "pass"
+            return (find_first_action_s(journal.events) or 0.0) - 100
+
+
+@pytest.mark.parametrize(
+    ("resolved", "fails_at"),
+    [
+        (BY_LEASE, lambda _: True),
+        (BY_LEASE, lambda t: 2 < t % 8 < 3),
+        (DELAYED, lambda t: t > 7),
+        (THERE_AND_BACK, lambda t: t > 2),
+    ],
+    ids=["always", "now and then", "only after the baseline", "drill without faults"],
+)
+def test_failing_client_refuses_the_drill_in_bounded_time(
+    tmp_path: Path, resolved: ResolvedScenario, fails_at: Callable[[float], bool]
+) -> None:
+    """Neither a fault nor a step is even announced."""
+    cloud = FailingCloud(tmp_path, fails_at=fails_at)
+    with pytest.raises(GateRefused, check=lambda error: error.code == "drill-baseline-failed"):
+        cloud.find_start_s(resolved)
+
+    assert find_first_action_s(read_events(tmp_path / RUN)) is None
+    assert cloud.now - 100 < WAIT_LIMIT_S + 1
+
+
+@pytest.mark.parametrize(("resolved", "until_s"), [(BY_LEASE, 4.0), (DELAYED, 21.0)])
+def test_brief_failure_only_delays_the_fault(tmp_path: Path, resolved: ResolvedScenario, until_s: float) -> None:
+    """A busy controller must not make drills fail at random."""
+    start_s = FailingCloud(tmp_path, fails_at=lambda t: until_s - 2 < t < until_s).find_start_s(resolved)
+
+    assert start_s == pytest.approx(until_s + WINDOW_AFTER_RELAPSE_S, abs=0.5)
+
+
+def test_real_operation_starts_although_clients_fail(tmp_path: Path) -> None:
+    """Failing clients are the reason for a recovery."""
+    switchover = build_scenario("switchover", (), THERE_AND_BACK.courses)
+
+    assert 0 < FailingCloud(tmp_path, fails_at=lambda t: t < 30).find_start_s(switchover) < 6
+
+
+@pytest.mark.parametrize(("latency_s", "is_clean"), [(0.1, False), (4.0, True)])
+def test_hanging_request_counts_before_its_timeout(latency_s: float, *, is_clean: bool) -> None:
+    """A request that has run for 5 s hangs in a fast application, but is normal in a slow one."""
+    attempts = [Attempt("app", "m", at_s, at_s + latency_s, AttemptOutcome.ACKNOWLEDGED) for at_s in (0, 8, 16)]
+
+    assert BaselineClient("app", lambda: attempts, 30.0, lambda: 20.0).is_clean(25.0) == is_clean
