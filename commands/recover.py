@@ -20,7 +20,8 @@ from commands.terminal import create_terminal
 from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, WrongUsage
 from govcloud.text import Text
-from topology.planning.recovery import diagnose_service
+from topology.planning.cluster_state import Tristate, tristate_all
+from topology.planning.recovery import apply_client_probes, diagnose_service
 
 if TYPE_CHECKING:
     from dr_drills.drills.active_run import ActiveRun
@@ -54,6 +55,7 @@ class RecoverResult:
     runs: list[Mapping[str, Any]] = field(default_factory=list)
     findings: list[Mapping[str, Any]] = field(default_factory=list)
     remaining: list[Mapping[str, Any]] = field(default_factory=list)
+    warnings: list[Mapping[str, Any]] = field(default_factory=list)
     repairs: list[Mapping[str, Any]] = field(default_factory=list)
     clients: Mapping[str, Any] = field(default_factory=dict)
 
@@ -69,6 +71,7 @@ class CloudDiagnosis:
     assessment: RecoveryAssessment
     findings: tuple[RepairFinding, ...]
     clients: tuple[ClientImpact, ...]
+    warnings: tuple[RepairFinding, ...]
 
     @property
     def is_healthy(self) -> bool:
@@ -206,7 +209,11 @@ class RecoverCommand:
         if (due := progress.select_due(diagnosis.findings, now)) and not (is_signed and not self._plans):
             self._repair(due)
             return True
-        if planned and not progress.is_settling(diagnosis.findings, now):
+        # The server with the newest writes may be booting or replaying WAL, and then nothing needs to be lost.
+        may_return = (
+            diagnosis.assessment.is_forced_failover and not is_signed and progress.should_wait(diagnosis.findings, now)
+        )
+        if planned and not may_return and not progress.is_settling(diagnosis.findings, now):
             is_repeat = bool(self._plan_code) and planned.resolved.courses == self._plans[-1].resolved.courses
             if is_repeat or len(self._plans) >= MAX_PLANS:
                 return False
@@ -232,7 +239,7 @@ class RecoverCommand:
         with lock_for_repairs(inspector.opened.state_directory, console.note):
             # An automatic failover may have happened before the lock was taken or during the confirmation prompt.
             if still_due := [finding for finding in self._diagnose().findings if finding.repair in repairs]:
-                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened.state_directory)
+                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened)
         self._progress.record_attempts(repairs, time.monotonic())
         self.result.repairs += [outcome.document() for outcome in results]
         for text, error in (
@@ -256,7 +263,7 @@ class RecoverCommand:
 
     def _diagnose(self) -> CloudDiagnosis:
         from dr_drills.drills.recovery import plan_recovery
-        from dr_drills.repair.diagnosis import diagnose_cloud
+        from dr_drills.repair.diagnosis import diagnose_cloud, list_warnings
         from dr_drills.repair.guards import is_plan_needed
 
         state, path = self._inspector.observe(), shlex.quote(str(self._path))
@@ -266,6 +273,12 @@ class RecoverCommand:
         assessment = plan_recovery(
             self._inspector.opened, state.worlds, self._options.to, partial(is_plan_needed, state)
         )
+        served = {client.service: client.served for client in state.clients}
+        diagnoses = {
+            name: apply_client_probes(one, served.get(name, Tristate.UNKNOWN), tristate_all(served.values()))
+            for name, one in assessment.diagnoses.items()
+        }
+        assessment = replace(assessment, diagnoses=diagnoses)
         self._progress.record_observation(state, findings, time.monotonic())
         result = self.result
         result.services, result.way_out = (
@@ -274,7 +287,9 @@ class RecoverCommand:
         )
         result.remaining = [finding.document() for finding in findings]
         result.clients = {client.service: client.document() for client in state.clients}
-        return CloudDiagnosis(assessment, findings, state.clients)
+        warnings = list_warnings(state)
+        result.warnings = [warning.document() for warning in warnings]
+        return CloudDiagnosis(assessment, findings, state.clients, warnings)
 
     def _wait_for_failure(self) -> CloudDiagnosis:
         """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
@@ -298,6 +313,7 @@ class RecoverCommand:
     def _show(self, diagnosis: CloudDiagnosis) -> None:
         if diagnosis is not self._shown:
             output.show_diagnosis(self._console, diagnosis.assessment, diagnosis.findings, diagnosis.clients)
+            output.show_warnings(self._console, diagnosis.warnings)
         self._shown = diagnosis
 
 

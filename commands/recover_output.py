@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
     from topology.planning.recovery import ServiceDiagnosis
 
-PROVE_OFF = "prove-off"
-"""The id of the step that verifies that a lost site is powered off, remotely or by an on-site attestation."""
+PROVE_OFF_STEPS = frozenset({"prove-off", "stop-newest"})
+"""The ids of the steps that verify that a lost site is powered off, remotely or by an on-site attestation."""
 MAX_LISTED_APPLICATIONS = 5
 """Maximum number of working applications that `recover` lists by name; above it, only their count is printed."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
@@ -28,10 +28,24 @@ SERVED = {
     Tristate.NO: Text("NOT SERVED", "业务中断"),
     Tristate.UNKNOWN: Text("unknown", "情况未知"),
 }
+DR_AHEAD = {
+    Tristate.YES: Text(
+        "the DR replica has newer data than this standby (docs/recover.md#the-newest-server-is-down)",
+        "灾备副本的数据比该备库更新（见 docs/zh/recover.md#数据最新的服务器未运行）",
+    ),
+    Tristate.NO: Text("the DR replica has nothing that this standby lacks", "灾备副本没有该备库缺少的数据"),
+    Tristate.UNKNOWN: Text("it is unknown whether the DR replica has newer data", "无法确定灾备副本的数据是否更新"),
+}
 REPAIRS = {
     "start-server": Text("start the server {host} through Nova", "通过 Nova 启动云服务器 {host}"),
     "start-service": Text("start {unit} on {host}", "在 {host} 上启动 {unit}"),
     "resume-service": Text("resume {unit} on {host}", "在 {host} 上恢复运行 {unit}"),
+    "restart-service": Text("kill and restart {unit} on {host}", "在 {host} 上强制终止并重启 {unit}"),
+    "reboot-server": Text("hard-reboot the server {host} through Nova", "通过 Nova 硬重启云服务器 {host}"),
+    "move-primary": Text(
+        "kill the primary on {host} and promote the synchronous standby at {to}; no acknowledged write is lost",
+        "强制终止 {host} 上的主库，并提升 {to} 的同步备库；不丢失已确认的数据",
+    ),
     "reseed-replica": Text(
         "re-seed the replica {host}, unless it may hold acknowledged writes that the primary lacks",
         "重建副本 {host}（若其可能存有主库没有的已确认写入，则不重建）",
@@ -65,6 +79,12 @@ def show_diagnosis(
         )
 
 
+def show_warnings(console: Console, warnings: Sequence[RepairFinding]) -> None:
+    for cause in dict.fromkeys(one.cause for one in warnings):
+        names = ", ".join(dict.fromkeys(one.where for one in warnings if one.cause == cause))
+        console.say(Text(f"warning: {names}: {cause.en}", f"警告：{names}：{cause.zh}"))
+
+
 def show_repairs(console: Console, findings: Sequence[RepairFinding]) -> None:
     for text in (describe_repair(one.repair) for one in findings if one.repair):
         console.say(Text(f"repair: {text.en}", f"修复：{text.zh}"))
@@ -79,7 +99,7 @@ def show_plan(console: Console, assessment: RecoveryAssessment) -> None:
 
 
 def describe_repair(repair: Repair) -> Text:
-    return Text(*(text.format(host=repair.host, unit=repair.unit) for text in REPAIRS[repair.action]))
+    return Text(*(text.format(host=repair.host, unit=repair.unit, to=repair.to) for text in REPAIRS[repair.action]))
 
 
 def describe_wait(findings: Sequence[RepairFinding]) -> Text:
@@ -125,6 +145,11 @@ def _explain_no_plan(diagnosis: ServiceDiagnosis, *, has_cause: bool) -> Iterato
 
     The disallowed steps are left out if a root cause is known, unless the primary or the etcd majority is lost.
     """
+    if diagnosis.situation == "not-writable" and not has_cause:
+        yield Text(
+            "  check the proxies and the primary's log; if the primary is at fault, run: govcloud switchover",
+            "  请检查数据库代理与主库日志；若问题在主库，请执行：govcloud switchover",
+        )
     if diagnosis.fix:
         yield Text(f"  {diagnosis.fix.en}", f"  {diagnosis.fix.zh}")
     for one in diagnosis.refused if not has_cause or diagnosis.situation in {"primary-lost", "majority-lost"} else ():
@@ -141,13 +166,15 @@ def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> It
         f"恢复方案：{title.zh}（{names}），约 {seconds:.0f} 秒",
     )
     yield from _describe_data_loss(planned, assessment.loss)
+    for name, answer in assessment.dr_ahead.items():
+        yield Text(f"    {name}: {DR_AHEAD[answer].en}", f"    {name}：{DR_AHEAD[answer].zh}")
     if planned.needs_second_person:
         who = ", ".join(assessment.approvers)
         yield Text(
             f"  needs approval by a second person: {who or 'no approvers are listed (docs/report.md#who-may-approve)'}",
             f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
         )
-    if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id == PROVE_OFF)):
+    if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id in PROVE_OFF_STEPS)):
         yield Text(
             f"  must be powered off: {off}; if its hosts and OpenStack API are unreachable, "
             "someone on site must attest to this: govcloud drill vouch",
@@ -156,13 +183,20 @@ def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> It
 
 
 def _describe_data_loss(planned: PlannedDrill, loss: DataLossEstimate | None) -> Iterator[Text]:
+    site = planned.resolved.courses[0].case.to
+    if planned.resolved.scenario.scenario == "takeover":
+        yield Text(
+            f"  no acknowledged write will be lost, unless the other sites kept writing while cut off from {site}",
+            f"  不丢失已确认的数据，除非其他中心在与 {site} 失去联系后仍在写入",
+        )
+        return
     if planned.resolved.scenario.expect.rows == "none":
         yield Text("  no acknowledged write will be lost", "  不丢失已确认的数据")
         return
     if loss is None:
         yield Text(
-            "  possible data loss: writes that had not reached the DR site; the amount is unknown",
-            "  可能丢失：灾备中心尚未收到的数据；数量未知",
+            f"  possible data loss: writes that had not reached {site}; the amount is unknown",
+            f"  可能丢失：{site} 尚未收到的数据；数量未知",
         )
         return
     now, newest = datetime.now(UTC), f"{loss.newest.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
@@ -199,7 +233,8 @@ def describe_recovery_plan(assessment: RecoveryAssessment) -> dict[str, Any] | N
     loss, now = assessment.loss, datetime.now(UTC)
     return {
         **describe_plan(assessment.planned),
-        "newest_at_dr": loss and loss.newest.isoformat(),
+        "newest_at_dr": loss.newest.isoformat() if loss and not assessment.is_forced_failover else None,
+        "dr_ahead": {name: str(answer) for name, answer in assessment.dr_ahead.items()},
         "may_lose": loss and {"seconds": round(loss.seconds(now), 1), "rows": loss.rows(now)},
         "approvers": list(assessment.approvers),
     }

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field
+from functools import partial
 
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
@@ -17,7 +18,7 @@ from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import get_operator_names
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
-from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss
+from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss, is_dr_ahead
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
 from health.probes.http_client import ProbeClient
@@ -33,14 +34,20 @@ MAX_POLLS, POLL_INTERVAL_S = 6, 0.5
 class RecoveryAssessment:
     """The diagnosis of each database service, and the next recovery plan.
 
-    `planned` covers all services that need the same plan as the worst affected one. `loss` estimates the data lost in a
-    failover to the DR site, and `approvers` lists who may approve it as the second person.
+    `planned` covers all services that need the same plan as the worst affected one. `loss` estimates the data that it
+    loses, and `approvers` lists who may approve it as the second person. For a forced failover, `dr_ahead` says by
+    service whether the DR replica has more than the standby to be promoted.
     """
 
     diagnoses: Mapping[str, ServiceDiagnosis]
     planned: PlannedDrill | None = None
     loss: DataLossEstimate | None = None
     approvers: tuple[str, ...] = ()
+    dr_ahead: Mapping[str, Tristate] = field(default_factory=dict)
+
+    @property
+    def is_forced_failover(self) -> bool:
+        return self.planned is not None and self.planned.resolved.courses[0].kind is PlanKind.FORCED_FAILOVER
 
     @property
     def is_healthy(self) -> bool:
@@ -67,21 +74,28 @@ def plan_recovery(
     `to` is the site that gets the primary if the plan allows a choice. `is_needed` returns whether a service really
     needs a plan, which the cluster state alone does not always show.
     """
-    diagnoses = {name: diagnose_service(state, to) for name, state in states.items()}
-    for name, diagnosis in diagnoses.items():
-        if diagnosis.plan and not is_needed(name, diagnosis.plan.kind):
-            diagnoses[name] = replace(diagnosis, plan=None)
+    diagnoses = {name: diagnose_service(state, to, partial(is_needed, name)) for name, state in states.items()}
     plans = {name: diagnosis.plan for name, diagnosis in diagnoses.items() if diagnosis.plan}
     if not plans:
         return RecoveryAssessment(diagnoses)
-    first = plans[min(plans, key=lambda name: diagnoses[name].impact.served is Tristate.YES)]
+    # A forced failover waits for an approval, which must not delay the failover of another database.
+    order = {
+        name: (diagnoses[name].impact.served is Tristate.YES, plan.kind is PlanKind.FORCED_FAILOVER)
+        for name, plan in plans.items()
+    }
+    first = plans[min(plans, key=order.__getitem__)]
     same = tuple(
         name for name, diagnosis in plans.items() if (diagnosis.kind, diagnosis.case) == (first.kind, first.case)
     )
     planned = _plan_request(connection, states, same, PlanRequest(first.kind, first.case))
-    loss = _estimate_data_loss(connection, same) if first.kind is PlanKind.CITY_FAILOVER else None
+    is_forced, site = first.kind is PlanKind.FORCED_FAILOVER, first.case.to
+    loss = _estimate_data_loss(connection, same, site) if is_forced or first.kind is PlanKind.CITY_FAILOVER else None
     return RecoveryAssessment(
-        diagnoses, planned, loss, _list_approvers(connection) if planned.needs_second_person else ()
+        diagnoses,
+        planned,
+        loss,
+        _list_approvers(connection) if planned.needs_second_person else (),
+        _compare_with_dr(connection, same, site) if is_forced else {},
     )
 
 
@@ -189,10 +203,15 @@ def _plan_request(
     )
 
 
-def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...]) -> DataLossEstimate | None:
+def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
     databases = (connection.observer.databases[name] for name in services)
-    hosts = [host for database in databases if database.dr for host in database.dr.servers]
+    hosts = [host for database in databases for host in database.list_hosts_at(site)]
     return estimate_data_loss(hosts, ProbeClient(connection.credentials, QUERY_TIMEOUT_S), connection.hosts)
+
+
+def _compare_with_dr(connection: CloudConnection, services: tuple[str, ...], site: str) -> dict[str, Tristate]:
+    client, databases = ProbeClient(connection.credentials, QUERY_TIMEOUT_S), connection.observer.databases
+    return {name: is_dr_ahead(databases[name], site, client) for name in services if databases[name].dr}
 
 
 def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:

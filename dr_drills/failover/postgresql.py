@@ -83,6 +83,7 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
     StepAction.FENCE: ActionSpec(fence.fence_site, frozenset({ActionRequirement.BORDERS}), repeats=True),
     StepAction.UNFENCE: ActionSpec(fence.unfence_site, frozenset({ActionRequirement.BORDERS}), repeats=True),
     StepAction.RELEASE_LEASE: ActionSpec(lease.release_lease, repeats=True, watched=WatchedServers.TARGET),
+    StepAction.FORCE_PROMOTION: ActionSpec(lease.force_promotion, repeats=True, watched=WatchedServers.TARGET),
     StepAction.PROVE_OFF: ActionSpec(servers.ensure_databases_off, repeats=True, watched=WatchedServers.TARGET),
     StepAction.FORCE_STORE: ActionSpec(etcd.force_new_etcd_cluster, frozenset({ActionRequirement.HOSTS})),
     StepAction.WIPE_MEMBER: ActionSpec(etcd.wipe_etcd_members, frozenset({ActionRequirement.HOSTS}), repeats=True),

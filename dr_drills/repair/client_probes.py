@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -13,6 +13,7 @@ from dr_drills.repair.state import ClientImpact
 from dr_drills.workloads.database_targets import build_probe_login, build_proxy_login
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
+from health.kinds.object_store import ObjectStoreView
 from health.probes.application import look_up_receipt, read_health
 from health.probes.application_agent import InstanceState
 from health.probes.application_instances import ObservableApplication, list_observable_applications, read_instance
@@ -44,6 +45,7 @@ def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | N
     ]
     down = {one.service for one in impacts if one.kind == "postgresql" and one.served is Tristate.NO}
     databases = {one.name: {found.service for found in one.databases.values()} for one in fleet.list_applications()}
+    databases |= {one.service: {one.database} for one in impacts if one.kind == "app"}
     return tuple(_apply_database_outage(one, down & databases.get(one.service, set())) for one in impacts)
 
 
@@ -56,9 +58,16 @@ def _apply_database_outage(impact: ClientImpact, down: set[str]) -> ClientImpact
     return replace(impact, served=Tristate.NO, detail=detail)
 
 
-def judge_object_stores(report: HealthReport) -> Iterator[ClientImpact]:
-    """Yield whether each object store accepts writes, judged by the S3 requests that the health checks already made."""
-    for view in (entry.view for entry in report.views if entry.view.kind == "object-store"):
+def judge_object_stores(report: HealthReport, unwritable: Collection[str]) -> Iterator[ClientImpact]:
+    """Yield whether each object store accepts writes, judged by the S3 requests that the health checks already made.
+
+    The `unwritable` hosts have a faulty volume, and may still have answered those requests.
+    """
+    fault = Unknown(Text("its volume accepts no writes", "其数据卷无法写入"))
+    for found in (entry.view for entry in report.views if isinstance(entry.view, ObjectStoreView)):
+        view = replace(
+            found, servers={host: fault if host in unwritable else one for host, one in found.servers.items()}
+        )
         yield ClientImpact(view.name, view.kind, Tristate.NO if view.may_lose is None else Tristate.YES, view.summary())
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from dr_drills.repair.guards import StartBlocker, check_database_start, check_etcd_start
+from dr_drills.repair.guards import StartBlocker, check_server_start
 from dr_drills.repair.services import diagnose_program, diagnose_services, withhold_repair
+from dr_drills.repair.stalls import diagnose_stall
 from dr_drills.repair.state import (
     CloudState,
     FailedComponent,
@@ -19,7 +20,6 @@ from dr_drills.repair.state import (
 from govcloud.text import Text
 from health.status.upkeep import MIN_CERTIFICATE_DAYS
 from health.verdicts import CheckResult
-from inventories.components import Component
 from topology.planning.cluster_state import NO_SITE, Tristate
 
 MIN_FREE_BYTES = 32 << 20
@@ -53,11 +53,13 @@ OPERATOR_RULES = {
     "S64": "",
     "S72": "chronyc makestep",
     "S73": RENEW_COMMAND,
+    "S94": "",
 }
 """The `govcloud status` checks whose failure needs an operator, each with the command that fixes it.
 
 The command is empty if the check's own message already says what to do.
 """
+FINDING_IDS = {"S07": "cluster-paused", "S94": "rewind-refused", "S97": "commits-saved"}
 RULE_COMPONENTS = {
     "S39": FailedComponent.CERTIFICATE,
     "S55": FailedComponent.DISK,
@@ -68,6 +70,7 @@ RULE_COMPONENTS = {
     "S72": FailedComponent.HOST,
     "S73": FailedComponent.CERTIFICATE,
     "S74": FailedComponent.HOST,
+    "S94": FailedComponent.HOST,
 }
 
 
@@ -80,7 +83,9 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
     causes = list(_diagnose_sites(state, lost))
     for host in state.hosts:
         if host.report:
-            services = list(diagnose_services(state, host, host.report))
+            # Starting or re-seeding anything on a host that cannot write would only hang or fail.
+            stall = diagnose_stall(state, host, host.report)
+            services = [stall] if stall else list(diagnose_services(state, host, host.report))
             causes += [*_diagnose_resources(host, host.report), *(services or diagnose_program(state, host))]
         elif host.host.site not in lost:
             causes += _diagnose_server(state, host)
@@ -99,6 +104,11 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
         if cause.served is not Tristate.YES
     ]
     return (*causes, *rest, *clients)
+
+
+def list_warnings(state: CloudState) -> tuple[RepairFinding, ...]:
+    """Return what an operator should look at, although it does not keep the cloud from being healthy."""
+    return tuple(replace(_describe_check(check, state), needs_operator=True) for check in state.warnings)
 
 
 def _find_lost_sites(state: CloudState) -> set[str]:
@@ -146,16 +156,15 @@ def _diagnose_server(state: CloudState, host: HostState) -> Iterator[RepairFindi
         yield _diagnose_stopped_server(state, host)
     elif verb := SERVER_VERBS.get(host.server):
         cause = Text(f"Nova reports the host's server as {host.server}", f"Nova 报告其云服务器状态为 {host.server}")
-        hold = _check_server_start(state, host)
+        hold = check_server_start(state, host)
         finding = replace(finding, id="server-not-running", cause=cause, needs_operator=True)
         yield withhold_repair(finding, hold) if hold else replace(finding, command=_format_server_command(verb, host))
     elif state.list_failing_rules(host.name):
-        is_hung = host.server == "ACTIVE" and "S71" in state.list_failing_rules(host.name)
-        yield replace(finding, command=_format_server_command("reboot", host) if is_hung else "")
+        yield replace(finding, command=_format_server_command("reboot", host) if host.server == "ACTIVE" else "")
 
 
 def _diagnose_stopped_server(state: CloudState, host: HostState) -> RepairFinding:
-    cause, hold = Text("the server is shut off", "云服务器已关机"), _check_server_start(state, host)
+    cause, hold = Text("the server is shut off", "云服务器已关机"), check_server_start(state, host)
     finding = RepairFinding(
         "server-off", FailedComponent.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name)
     )
@@ -170,12 +179,6 @@ def _diagnose_stopped_server(state: CloudState, host: HostState) -> RepairFindin
     return withhold_repair(finding, hold)
 
 
-def _check_server_start(state: CloudState, host: HostState) -> StartBlocker | None:
-    if host.is_database:
-        return check_database_start(state, host)
-    return check_etcd_start(state, host) if host.host.runs(Component.ETCD) else None
-
-
 def _format_server_command(verb: str, host: HostState) -> str:
     return f"openstack server {verb} {host.server_id}"
 
@@ -183,8 +186,9 @@ def _format_server_command(verb: str, host: HostState) -> str:
 def _explain_ssh_failure(host: HostState) -> Text:
     if host.server:
         return Text(
-            f"the host's server is {host.server} in Nova but SSH fails (booting, hung or cut off): {host.error}",
-            f"其云服务器状态为 {host.server}，但 SSH 失败（正在启动、已挂起或网络中断）：{host.error}",
+            f"the host's server is {host.server} in Nova but SSH fails "
+            f"(booting, hung, cut off, or its root disk has stalled or failed): {host.error}",
+            f"其云服务器状态为 {host.server}，但 SSH 失败（正在启动、已挂起、网络中断或系统盘故障）：{host.error}",
         )
     return Text(f"SSH fails and Nova does not answer: {host.error}", f"SSH 失败且 Nova 无应答：{host.error}")
 
@@ -200,11 +204,6 @@ def _diagnose_resources(host: HostState, report: HostReport) -> Iterator[RepairF
             yield RepairFinding(
                 "disk-full", FailedComponent.DISK, host.name, cause, command=command, needs_operator=True
             )
-    for mount in report.read_only:
-        cause = Text(f"{mount} is mounted read-only", f"{mount} 已变为只读")
-        yield RepairFinding(
-            "disk-read-only", FailedComponent.DISK, host.name, cause, command="journalctl -k", needs_operator=True
-        )
     days = report.certificate_days
     if days is not None and days < MIN_CERTIFICATE_DAYS:
         name, cause = "certificate-expired", Text("the host's TLS certificate has expired", "其证书已过期")
@@ -223,7 +222,7 @@ def _describe_check(check: CheckResult, state: CloudState) -> RepairFinding:
     # A server that is restarting refuses the probe, which is no reason to call an operator.
     is_violated = check.verdict == "fail" and not check.is_probe_failure
     return RepairFinding(
-        "cluster-paused" if check.rule == "S07" else "check-failed",
+        FINDING_IDS.get(check.rule, "check-failed"),
         RULE_COMPONENTS.get(check.rule, FailedComponent.SERVICE),
         check.where or check.subject,
         check.message,

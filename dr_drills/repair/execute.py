@@ -10,12 +10,16 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.planning import describe_operator
 from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock, require_no_open_run
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
+from dr_drills.failover.actions.lease import replace_stalled_primary
+from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.hosts.nova import NovaPower
 from dr_drills.repair.state import PATRONI_UNIT, Repair, RepairAction, RepairFinding
 from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory
@@ -30,6 +34,8 @@ COMMAND_TIMEOUT_S, REPLACE_TIMEOUT_S = 30.0, 90.0
 START_UNIT = 'systemctl reset-failed "$1"; systemctl start --no-block "$1"'
 # A plan may have stopped the database since the diagnosis. It disables the unit when it does.
 START_PATRONI = f'systemctl is-enabled "$1" || exit; {START_UNIT}'
+# A hung server ignores a shutdown request, and `systemctl restart` would end only Patroni. systemd restarts the unit.
+KILL_UNIT = 'systemctl kill --signal=KILL "$1"'
 # The lock makes a retry wait for an earlier replacement, which runs to completion even if its controller was killed.
 REPLACE_MEMBER = """
 set -e
@@ -70,9 +76,10 @@ def lock_for_repairs(home: StateDirectory, note: Callable[[Text], None]) -> Iter
 
 
 def run_repairs(
-    findings: Sequence[RepairFinding], hosts: CommandRunner, power: PowerControl, home: StateDirectory
+    findings: Sequence[RepairFinding], hosts: CommandRunner, power: NovaPower, connection: CloudConnection
 ) -> list[RepairResult]:
     """Execute the repairs of these findings in parallel, recorded in one journal."""
+    home = connection.state_directory
     causes = {finding.repair: finding.cause for finding in findings if finding.repair}
     name = f"repair-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     folder = home.folder / REPAIRS_DIRECTORY / name
@@ -80,7 +87,7 @@ def run_repairs(
         for repair, cause in causes.items():
             journal.append(EventKind.STEP_INTENT, repair.action, **repair.document(), cause=cause._asdict())
         answers = call_parallel(
-            {finding: partial(apply_repair, finding, hosts, power) for finding in causes},
+            {finding: partial(apply_repair, finding, hosts, power, connection) for finding in causes},
             REPLACE_TIMEOUT_S + COMMAND_TIMEOUT_S,
         )
         errors = {
@@ -93,19 +100,30 @@ def run_repairs(
     return [RepairResult(repair, error, folder / JOURNAL) for repair, error in errors.items()]
 
 
-def apply_repair(repair: Repair, hosts: CommandRunner, power: PowerControl) -> None:
+def apply_repair(repair: Repair, hosts: CommandRunner, power: NovaPower, connection: CloudConnection) -> None:
     """Start one repair. Raises OutsideFailed if the host or Nova rejects it or does not respond."""
     if repair.action is RepairAction.START_SERVER:
         power.start(repair.host)
         return
+    if repair.action is RepairAction.REBOOT_SERVER:
+        power.reboot(repair.host)
+        return
     script, seconds = {
         RepairAction.START_SERVICE: (START_PATRONI if repair.unit == PATRONI_UNIT else START_UNIT, COMMAND_TIMEOUT_S),
         RepairAction.RESUME_SERVICE: ('systemctl kill --signal=CONT "$1"', COMMAND_TIMEOUT_S),
+        RepairAction.RESTART_SERVICE: (KILL_UNIT, COMMAND_TIMEOUT_S),
+        RepairAction.MOVE_PRIMARY: (KILL_UNIT, COMMAND_TIMEOUT_S),
         # The catch-up unit on the host decides whether the data may be replaced; that is not checked again here.
         RepairAction.RESEED_REPLICA: (START_UNIT, COMMAND_TIMEOUT_S),
         RepairAction.REPLACE_ETCD_MEMBER: (REPLACE_MEMBER, REPLACE_TIMEOUT_S),
     }[repair.action]
-    hosts.run(repair.host, ("sh", "-c", script, "repair", repair.unit), seconds)
+    run_script = partial(hosts.run, repair.host, ("sh", "-c", script, "repair", repair.unit), seconds)
+    if repair.action is RepairAction.MOVE_PRIMARY:
+        primary = connection.fleet.get_host(repair.host)
+        tools = ActionTools.for_service(connection.fleet, primary.service, connection.credentials)
+        replace_stalled_primary(tools, primary, repair.to, run_script)
+    else:
+        run_script()
 
 
 def list_interrupted_repairs(home: StateDirectory) -> list[Path]:

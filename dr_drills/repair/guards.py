@@ -6,6 +6,7 @@ from enum import Enum
 
 from dr_drills.repair.state import CloudState, HostState
 from govcloud.text import Text
+from inventories.components import Component
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, Tristate
 from topology.planning.recovery import find_primary_site
 from topology.planning.steps import PlanKind
@@ -25,6 +26,13 @@ class StartBlocker(Enum):
         "the service will not be started until a takeover by another site can be ruled out",
         "在排除其他中心已接管的可能之前，不予启动",
     )
+
+
+def check_server_start(state: CloudState, host: HostState) -> StartBlocker | None:
+    """Return why a host must not be booted, or None if that is safe."""
+    if host.is_database:
+        return check_database_start(state, host)
+    return check_etcd_start(state, host) if host.host.runs(Component.ETCD) else None
 
 
 def check_database_start(state: CloudState, host: HostState) -> StartBlocker | None:
@@ -80,6 +88,8 @@ def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
         return is_takeover_active(state, service) or not is_replacing
     if kind not in {PlanKind.RESTART, PlanKind.REPROTECT} or state.fenced:
         return True
+    if kind is PlanKind.REPROTECT:
+        return False  # With no fence to lift, it would only wait for a database that it does not start.
     databases = [host.report.database for host in hosts if host.report and host.report.database]
     return any(server.kept_down or server.boot_wait_s > BOOT_GUARD_S for server in databases)
 

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import errno
+import fcntl
 import json
 import os
 import re
+import select
+import signal
+import socket
 import ssl
 import subprocess
 import sys
+import tempfile
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -19,9 +25,17 @@ REPLAY_ERROR = re.compile(
     r"pg_rewind: (error|fatal)|Failed to rewind|has already been removed|not in this server's history|forked off"
     r"|is not a child of this server's history"
 )
-COPYING = re.compile(r"pg_(rewind|basebackup|verifybackup)|postgres: .*startup|postgres\0--single")
+COPYING = re.compile(
+    r"pg_(rewind|waldump|basebackup|verifybackup)|postgres: .*startup|postgres\0--single|^(cp|diff)\0.*/postgresql/"
+)
 SEGMENT_BYTES = 16 << 20
 LINE_LENGTH = 200
+STALL_S = 6.0
+"""How long a write or a connection may take. The hosts' stall watch has the same limit."""
+VOLUME_ERRORS = frozenset({errno.EIO, errno.EUCLEAN, errno.EBADMSG, errno.ENXIO, errno.ENODEV})
+PROBE_LOCK = Path("/run/govcloud-volume-probe.lock")
+METRICS, METRICS_MAX_AGE_S = Path("/var/lib/prometheus/node-exporter"), 15.0
+POSTGRESQL_SOCKET, SSL_REQUEST = "/var/run/postgresql/.s.PGSQL.5432", bytes.fromhex("0000000804d2162f")
 
 
 def run(*argv: str) -> str:
@@ -73,13 +87,92 @@ def describe_unit(row: dict[str, str], suspended: set[str]) -> dict[str, Any]:
     }
 
 
-def describe_disks(paths: list[str]) -> dict[str, Any]:
-    mounts = {str(next(up for up in (Path(path), *Path(path).parents) if up.is_mount())) for path in paths}
-    found = {mount: os.statvfs(mount) for mount in sorted(mounts)}
-    return {
-        "free_bytes": {mount: one.f_bavail * one.f_frsize for mount, one in found.items()},
-        "read_only": [mount for mount, one in found.items() if one.f_flag & os.ST_RDONLY],
-    }
+def find_mount(path: str) -> tuple[str, str]:
+    """Return the mount point and device number of a path without touching it, which could block or fail."""
+    devices = {row[4]: row[2] for row in map(str.split, read_text("/proc/self/mountinfo").splitlines())}
+    mount = next((str(up) for up in (Path(path), *Path(path).parents) if str(up) in devices), "/")
+    return mount, devices.get(mount, "")
+
+
+def count_completed_writes(device: str) -> str:
+    rows = map(str.split, read_text("/proc/diskstats").splitlines())
+    return next((row[7] for row in rows if ":".join(row[:2]) == device), "")
+
+
+def write_block(folder: str) -> str:
+    """Write and flush one block in a file without a name; return `disk-failing` or ""."""
+    try:
+        with PROBE_LOCK.open("w") as lock:
+            # A stalled write cannot be killed but a wait for this lock can, so repeated probes do not pile up.
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            with tempfile.TemporaryFile(dir=folder, buffering=0) as file:
+                file.write(bytes(4096))
+                os.fdatasync(file.fileno())
+    except OSError as error:
+        return "disk-failing" if error.errno in VOLUME_ERRORS else ""
+    return ""
+
+
+def probe_volume(folder: str, device: str) -> str:
+    """Return the fault of the volume that holds `folder`, or "" if it works or is merely slow."""
+    reader, writer = os.pipe()
+    # A thread in a stalled write would keep this process, and with it the SSH command, from ending.
+    if not (child := os.fork()):
+        try:
+            os.closerange(0, 3)
+            os.write(writer, write_block(folder).encode())
+        finally:
+            os._exit(0)
+    os.close(writer)
+    counts = set()
+    with os.fdopen(reader) as answer:
+        for seconds in (STALL_S / 6, STALL_S * 5 / 6):
+            if select.select([answer], [], [], seconds)[0]:
+                return answer.read()
+            counts.add(count_completed_writes(device))
+    os.kill(child, signal.SIGKILL)
+    return "disk-stalled" if len(counts) == 1 or "volume-stalled" in list_watched_stalls() else ""
+
+
+def describe_disks(paths: list[str], data: str) -> dict[str, Any]:
+    """Return the free space and the faults by mount point. Only the directory `data`, if any, gets a test write."""
+    free, faults = {}, {}
+    mount, device = find_mount(data)
+    if data and (fault := probe_volume(data, device)):
+        faults[mount] = fault
+    for mount in sorted({find_mount(path)[0] for path in paths} - faults.keys()):
+        try:
+            found = os.statvfs(mount)
+        except OSError:
+            faults[mount] = "disk-failing"
+            continue
+        free[mount] = found.f_bavail * found.f_frsize
+        if found.f_flag & os.ST_RDONLY:
+            faults[mount] = "disk-read-only"
+    return {"free_bytes": free, "volume_faults": faults}
+
+
+def list_watched_stalls() -> list[str]:
+    """Return the causes that the host's stall watches report. The file of a watch that has stopped is ignored."""
+    fresh = (
+        one for one in METRICS.glob("govcloud_stall_*.prom") if time.time() - one.stat().st_mtime < METRICS_MAX_AGE_S
+    )
+    return [cause for path in fresh for cause in re.findall(r'cause="([\w-]+)"', read_text(path))]
+
+
+def find_database_hang() -> str:
+    """Return how PostgreSQL hangs, or "". Without a stall watch, only a postmaster that does not answer is found."""
+    if watched := [cause for cause in list_watched_stalls() if cause.endswith("-hung")]:
+        return watched[0]
+    with socket.socket(socket.AF_UNIX) as connection, suppress(OSError):
+        connection.settimeout(STALL_S)
+        try:
+            connection.connect(POSTGRESQL_SOCKET)
+            connection.sendall(SSL_REQUEST)
+            connection.recv(1)
+        except (TimeoutError, BlockingIOError):  # The latter means that the listen queue is full.
+            return "postgresql-hung"
+    return ""
 
 
 def read_certificate_end() -> float | None:
@@ -110,7 +203,7 @@ def measure_work(commands: dict[str, str], root: Path = Path("/")) -> dict[str, 
     return work | dict.fromkeys(flushing, -1024 * sum(map(int, unwritten)))
 
 
-def describe_database(units: dict[str, dict[str, str]], kept_down: str) -> dict[str, Any]:
+def describe_database(units: dict[str, dict[str, str]], kept_down: str, *, has_volume: bool) -> dict[str, Any]:
     patroni, catchup = units[PATRONI], units.get(CATCHUP, {})
     commands = {path.name: read_text(path / "cmdline") for path in Path("/proc").glob("[0-9]*")}
     is_waiting = "patroni_boot.py" in commands.get(patroni["MainPID"], "")
@@ -126,28 +219,32 @@ def describe_database(units: dict[str, dict[str, str]], kept_down: str) -> dict[
         "reseeding": catchup.get("ActiveState") == "activating"
         and (Path("/run/govcloud-catchup-stopped").exists() or is_copying),
         "reseed_error": read_last_line(CATCHUP) if catchup.get("Result", "success") != "success" else "",
-        "copied": measure_work(commands),
+        "copied": measure_work(commands) if has_volume else {},
+        "hang": find_database_hang() if has_volume else "",
     }
 
 
 def main(request: dict[str, Any]) -> None:
     """Print the host's state as JSON.
 
-    `request` names the systemd `units`, the data `paths`, and the `kept_down` drop-in file that blocks Patroni.
+    `request` names the systemd `units`, the `paths` whose disks matter, the service's `data` directory, and the
+    `kept_down` drop-in file that blocks Patroni.
     """
     wanted = request["units"]
     units = show_units(list(dict.fromkeys([*wanted, *list_own_units(), CATCHUP])))
     suspended = list_suspended_units()
+    disks = describe_disks(request["paths"], request["data"])
+    has_volume = not disks["volume_faults"]  # Even a read can block on a faulty volume.
     report = {
         "units": {
             name: describe_unit(row, suspended)
             for name, row in units.items()
             if name in wanted or row.get("Type") != "oneshot"
         },
-        **describe_disks(request["paths"]),
+        **disks,
         "certificate_end": read_certificate_end(),
-        "etcd_has_data": has_etcd_data(),
-        "database": describe_database(units, request["kept_down"]) if PATRONI in units else None,
+        "etcd_has_data": has_etcd_data() if has_volume else None,
+        "database": describe_database(units, request["kept_down"], has_volume=has_volume) if PATRONI in units else None,
     }
     sys.stdout.write(json.dumps(report))
 

@@ -16,6 +16,7 @@ from dr_drills.drills.recovery import list_fenced_sites, observe_stable_states
 from dr_drills.failover.actions.servers import STOP_DROP_IN
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.repair.client_probes import judge_object_stores, probe_clients
+from dr_drills.repair.stalls import VOLUME_FAULTS
 from dr_drills.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
@@ -72,7 +73,8 @@ class CloudInspector:
                 self.opened = self._reopen()
             states = observe_stable_states(self.opened)
         report = health.result()
-        clients = (*probes.result(), *judge_object_stores(report))
+        unwritable = {host.name for host in hosts if host.report and host.report.volume_faults}
+        clients = (*probes.result(), *judge_object_stores(report, unwritable))
         unreachable = {finding.where for finding in report.findings if finding.rule == "S71"}
         if not any(host.report or host.server or host.name not in unreachable for host in hosts):
             # The fault may be this machine's own network.
@@ -86,7 +88,9 @@ class CloudInspector:
         instances = {name: reading for name, reading in readings if not isinstance(reading, Unknown)}
         # A data flow resumes by itself or needs its owner, and its far end may be away for days.
         findings = tuple(finding for finding in report.findings if finding.rule not in FLOW_RULE_IDS)
-        return CloudState(hosts, states, findings, fenced, api_errors.result(), clients, lag, instances)
+        return CloudState(
+            hosts, states, findings, fenced, api_errors.result(), clients, lag, instances, report.warnings
+        )
 
     def _probe_apis(self) -> dict[str, Text]:
         """Log in to each site's OpenStack API and return the errors by site.
@@ -130,7 +134,10 @@ class CloudInspector:
 def build_report_command(server: Host) -> tuple[str, ...]:
     """Return the command that prints a host's state as JSON. It embeds its script, so the host needs no copy of it."""
     paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", server.disk.path or "/var/lib"]
-    request = {"units": list_units(server), "paths": paths, "kept_down": STOP_DROP_IN}
+    # Without a volume, a service keeps its data on the root disk.
+    has_data = any(map(server.runs, (Component.PATRONI, Component.ETCD, Component.OBJECT_STORE)))
+    data = server.disk.path or ("/var/lib" if has_data else "")
+    request = {"units": list_units(server), "paths": paths, "data": data, "kept_down": STOP_DROP_IN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)
 
 
@@ -141,7 +148,7 @@ def parse_host_report(output: str) -> HostReport:
     return HostReport(
         units,
         document["free_bytes"],
-        tuple(document["read_only"]),
+        {mount: fault for mount, fault in document["volume_faults"].items() if fault in VOLUME_FAULTS},
         None if end is None else (end - time.time()) / DAY_S,
         document["etcd_has_data"],
         document["database"] and DatabaseHostState(**document["database"]),

@@ -66,11 +66,11 @@ class RecoveryProgress:
 
     def select_due(self, findings: Sequence[RepairFinding], now: float) -> list[RepairFinding]:
         """Return the findings whose repair should run now: it has attempts left and its retry delay has passed."""
-        tried = [(finding, self._attempts.get(finding.repair, [])) for finding in findings if finding.repair]
         return [
             finding
-            for finding, times in tried
-            if not times or (len(times) < MAX_REPAIR_ATTEMPTS and now - times[-1] >= RETRY_DELAY_S)
+            for finding in findings
+            if finding.repair and not self._is_exhausted(finding.repair)
+            if all(now - tried >= RETRY_DELAY_S for tried in self._attempts.get(finding.repair, ()))
         ]
 
     def record_plan(self, now: float) -> None:
@@ -98,13 +98,21 @@ class RecoveryProgress:
             for finding in findings
             if finding.repair and finding.repair.action is not RepairAction.RESEED_REPLICA
         )
-        has_failed = any(len(self._attempts.get(repair, ())) >= MAX_REPAIR_ATTEMPTS for repair in starts)
+        has_failed = any(map(self._is_exhausted, starts))
         is_starting = any(finding.id == "application-starting" for finding in findings)
         limit_s = BOOT_TIMEOUT_S if is_starting else STALL_S
         return now - self._progress_at < (BLOCKED_STALL_S if has_failed else limit_s)
 
+    def _is_exhausted(self, repair: Repair) -> bool:
+        # A second reset could interrupt the recovery of the file system.
+        limit = 1 if repair.action is RepairAction.REBOOT_SERVER else MAX_REPAIR_ATTEMPTS
+        return len(self._attempts.get(repair, ())) >= limit
+
     def _is_booting(self, findings: Sequence[RepairFinding], now: float) -> bool:
         silent = (
-            Repair(RepairAction.START_SERVER, finding.where) for finding in findings if finding.id == "host-unreachable"
+            Repair(action, finding.where)
+            for finding in findings
+            if finding.id == "host-unreachable"
+            for action in (RepairAction.START_SERVER, RepairAction.REBOOT_SERVER)
         )
         return any(now - self._attempts[repair][-1] < BOOT_TIMEOUT_S for repair in silent if repair in self._attempts)

@@ -119,6 +119,10 @@ def _diagnose_database(
         )
         yield replace(finding, command=f"journalctl -u {CATCHUP_UNIT}")
     elif stopped := _diagnose_unit(host, PATRONI_UNIT, unit):
+        cluster = state.worlds.get(host.host.service)
+        if stopped.id == "service-suspended" and cluster and host.host.site in cluster.outdated:
+            # On a host without the leader guard, a resumed primary would take the lease. A restarted one is a standby.
+            stopped = replace(stopped, repair=Repair(RepairAction.RESTART_SERVICE, host.name, PATRONI_UNIT))
         yield withhold_repair(stopped, check_database_start(state, host) if stopped.repair else None)
     elif database.boot_wait:
         why = database.boot_wait
@@ -127,7 +131,7 @@ def _diagnose_database(
             f"the boot guard (a split-brain check) is delaying Patroni: {why}",
             f"开机检查正在推迟 Patroni 启动：{why}",
         )
-    elif is_behind and database.replay_error:
+    elif is_behind and database.replay_error and "S94" not in state.list_failing_rules(host.name):
         why = database.reseed_error or database.replay_error
         finding = build_finding(
             "replica-cannot-follow", f"the replica cannot follow the primary: {why}", f"副本无法跟随主库：{why}"

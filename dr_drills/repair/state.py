@@ -42,7 +42,7 @@ class DatabaseHostState:
     `kept_down` means that a failover plan stopped and disabled Patroni. `boot_wait` is why the safety check at boot has
     delayed Patroni, and `boot_wait_s` for how long. `replay_error` is a recent log line about a replication failure,
     and `reseed_error` why the last re-seed was refused. `copied` has the bytes moved so far by each process that
-    rewinds, copies or replays.
+    rewinds, copies or replays. `hang` is `postgresql-hung`, `replication-hung` or empty.
     """
 
     running: bool = True
@@ -53,18 +53,20 @@ class DatabaseHostState:
     reseeding: bool = False
     reseed_error: str = ""
     copied: Mapping[str, int] = field(default_factory=dict)
+    hang: str = ""
 
 
 @dataclass(frozen=True)
 class HostReport:
     """The state of a host's services, disks, certificate and database, collected over SSH.
 
-    `free_bytes` is by mount point. `certificate_days` is the time until the certificate expires, negative once it has.
+    `free_bytes` and `volume_faults`, the ids of findings such as `disk-stalled`, are by mount point.
+    `certificate_days` is the time until the certificate expires, negative once it has.
     """
 
     units: Mapping[str, UnitState]
     free_bytes: Mapping[str, int] = field(default_factory=dict)
-    read_only: tuple[str, ...] = ()
+    volume_faults: Mapping[str, str] = field(default_factory=dict)
     certificate_days: float | None = None
     etcd_has_data: bool | None = None
     database: DatabaseHostState | None = None
@@ -120,7 +122,8 @@ class CloudState:
 
     `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host blocks,
     `api_errors` the OpenStack API errors by site, and `lag_bytes` how far each replica is behind.
-    `instances` has the state of each application instance that answered.
+    `instances` has the state of each application instance that answered. `warnings` are those of `status`, such as
+    saved commits, which leave the cloud healthy.
     """
 
     hosts: tuple[HostState, ...]
@@ -131,6 +134,7 @@ class CloudState:
     clients: tuple[ClientImpact, ...] = ()
     lag_bytes: Mapping[str, int] = field(default_factory=dict)
     instances: Mapping[str, InstanceReading] = field(default_factory=dict)
+    warnings: tuple[CheckResult, ...] = ()
 
     def list_database_hosts(self, service: str) -> tuple[HostState, ...]:
         return tuple(host for host in self.hosts if host.is_database and host.host.service == service)
@@ -156,20 +160,27 @@ class RepairAction(StrEnum):
     START_SERVER = "start-server"
     START_SERVICE = "start-service"
     RESUME_SERVICE = "resume-service"
+    RESTART_SERVICE = "restart-service"
+    REBOOT_SERVER = "reboot-server"
+    MOVE_PRIMARY = "move-primary"
     RESEED_REPLICA = "reseed-replica"
     REPLACE_ETCD_MEMBER = "replace-etcd-member"
 
 
 @dataclass(frozen=True)
 class Repair:
-    """One repair action on one host. `unit` is the systemd unit, or empty for an action on the Nova server."""
+    """One repair action on one host.
+
+    `unit` is the systemd unit, or empty for an action on the Nova server. `to` is the site to which a primary moves.
+    """
 
     action: RepairAction
     host: str
     unit: str = ""
+    to: str = ""
 
     def document(self) -> dict[str, Any]:
-        return {"action": str(self.action), "host": self.host, "unit": self.unit or None}
+        return {"action": str(self.action), "host": self.host, "unit": self.unit or None, "to": self.to or None}
 
 
 @dataclass(frozen=True)

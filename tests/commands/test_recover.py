@@ -45,6 +45,7 @@ class FakeInspector:
         self.model, self.now, self.repairs_work = model, 0.0, True
         self.orders: list[Failure] = []
         self.checks: tuple[CheckResult, ...] = ()
+        self.warnings: tuple[CheckResult, ...] = ()
         self.served: Tristate | None = None
         self.opened = SimpleNamespace(state_directory=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
         self.hosts = self.nova = self
@@ -55,13 +56,17 @@ class FakeInspector:
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
         monkeypatch.setattr(recovery, "_plan_request", build_plan)
         monkeypatch.setattr(recovery, "_estimate_data_loss", lambda *_: DataLossEstimate(NEWEST, 10.0))
+        monkeypatch.setattr(recovery, "_compare_with_dr", lambda *_: {SERVICE: Tristate.YES})
         monkeypatch.setattr(recovery, "_list_approvers", lambda _: ("li.na",))
 
     def observe(self) -> CloudState:
         state = self.model.observe()
         served = self.served or to_tristate(any(map(self.model.truth.acknowledges, set(SITES) - self.model.truth.cut)))
-        clients = (ClientImpact("permits", "app", served, SILENT, SERVICE),)
-        return replace(state, clients=clients, checks=state.checks + self.checks)
+        clients = (
+            ClientImpact("permits", "app", served, SILENT, SERVICE),
+            ClientImpact(SERVICE, "postgresql", served, SILENT, SERVICE),
+        )
+        return replace(state, clients=clients, checks=state.checks + self.checks, warnings=self.warnings)
 
     def sleep(self, seconds: float) -> None:
         self.now += seconds
@@ -103,10 +108,10 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
 
 
 def test_healthy_cloud_needs_nothing(cloud: Cloud) -> None:
-    """The output has one line for the database and one for its clients, and the exit code is 0."""
+    """The output has one line for the database and one for each probe, and the exit code is 0."""
     code, output = cloud("well").recover()
 
-    assert (code, len(output.splitlines())) == (0, 2)
+    assert (code, len(output.splitlines())) == (0, 3)
 
 
 def test_host_and_service_that_are_down_are_named_and_started(cloud: Cloud) -> None:
@@ -278,3 +283,47 @@ def test_recover_stops_a_running_drill_only_when_it_acts(
 
     assert bool(inspector.drills or any(was_left_alone)) is not is_stopped
     assert bool(inspector.orders) is not ("plan_only" in options)
+
+
+@pytest.mark.parametrize("served", list(Tristate))
+def test_nothing_is_needed_only_while_clients_are_served(cloud: Cloud, served: Tristate) -> None:
+    """Patroni's roles are the same in each case."""
+    city = cloud("well")
+    city.served = served
+
+    assert ("no failover or failback is needed" in city.recover(plan_only=True)[1]) is (served is Tristate.YES)
+
+
+def test_forced_failover_states_the_loss_and_needs_a_second_person(cloud: Cloud) -> None:
+    """The newest server's site is unreachable."""
+    _, output = cloud("newest-lost").recover(plan_only=True)
+
+    assert f"possible data loss: writes after {NEWEST:%Y-%m-%d %H:%M:%S}" in output
+    assert "the DR replica has newer data" in output
+    assert "second person: li.na" in output
+    assert "off: b; " in output
+
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_forced_failover_comes_only_after_every_repair(
+    cloud: Cloud, monkeypatch: pytest.MonkeyPatch, *, returns: bool
+) -> None:
+    """The newest server is shut off, and Nova either starts it or does not."""
+    city, repairs_before_plan = cloud("newest-lost", Failure(get_host("postgresql", "b"))), []
+    city.model = replace(city.model, truth=replace(city.model.truth, up=frozenset(SITES)))
+    city.repairs_work = returns
+    monkeypatch.setattr(recover, "_execute_run", lambda *_: repairs_before_plan.append(len(city.orders)) or 4)
+
+    assert (city.recover(yes=True)[0], repairs_before_plan) == ((0, []) if returns else (4, [3]))
+
+
+def test_saved_commits_are_a_warning_and_a_refused_rewind_is_a_failure(cloud: Cloud) -> None:
+    """Neither is waited for."""
+    city, host = cloud("well"), get_host("postgresql", "b")
+    city.warnings = (CheckResult("S97", Verdict.WARNING, SERVICE, host, SILENT),)
+    code, output = city.recover(yes=True)
+    assert (code, output.splitlines()[-1]) == (0, f"warning: {host}: {SILENT.en}")
+
+    city.checks = (CheckResult("S94", Verdict.FAIL, SERVICE, host, SILENT),)
+    code, output = city.recover(yes=True, as_json=True)
+    assert (code, city.now, json.loads(output)["remaining"][0]["id"]) == (1, 0, "rewind-refused")

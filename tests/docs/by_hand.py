@@ -19,6 +19,7 @@ SITE_VARIABLE = re.compile(r"\b(a|b|dr)=([a-z0-9-]+)")
 SETUP = "Set up the shell"
 INSPECT = "Inspect the cluster"
 SITE_LOST = "One active site is lost"
+NEWEST_LOST = "The newest server is down"
 SURVIVOR = "Only one active site is left"
 TAKE_BACK = "Rejoin the other two sites"
 CITY_LOST = "Both active sites are lost"
@@ -39,6 +40,7 @@ SECTIONS_BY_DIAGNOSIS: Mapping[str, tuple[str, ...]] = {
     "site-lost": (SITE_LOST,),
     "dr-lost": (STOPPED,),
     "well": ("Planned switchover", TO_DR),
+    "newest-lost": (NEWEST_LOST,),
     "nobody-leads": (STOPPED, "etcd is out of space"),
     "city-lost": (CITY_LOST,),
     "city-waits": (STOPPED,),

@@ -88,7 +88,7 @@ def describe_state(state: ClusterState) -> str:
 def list_transitions() -> tuple[StateTransition, ...]:
     """Return every transition once, in the order of SEQUENCES."""
     transitions = (edge for sequence in SEQUENCES for edge in _simulate_sequence(sequence))
-    return tuple(dict.fromkeys((*transitions, *_simulate_abandoned_takeover())))
+    return tuple(dict.fromkeys((*transitions, *_simulate_abandoned_takeover(), *_simulate_forced_failover())))
 
 
 def _simulate_abandoned_takeover() -> Iterator[StateTransition]:
@@ -98,6 +98,16 @@ def _simulate_abandoned_takeover() -> Iterator[StateTransition]:
     yield _build_transition(healthy, stopped, "A and B stopped")
     restarted, steps = simulate_plan(PlanKind.RESTART, stopped, PlanContext(CITY, A))
     yield _build_transition(stopped, restarted, str(PlanKind.RESTART), steps)
+
+
+def _simulate_forced_failover() -> Iterator[StateTransition]:
+    """Yield the transitions in which the primary is lost while its standby is not synchronous."""
+    healthy = build_healthy_state()
+    failed = simulate_faults(healthy, [PlannedFault("cut", "site", A, 0.0, None)])
+    failed = replace(failed, copies=frozenset(), outdated=frozenset({B}))
+    yield _build_transition(healthy, failed, "B falls behind, then A lost")
+    promoted, steps = simulate_plan(PlanKind.FORCED_FAILOVER, failed, PlanContext((A,), B))
+    yield _build_transition(failed, promoted, str(PlanKind.FORCED_FAILOVER), steps)
 
 
 def _simulate_sequence(sequence: RecoverySequence) -> Iterator[StateTransition]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import subprocess
@@ -18,6 +19,7 @@ from inventories.fences import FENCE_TABLE_PREFIX
 from tests.docs.by_hand import (
     CITY_BACK,
     CITY_LOST,
+    NEWEST_LOST,
     SITE_LOST,
     STOPPED,
     SURVIVOR,
@@ -28,6 +30,7 @@ from tests.docs.by_hand import (
     blocks,
 )
 from tests.lab.serve.citizen import Citizen
+from tests.lab.serve.database_pair import open_database_pair
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.serve.leftovers import snapshot_lab
 from tests.lab.single_site import LAB
@@ -79,6 +82,8 @@ class Reader:
         """Take sites their power, or give it back and wait until their hosts let somebody in."""
         for site in sites:
             self.hall.govcloud.run("lab", "power", what, self.hall.path, "--site", site)
+        if what == "on":  # Nova leaves the servers shut off.
+            self.hall.govcloud.run("lab", "up", self.hall.path)
         until = time.monotonic() + TRIES_S
         while what == "on" and "NO" in self.run(f"./on '{'|'.join(sites)}' .+ true || echo NO"):
             assert time.monotonic() < until
@@ -156,6 +161,40 @@ def test_manual_site_failover_loses_no_row(reader: Reader) -> None:
 
     assert shut.count("drop") >= len([p for p in hall.fleet.hosts if p.site != reader.a])
     assert lost(hall, citizen) == []
+
+
+def test_manual_promotion_of_the_synchronous_standby_loses_no_row(stage: DeployedCity) -> None:
+    """No agent nominates the standby, and a lag limit that nothing can meet keeps Patroni from electing it."""
+    reader, set_limit = begin(stage), "patronictl edit-config --force -q -s maximum_lag_on_failover={}".format
+    with open_database_pair(stage) as pair:
+        limit = json.loads(pair.read_key("config"))["maximum_lag_on_failover"]
+        for host in stage.fleet.running(Component.FAILOVER_AGENT):
+            pair.run(host.name, "systemctl stop govcloud-failover")
+        pair.run(pair.standby, set_limit(-1 << 40))
+        try:
+            pair.injector.inject("power", "host", pair.primary)
+            pair.wait_for_leader("")
+            assert "Successfully failed over" in reader.type(SITE_LOST, 2, TRIES_S)
+        finally:
+            pair.run(pair.standby, set_limit(limit))
+        assert pair.read_key("leader") == pair.standby
+
+
+def test_manual_promotion_of_an_outdated_standby_needs_its_own_block(stage: DeployedCity) -> None:
+    """The block for a synchronous standby refuses. The row that the forced promotion loses is saved later."""
+    before = begin(stage)
+    reader = Reader(stage, before.b, before.a)
+    with open_database_pair(stage) as pair:
+        pair.miss_promotion()
+        assert "has no synchronous standby" in reader.run(blocks()[SITE_LOST][2])
+        assert not pair.read_key("leader")
+
+        reader.type(NEWEST_LOST, 0, TRIES_S)
+        reader.type(NEWEST_LOST, 1, TRIES_S)
+        pair.injector.heal("power", "host", pair.standby)
+
+        assert pair.list_rows(pair.primary) == ["older"]
+        assert pair.list_saved_rows(pair.standby) == ["newer", "older"]
 
 
 def test_manual_switchovers_lose_no_row(reader: Reader) -> None:

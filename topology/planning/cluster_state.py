@@ -89,6 +89,8 @@ class ClusterState:
         saved: Whether the city's writes after the point of divergence are saved, or there are none.
         prepared: The site to which a switchover has been prepared.
         lost_saved: Whether this run saved the writes that the survivor of a takeover lacks, or found none.
+        holder_host: The host that holds the city cluster's leader lease, if one is known to.
+        outdated: While the lease is vacant, the active sites that may not take it because they may lack writes.
     """
 
     sites: Mapping[str, ObservedSite]
@@ -108,6 +110,8 @@ class ClusterState:
     saved: Tristate = Tristate.YES
     prepared: str = NO_SITE
     lost_saved: Tristate = Tristate.UNKNOWN
+    holder_host: str = ""
+    outdated: frozenset[str] = frozenset()
 
     def following(self, side: ClusterSide) -> Tristate:
         """Return whether the given Patroni cluster (main or DR) replicates from the other. Normally only DR does."""

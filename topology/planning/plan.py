@@ -13,6 +13,7 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
     PlanKind.SWITCHOVER: city_rules.SWITCHOVER,
     PlanKind.FAILOVER: city_rules.FAILOVER,
     PlanKind.FAILOVER_BY_LEASE: city_rules.FAILOVER_BY_LEASE,
+    PlanKind.FORCED_FAILOVER: city_rules.FORCED_FAILOVER,
     PlanKind.REPROTECT: city_rules.REPROTECT,
     PlanKind.TAKEOVER: city_rules.TAKEOVER,
     PlanKind.TAKE_BACK: city_rules.TAKE_BACK,

@@ -108,6 +108,16 @@ def lease_is_held_by_lost(state: ClusterState, context: PlanContext, _target: st
     return to_tristate(state.holder in (*context.lost, NO_SITE))
 
 
+def only_outdated_standby_runs(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
+    """Return whether no election can succeed: the new primary's site is outdated, and no eligible node is running."""
+    eligible = (state.nodes[site].role for site in state.city if site not in state.outdated)
+    return to_tristate(
+        context.to in state.outdated
+        and state.nodes[context.to].role is NodeRole.STANDBY
+        and all(role in {NodeRole.UNKNOWN, NodeRole.STOPPED} for role in eligible)
+    )
+
+
 def new_primary_is_promoted(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
     """Return whether the new primary holds the lease and has been promoted."""
     role = state.nodes[context.to].role
@@ -218,7 +228,8 @@ def etcd_was_forced(state: ClusterState, context: PlanContext, _target: str) -> 
 
 def no_site_took_over(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
     """Return whether the DR site is still a standby and no etcd member was restarted as a single-member cluster."""
-    return tristate_all((state.one_store, to_tristate(state.forced == NO_SITE), state.following(ClusterSide.DR)))
+    dr_is_standby = state.following(ClusterSide.DR) if state.dr else Tristate.YES
+    return tristate_all((state.one_store, to_tristate(state.forced == NO_SITE), dr_is_standby))
 
 
 def city_lease_is_authoritative(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from govcloud.text import Text
 from topology.planning import predicates
@@ -59,8 +59,13 @@ class ServiceDiagnosis:
         return self.situation == HEALTHY
 
 
-def diagnose_service(state: ClusterState, to: str = "") -> ServiceDiagnosis:
-    """Diagnose a database service and choose its recovery plan. `to` is the preferred site for the new primary."""
+def diagnose_service(
+    state: ClusterState, to: str = "", is_needed: Callable[[PlanKind], bool] = lambda _: True
+) -> ServiceDiagnosis:
+    """Diagnose a database service and choose its recovery plan.
+
+    `to` is the preferred site for the new primary. `is_needed` can rule out a plan by what the state does not show.
+    """
     found = next(rule for rule in DIAGNOSIS_RULES if rule.holds(state))
     refused: list[PlanRefusal] = []
     for kind, cases in found.candidate_plans:
@@ -68,7 +73,7 @@ def diagnose_service(state: ClusterState, to: str = "") -> ServiceDiagnosis:
             plan = build_plan(kind, state, context)
             if isinstance(plan, PlanRefusal):
                 refused.append(plan)
-            elif plan.steps:
+            elif plan.steps and is_needed(kind):
                 return ServiceDiagnosis(
                     found.id, _fill_site_names(found.problem, state), found.impact, find_primary_site(state), plan
                 )
@@ -82,6 +87,29 @@ def diagnose_service(state: ClusterState, to: str = "") -> ServiceDiagnosis:
         tuple(refused),
         fix,
     )
+
+
+def apply_client_probes(diagnosis: ServiceDiagnosis, writes: Tristate, all_served: Tristate) -> ServiceDiagnosis:
+    """Correct a diagnosis that calls a cluster healthy by its roles alone.
+
+    `writes` is whether the database acknowledged a test write, and `all_served` whether every service passed its probe.
+    """
+    site = diagnosis.leader
+    if diagnosis.situation in {HEALTHY, "dr-lost"} and writes is not Tristate.YES:
+        return replace(
+            diagnosis,
+            situation="not-writable",
+            problem=Text(
+                f"the primary is at {site}, but no client write was acknowledged",
+                f"主库位于 {site}，但客户端的写入未获确认",
+            ),
+            impact=_INTERRUPTED if writes is Tristate.NO else _NOT_KNOWN,
+        )
+    if diagnosis.is_healthy and all_served is not Tristate.YES:
+        return replace(
+            diagnosis, problem=Text(f"the primary is at {site} and accepts writes", f"主库位于 {site}，可以写入")
+        )
+    return diagnosis
 
 
 def choose_planned_move(state: ClusterState, to: str) -> tuple[PlanKind, PlanContext] | None:
@@ -155,6 +183,12 @@ def _other_city_sites(state: ClusterState, to: str) -> tuple[str, ...]:
 
 def _city_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
     yield from (PlanContext(_other_city_sites(state, to), to) for to in state.city if _are_reachable(state, to))
+
+
+def _forced_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    for context in _city_failover_contexts(state):
+        if predicates.only_outdated_standby_runs(state, context, context.to) is Tristate.YES:
+            yield context
 
 
 def _takeover_contexts(state: ClusterState) -> Iterator[PlanContext]:
@@ -286,6 +320,16 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         # This makes no claim about replication: etcd can list a standby that is not ready. The health checks test that.
         Text("the primary is at {leader}; no failover or failback is needed", "主库位于 {leader}；无需切换或回切"),
         _SERVED,
+    ),
+    DiagnosisRule(
+        "newest-lost",
+        lambda state: any(_forced_failover_contexts(state)),
+        Text(
+            "there is no primary: the standby may lack acknowledged writes, and the server that has them is down",
+            "没有主库：备库可能缺少已确认的写入，而存有这些写入的服务器未运行",
+        ),
+        _INTERRUPTED,
+        ((PlanKind.RESTART, _restart_contexts), (PlanKind.FORCED_FAILOVER, _forced_failover_contexts)),
     ),
     DiagnosisRule(
         "nobody-leads",

@@ -1,19 +1,27 @@
-"""Moves the Patroni leader lease from a lost primary to a synchronous standby in one etcd transaction."""
+"""Moves the Patroni leader lease from a lost or stalled primary to a standby in one etcd transaction."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from dr_drills.failover.actions.errors import Refused
-from dr_drills.failover.actions.patroni import choose_candidate
+from dr_drills.failover.actions.patroni import choose_candidate, query_running_members
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_from_first_member
+from dr_drills.failover.observe.nodes import rank_history
+from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.etcd import call_etcd, encode_base64
 from health.probes.http_client import ProbeClient
+from inventories.fleet import Host
 from topology.planning.cluster_state import NO_SITE, ClusterState
 from topology.planning.steps import PlanContext, PlanStep
+
+FORCED_FAILOVER_TTL_S = 30
+"""A request that was not taken up expires, so that it cannot win against the newer server when that returns."""
 
 
 def release_lease(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -68,6 +76,45 @@ def _nominate_successor(tools: ActionTools, context: PlanContext, address: str, 
     if keys.get_text("failover") != _build_failover_value(keys, member):
         # A failed comparison usually means that the standby has just taken the lease: the step observes again.
         run_transaction(tools.create_client(API_TIMEOUT_S), address, build_release_transaction(keys, member))
+
+
+def force_promotion(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Ask Patroni to promote the target site's most advanced standby, although it may lack acknowledged writes.
+
+    Does nothing while any server holds the lease. Raises NoAnswer.
+    """
+    del state, step
+    client, city = tools.create_client(API_TIMEOUT_S), tools.database.city
+    address, keys = read_from_first_member(client, city, context.to)
+    if keys.leader != NO_SITE:
+        return
+    standbys = query_running_members(tools, replace(city, servers=tools.database.list_hosts_at(context.to)))
+    if not standbys:
+        what = Text(f"no Patroni member at {context.to} responds", f"{context.to} 的 Patroni 均无应答")
+        raise NoAnswer(what, code="patroni-unreachable")
+    # Only a request that names no old leader overrides the `sync` key.
+    request = json.dumps({"member": max(standbys, key=lambda host: rank_history(standbys[host])).patroni.name})
+    if keys.get_text("failover") != request:
+        leader, failover = (encode_base64(build_key_path(keys.scope, name)) for name in ("leader", "failover"))
+        expiry = call_etcd(client, address, "lease/grant", {"TTL": FORCED_FAILOVER_TTL_S})["ID"]
+        put = {"requestPut": {"key": failover, "value": encode_base64(request), "lease": expiry}}
+        run_transaction(client, address, {"compare": [build_revision_check(leader, 0)], "success": [put]})
+
+
+def replace_stalled_primary(tools: ActionTools, primary: Host, site: str, kill_primary: Callable[[], object]) -> None:
+    """Kill a primary that cannot commit, and give its lease to a synchronous standby at `site`.
+
+    Does nothing if the lease has moved. Raises Refused, before the kill, if the site has no synchronous standby.
+    """
+    client, city = tools.create_client(API_TIMEOUT_S), tools.database.city
+    address, keys = read_from_first_member(client, city, site)
+    if keys.leader != primary.patroni.name:
+        return
+    successor = choose_candidate(city, keys, site, synchronous=True)
+    # A live Patroni would take the vacant lease back. A killed process acknowledges nothing, even if it cannot exit.
+    kill_primary()
+    # If the keys have changed meanwhile, Patroni's own election decides.
+    run_transaction(client, address, build_release_transaction(keys, successor.patroni.name))
 
 
 def _build_failover_value(keys: PatroniKeys, member: str) -> str:

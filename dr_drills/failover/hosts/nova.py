@@ -60,6 +60,10 @@ class NovaPower:
         """Start a host's server if it is shut off. Raises OutsideFailed if Nova fails."""
         self._call_for_host(host, _start)
 
+    def reboot(self, host: str) -> None:
+        """Reset a host's server without a shutdown, which a failed volume would block. Raises OutsideFailed."""
+        self._call_for_host(host, partial(_post_action, action="reboot", arguments={"type": "HARD"}))
+
     def read_status(self, host: str) -> str:
         """Return a server's Nova status, or DELETED if it does not exist. Raises OutsideFailed if Nova fails."""
         return str(self._call_for_host(host, _read_status))
@@ -120,7 +124,7 @@ def _read_state(session: Any, server: str) -> NovaServerState:
     return NovaServerState(details["status"], details["OS-EXT-STS:power_state"], details["OS-EXT-STS:task_state"])
 
 
-def _post_action(session: Any, server: str, action: str) -> None:
-    response = session.post(f"{server}/action", json={action: None}, raise_exc=False)
+def _post_action(session: Any, server: str, action: str, arguments: Mapping[str, str] | None = None) -> None:
+    response = session.post(f"{server}/action", json={action: arguments}, raise_exc=False)
     if response.status_code >= 400:
         raise http_error("Nova", response)

@@ -19,7 +19,7 @@ from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
 from health.status.readings import Readings
 from inventories.components import Component
-from inventories.fleet import Fleet
+from inventories.fleet import Fleet, Host
 from topology.planning.cluster_state import (
     NO_SITE,
     UNKNOWN_SITE,
@@ -92,6 +92,8 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
         prepared=evidence.prepared,
         route=_find_routed_side(fleet, database, sites, nodes, snapshot.readings),
         writes=_is_write_verified(database, nodes, snapshot, evidence),
+        holder_host=server.name if city and (server := database.find_member(city.leader)) else "",
+        outdated=_find_outdated_sites(database, city, snapshot.readings),
     )
 
 
@@ -175,6 +177,22 @@ def _find_sync_sites(
         return frozenset()
     having = names if has_leader else names | {leader}
     return frozenset(server.site for name in having if (server := database.find_member(name)))
+
+
+def _find_outdated_sites(database: DatabaseTopology, city: PatroniKeys | None, readings: Readings) -> frozenset[str]:
+    """Return the active sites at which the hosts' leader guard lets no server take the vacant lease."""
+    if city is None or city.leader != NO_SITE or city.is_standby_cluster:
+        return frozenset()
+    leader, standbys = city.sync_state
+    newest = (city.get_json("promotion") or {}).get("timeline") or 0
+
+    def is_outdated(server: Host) -> bool:
+        if leader:
+            return server.patroni.name not in {leader, *standbys}
+        status = readings.of(read_patroni).get(server.name)
+        return isinstance(status, PatroniReading) and status.timeline is not None and status.timeline < newest
+
+    return frozenset(site for site in database.city_sites if all(map(is_outdated, database.list_hosts_at(site))))
 
 
 def _has_quorum(cluster: PatroniCluster, keys: PatroniKeys | None, readings: Readings) -> Tristate:

@@ -1,19 +1,22 @@
-"""Estimates the data lost in a failover to the DR site, from the last WAL that its servers received."""
+"""Estimates the data lost by promoting the DR site or an outdated standby, from the last WAL that it received."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import partial
 from math import ceil
 
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
+from dr_drills.failover.observe.nodes import rank_history
+from dr_drills.failover.observe.services import DatabaseTopology
 from govcloud.parallel import Unknown, call_parallel
 from health.probes.http_client import ProbeClient
-from health.probes.patroni import read_patroni
+from health.probes.patroni import PatroniReading, read_patroni
 from inventories.fleet import Host
+from topology.planning.cluster_state import Tristate, to_tristate
 
 QUERY_TIMEOUT_S = 3.0
 COUNT_ROWS_SCRIPT = r"""
@@ -31,7 +34,7 @@ awk -F 'desc: ' '
 
 @dataclass(frozen=True)
 class DataLossEstimate:
-    """An estimate of the data that a failover to the DR site would lose.
+    """An estimate of the data that the promotion of an asynchronous standby would lose.
 
     `newest` is the time of the last transaction replayed there, so only later writes can be lost. `rows_per_s` is the
     write rate, if known.
@@ -52,23 +55,44 @@ class DataLossEstimate:
 def estimate_data_loss(
     servers: Sequence[Host], client: ProbeClient, hosts: CommandRunner | None
 ) -> DataLossEstimate | None:
-    """Estimate the data lost if these standbys are promoted; None if any does not report its last replay time."""
-    statuses = call_parallel(
-        {server: partial(read_patroni, client, server.address) for server in servers}, QUERY_TIMEOUT_S
-    )
-    times = [
-        result.replayed_at for result in statuses.values() if not isinstance(result, Unknown) and result.replayed_at
-    ]
-    if not times or len(times) < len(servers):
+    """Estimate the data lost if these standbys are promoted; None if the last commit of any of them is unknown."""
+    statuses = _read_statuses(servers, client)
+    if not servers or len(statuses) < len(servers):
         return None
-    if hosts is None:
-        return DataLossEstimate(min(times))
     argv = ("sh", "-c", f"{POSTGRESQL_PATHS_SCRIPT}set -- $data/pg_wal $bin/pg_waldump; {COUNT_ROWS_SCRIPT}")
-    counts = call_parallel(
-        {server.service: partial(hosts.run, server.name, argv, QUERY_TIMEOUT_S) for server in servers}, QUERY_TIMEOUT_S
+    calls = {server: partial(hosts.run, server.name, argv, QUERY_TIMEOUT_S) for server in servers} if hosts else {}
+    counts = {server: one for server, one in call_parallel(calls, QUERY_TIMEOUT_S).items() if isinstance(one, str)}
+    # A demoted primary has replayed no transaction.
+    times = [statuses[server].replayed_at or parse_last_commit(counts.get(server, "")) for server in servers]
+    if None in times:
+        return None
+    rates = {server.service: parse_write_rate(counts.get(server, "")) for server in servers}.values()
+    return DataLossEstimate(min(filter(None, times)), None if None in rates else sum(filter(None, rates)))
+
+
+def is_dr_ahead(database: DatabaseTopology, site: str, client: ProbeClient) -> Tristate:
+    """Return whether a DR replica has a newer history than every standby at an active site."""
+    own, remote = (
+        [rank_history(one) for one in _read_statuses(database.list_hosts_at(name), client).values() if one.timeline]
+        for name in (site, database.dr_site)
     )
-    rates = [None if isinstance(result, Unknown) else parse_write_rate(result) for result in counts.values()]
-    return DataLossEstimate(min(times), None if None in rates else sum(filter(None, rates)))
+    return to_tristate(max(remote) > max(own) if own and remote else None)
+
+
+def _read_statuses(servers: Sequence[Host], client: ProbeClient) -> dict[Host, PatroniReading]:
+    calls = {server: partial(read_patroni, client, server.address) for server in servers}
+    return {
+        server: one for server, one in call_parallel(calls, QUERY_TIMEOUT_S).items() if not isinstance(one, Unknown)
+    }
+
+
+def parse_last_commit(counted: str) -> datetime | None:
+    """Return the time of the last commit from the output of COUNT_ROWS_SCRIPT; None if it found no commit."""
+    try:
+        _, _, last = counted.split()
+        return datetime.fromisoformat(last).replace(tzinfo=UTC)
+    except ValueError:
+        return None
 
 
 def parse_write_rate(counted: str) -> float | None:

@@ -50,6 +50,11 @@ def get_wal_position(status: PatroniReading) -> int | None:
     return status.written if status.role == "primary" else status.replayed
 
 
+def rank_history(status: PatroniReading) -> tuple[int, int]:
+    """Return a standby's timeline and WAL position, which sort the standby with the newest history last."""
+    return status.timeline or 0, max(status.received or 0, status.replayed or 0)
+
+
 def collect_wal_positions(database: DatabaseTopology, statuses: PatroniStatuses) -> dict[str, int]:
     """Return the WAL position of each cluster's leader and the replay position of each standby."""
     leaders = {cluster.scope: find_leader_status(cluster, statuses) for cluster in database.clusters}

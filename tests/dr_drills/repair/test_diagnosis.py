@@ -172,7 +172,7 @@ def test_lost_site_is_one_finding_and_a_fence_needs_a_plan() -> None:
     [
         ({"certificate_days": -1.0}, "certificate-expired", "secrets renew TOPOLOGY --due"),
         ({"free_bytes": {"/": 1 << 30, "/var/lib/postgresql": 0}}, "disk-full", "/var/lib/postgresql"),
-        ({"read_only": ("/",)}, "disk-read-only", "journalctl -k"),
+        ({"volume_faults": {"/": "disk-stalled"}}, "disk-stalled", "journalctl -k"),
         ({"units": {"pdns.service": UnitState("inactive", "dead", "masked")}}, "service-masked", "unmask"),
     ],
 )

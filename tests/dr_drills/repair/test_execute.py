@@ -39,8 +39,8 @@ def test_repair_is_journaled_first_and_a_failure_stops_no_other(state_directory:
         if host == "a":
             raise OutsideFailed(SILENT)
 
-    cloud: Any = SimpleNamespace(start=start)
-    results = run_repairs(FINDINGS, cloud, cloud, state_directory)
+    cloud: Any = SimpleNamespace(start=start, state_directory=state_directory)
+    results = run_repairs(FINDINGS, cloud, cloud, cloud)
 
     assert announced == {"a": True, "b": True}
     assert [result.error for result in results] == [SILENT, None]
@@ -51,14 +51,14 @@ def test_journal_of_a_killed_controller_is_closed_as_unknown(
     state_directory: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The journal records that another controller resumed and ended it."""
-    cloud: Any = None
+    cloud: Any = SimpleNamespace(state_directory=state_directory)
 
     def die(*_: object) -> None:
         raise SystemExit
 
     monkeypatch.setattr("dr_drills.repair.execute.call_parallel", die)
     with pytest.raises(SystemExit):
-        run_repairs(FINDINGS, cloud, cloud, state_directory)
+        run_repairs(FINDINGS, cloud, cloud, cloud)
     (folder,) = list_interrupted_repairs(state_directory)
 
     close_interrupted_repair(folder)

@@ -1,7 +1,14 @@
 """What a host tells `recover` about suspended processes and about the progress of its database."""
 
+import errno
+import itertools
+import os
+import socket
+import time
+
 import pytest
 
+from dr_drills.repair import host_report
 from dr_drills.repair.host_report import list_suspended_units, measure_work
 from dr_drills.repair.progress import MIN_COPIED_BYTES
 
@@ -58,3 +65,48 @@ def test_archiving_is_progress_only_on_a_stopped_server(tmp_path, is_running):
     segment.rename(segment.with_suffix(".done"))
 
     assert has_advanced(before, measure_work({}, tmp_path)) is not is_running
+
+
+@pytest.fixture
+def host(tmp_path, monkeypatch):
+    """A folder that stands for the host's volume, metrics and sockets."""
+    monkeypatch.chdir(tmp_path)
+    settings = {"STALL_S": 0.6, "METRICS": tmp_path, "PROBE_LOCK": tmp_path / "lock", "POSTGRESQL_SOCKET": "socket"}
+    for name, value in settings.items():
+        monkeypatch.setattr(host_report, name, value)
+    return tmp_path
+
+
+@pytest.mark.parametrize(("step", "fault"), [(0, "disk-stalled"), (1, "")])
+def test_blocked_write_is_a_stall_unless_other_writes_complete(host, monkeypatch, step, fault):
+    """The probe returns although its write does not."""
+    writes = itertools.count(step=step)
+    monkeypatch.setattr(os, "fdatasync", lambda _: time.sleep(30))
+    monkeypatch.setattr(host_report, "count_completed_writes", lambda _: next(writes))
+
+    assert host_report.probe_volume(str(host), "") == fault
+
+
+@pytest.mark.parametrize(("number", "faults"), [(errno.EIO, ["disk-failing"]), (errno.ENOSPC, [])])
+def test_write_error_is_a_fault_unless_the_volume_is_full(host, monkeypatch, number, faults):
+    """A reboot does not help a full volume."""
+
+    def fail(_):
+        raise OSError(number, "")
+
+    monkeypatch.setattr(os, "fdatasync", fail)
+    monkeypatch.setattr(host_report, "STALL_S", 30)
+
+    assert list(host_report.describe_disks([str(host)], str(host))["volume_faults"].values()) == faults
+
+
+def test_database_hangs_if_it_is_silent_or_a_running_watch_says_so(host):
+    """A stopped database does not hang, and a stopped watch is not believed."""
+    metrics = write(
+        host / "govcloud_stall_postgresql.prom", 'govcloud_write_stalled_seconds{cause="replication-hung"} 9'
+    )
+    assert host_report.find_database_hang() == "replication-hung"
+    os.utime(metrics, (0, 0))
+    assert not host_report.find_database_hang()
+    with socket.create_server("socket", family=socket.AF_UNIX):
+        assert host_report.find_database_hang() == "postgresql-hung"

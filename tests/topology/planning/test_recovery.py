@@ -9,7 +9,16 @@ import pytest
 
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
 from tests.topology.planning.truth import SimulatedCloud
-from tests.topology.planning.walks import CASES, follow_plan, perform_step, prepare_state, random_walk, run_plan, settle
+from tests.topology.planning.walks import (
+    CASES,
+    follow_plan,
+    miss_promotion,
+    perform_step,
+    prepare_state,
+    random_walk,
+    run_plan,
+    settle,
+)
 from topology.planning import recovery
 from topology.planning.plan import build_plan
 from topology.planning.recovery import DIAGNOSIS_RULES, ServiceDiagnosis, diagnose_service
@@ -63,6 +72,7 @@ STATES = {
         None,
     ),
     "majority-lost": (disconnect("a", DR), PlanKind.TAKEOVER),
+    "newest-lost": (miss_promotion(), PlanKind.FORCED_FAILOVER),
     "nobody-answers": (disconnect(*SITES), None),
     "dr-leads-alone": (state_after_plan(PlanKind.CITY_FAILOVER, CITY_LOST, disconnect("a", "b")), None),
     "dr-leads": (

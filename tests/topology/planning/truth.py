@@ -32,6 +32,7 @@ class SimulatedCloud(ThreeSiteState):
         has_quorum = self.quorum(observer) and (number == NEW or len(self.stores[number].members) > 1)
         store = self.stores[number]
         forced = self._forced()
+        is_vacant = has_quorum and store.lease == NO_SITE and not self.city_follows
         return ClusterState(
             sites={site: self._site(site, reachable) for site in SITES},
             nodes={site: self._node(site, reachable) for site in SITES},
@@ -53,6 +54,7 @@ class SimulatedCloud(ThreeSiteState):
             prepared=self.prepared,
             route=self.route,
             writes=to_tristate(self.wrote_last),
+            outdated=frozenset(CITY) - store.copies - {store.last} if is_vacant else frozenset(),
         )
 
     def _one_store(self) -> bool:
@@ -153,6 +155,12 @@ class SimulatedCloud(ThreeSiteState):
             number, replace(store, lease=to, last=to, copies=frozenset())
         )
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
+
+    def _force_promotion(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+        number = self.store_of(to)
+        if not (self.quorum(to) and self.runs(to) and self.stores[number].lease == NO_SITE):
+            return self
+        return replace(self._elected(to, number, self.stores[number]), wrote_last=False)
 
     def _await_lease(self, _to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return self

@@ -14,6 +14,7 @@ CASES: dict[PlanKind, tuple[tuple[PlanContext, tuple[str, ...]], ...]] = {
     PlanKind.SWITCHOVER: tuple((PlanContext((), to), CITY) for to in CITY),
     PlanKind.FAILOVER: ((PlanContext(("a",), "b"), ("b", "c")), (PlanContext(("b",), "a"), ("a", "c"))),
     PlanKind.FAILOVER_BY_LEASE: ((PlanContext(("a",), "b"), ("b", "c")), (PlanContext(("b",), "a"), ("a", "c"))),
+    PlanKind.FORCED_FAILOVER: ((PlanContext(("b",), "a"), ("a", "c")),),
     PlanKind.REPROTECT: ((PlanContext(("a",), "b"), ("b", "c")), (PlanContext(("b",), "a"), ("a", "c"))),
     PlanKind.TAKEOVER: ((PlanContext(("a", "c"), "b"), ("b",)), (PlanContext(("b", "c"), "a"), ("a",))),
     PlanKind.TAKE_BACK: ((PlanContext(("a", "c"), "b"), ("b",)), (PlanContext(("b", "c"), "a"), ("a",))),
@@ -87,9 +88,15 @@ PRECEDING_PLANS: dict[PlanKind, tuple[PlanKind, ...]] = {
 }
 
 
+def miss_promotion() -> SimulatedCloud:
+    """Return the state in which b took over, acknowledged a write alone and lost power, and a is back."""
+    promoted = settle(replace(SimulatedCloud(), cut=frozenset({"a"})), []).write("b")
+    return settle(replace(promoted.without_power("b"), cut=frozenset()), [])
+
+
 def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history: list[str]) -> SimulatedCloud:
     """Return a state in which the plan has work to do, running its preceding plan first if it has one."""
-    truth = settle(SimulatedCloud(), history)
+    truth = miss_promotion() if kind is PlanKind.FORCED_FAILOVER else settle(SimulatedCloud(), history)
     if kind not in PRECEDING_PLANS:
         return random_walk(truth, random, history, faults=random.randrange(3))
     first = random.choice(PRECEDING_PLANS[kind])

@@ -10,16 +10,23 @@ import pytest
 
 from dr_drills.failover.actions.attach import build_attach_transaction
 from dr_drills.failover.actions.errors import Refused
-from dr_drills.failover.actions.lease import build_release_transaction, release_lease, run_transaction
+from dr_drills.failover.actions.lease import (
+    build_release_transaction,
+    force_promotion,
+    release_lease,
+    replace_stalled_primary,
+    run_transaction,
+)
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_from_all_members, read_patroni_keys
 from health.probes.etcd import put
 from health.probes.http_client import ProbeClient
+from health.probes.patroni import read_patroni
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.conftest import LOOPBACK
 from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
-from topology.planning.city_rules import RELEASE_LEASE
+from topology.planning.city_rules import FORCE_PROMOTION, RELEASE_LEASE
 from topology.planning.steps import PlanContext
 
 SCOPE = "citizen-db"
@@ -194,3 +201,41 @@ def test_attached_cluster_becomes_standby_without_leader(store: ProbeClient) -> 
     assert after.is_standby_cluster
     assert set(after.entries) == {"config", "sync"}
     assert not run_transaction(store, LOOPBACK, build_attach_transaction(read, {"host": "10.0.0.4"}))
+
+
+def test_stalled_primary_is_killed_first_and_only_if_it_has_a_successor(store: ProbeClient) -> None:
+    """A repeated call does nothing."""
+    leaders_at_kill: list[str] = []
+
+    def move() -> None:
+        primary = city.everyone().get_host(city.PRIMARY)
+        replace_stalled_primary(local_tools(), primary, CONTEXT.to, lambda: leaders_at_kill.append(held(store).leader))
+
+    hold(store, leader=city.PRIMARY, sync={"leader": city.PRIMARY})
+    with pytest.raises(Refused):
+        move()
+    hold(store, sync=SYNC)
+    move()
+    move()
+
+    assert leaders_at_kill == [city.PRIMARY]
+    assert held(store).get_json("failover") == {"leader": city.PRIMARY, "member": city.STANDBY}
+
+
+@pytest.mark.parametrize("returns", [False, True])
+def test_forced_promotion_yields_to_a_returning_primary(
+    store: ProbeClient, monkeypatch: pytest.MonkeyPatch, *, returns: bool
+) -> None:
+    """That primary takes the lease after the keys were read. The request would make it step down."""
+
+    def query_members(*_: object) -> object:
+        if returns:
+            hold(store, leader=city.PRIMARY)
+        return {city.everyone().get_host(city.STANDBY): city.well().of(read_patroni)[city.STANDBY]}
+
+    monkeypatch.setattr("dr_drills.failover.actions.lease.query_running_members", query_members)
+    hold(store, sync={"leader": city.PRIMARY})
+
+    force_promotion(local_tools(), LOST, CONTEXT, step(FORCE_PROMOTION))
+
+    assert held(store).get_json("failover") == (None if returns else {"member": city.STANDBY})

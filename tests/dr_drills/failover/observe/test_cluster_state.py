@@ -354,3 +354,19 @@ def test_route_of_a_service_without_proxies_follows_its_primary(role: str, side:
     snapshot = PollSnapshot(readings, {CITY: build_keys(), DR: build_dr_keys()}, UNFENCED)
 
     assert build_cluster_states(fleet, snapshot)[CITY].route is side
+
+
+@pytest.mark.parametrize(
+    ("keys", "outdated"),
+    [
+        ({}, set()),
+        ({"sync": {"leader": city.PRIMARY}}, {"anxi"}),
+        ({"sync": {"leader": city.PRIMARY}, "leader": city.PRIMARY}, set()),
+        ({"sync": {"leader": city.PRIMARY}, "config": {"standby_cluster": {"host": "a"}}}, set()),
+        ({"sync": None, "promotion": {"timeline": 1}}, set()),
+        ({"sync": None, "promotion": {"timeline": 99}}, {"donghai", "anxi"}),
+    ],
+)
+def test_site_is_outdated_if_it_may_not_take_the_vacant_lease(keys: dict[str, Any], outdated: set[str]) -> None:
+    """The `sync` key decides or, in an asynchronous cluster, the timeline of the last promotion."""
+    assert observe_state(keys={CITY: build_keys(**{"leader": None, **keys})}).outdated == outdated
