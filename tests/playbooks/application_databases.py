@@ -65,7 +65,7 @@ class SharedCluster:
     def run_timer(self) -> dict[str, int]:
         """Check the limits once, and return the metrics by name and labels."""
         with self.open_admin(patroni_limits.OPTIONS) as admin:
-            lines = patroni_limits.check_databases(admin).splitlines()
+            lines = patroni_limits.check_databases(admin, self.server.folder / "horizon").splitlines()
         return {name: int(value) for name, value in (line.split() for line in lines if not line.startswith("#"))}
 
     def log_in(self, role: str, database: str = "", port: int = 0) -> psycopg.Connection[Any]:

@@ -77,7 +77,7 @@ def test_application_that_keeps_writing_is_locked_out(cluster: SharedCluster, ra
     cluster.query(LIMITED, OVERRIDE, f"ALTER ROLE {LIMITED} RESET ALL", fill(3))
 
     assert cluster.run_timer()[OVER_LIMIT] == 2
-    assert cluster.deploy(declare()) == []
+    assert cluster.deploy(declare()) == [f"set session defaults of role {LIMITED}"]
     with pytest.raises(psycopg.OperationalError, match="too many connections"):
         cluster.log_in(LIMITED)
 
@@ -116,30 +116,49 @@ def test_promoted_standby_keeps_and_lifts_the_limit() -> None:
             list(apply_declaration(admin, declare()))
             with psycopg.connect(primary.conninfo, user=LIMITED, dbname=LIMITED) as session:
                 session.execute(f"{CREATE}; {fill(10)}".encode())
-            assert f"{OVER_LIMIT} 1" in patroni_limits.check_databases(admin)
+            assert f"{OVER_LIMIT} 1" in patroni_limits.check_databases(admin, primary.root / "horizon")
         wait_for(replica, f"pg_last_wal_replay_lsn() >= '{primary.query('SELECT pg_current_wal_flush_lsn()')}'")
         with psycopg.connect(replica.conninfo, autocommit=True) as admin:
-            assert patroni_limits.check_databases(admin) == ""
+            assert patroni_limits.check_databases(admin, primary.root / "horizon") == ""
             primary.stop()
             admin.execute("SELECT pg_promote()")
             with psycopg.connect(replica.conninfo, user=LIMITED, dbname=LIMITED, autocommit=True) as session:
                 assert session.execute("SHOW transaction_read_only").fetchone() == ("on",)
-                assert f"{OVER_LIMIT} 1" in patroni_limits.check_databases(admin)
+                assert f"{OVER_LIMIT} 1" in patroni_limits.check_databases(admin, primary.root / "horizon")
                 session.execute(OVERRIDE)
                 session.execute("TRUNCATE filler")
-            assert f"{OVER_LIMIT} 0" in patroni_limits.check_databases(admin)
+            assert f"{OVER_LIMIT} 0" in patroni_limits.check_databases(admin, primary.root / "horizon")
 
 
 @pytest.mark.skipif(bool(os.geteuid()), reason="the timer runs as root")
 def test_metrics_file_is_valid_and_never_stale(cluster: SharedCluster, tmp_path: Path) -> None:
     """Prometheus accepts it, and it is emptied when the server is down."""
     file = tmp_path / "databases.prom"
-    patroni_limits.main(cluster.conninfo, file)
+    patroni_limits.main(cluster.conninfo, file, cluster.server.folder / "horizon")
     assert f"{OVER_LIMIT} 0" in file.read_text()
     subprocess.run(["promtool", "check", "metrics"], input=file.read_bytes(), check=True, timeout=60)
 
     cluster.server.stop()
-    patroni_limits.main(cluster.conninfo, file)
+    patroni_limits.main(cluster.conninfo, file, cluster.server.folder / "horizon")
     cluster.server.start()
 
     assert file.read_text() == ""
+
+
+@pytest.mark.parametrize(("holder", "is_dead", "state"), [(OTHER, True, 0), (OTHER, False, 1), (LIMITED, True, 1)])
+def test_only_rows_that_another_role_keeps_from_vacuum_are_not_counted(
+    cluster: SharedCluster, holder: str, state: int, *, is_dead: bool
+) -> None:
+    """The allowance outlasts the transaction, and ends when the database has shrunk."""
+    with cluster.log_in(holder) as idle:
+        idle.execute("BEGIN; SELECT pg_current_xact_id()")
+        cluster.run_timer()
+        delete = f"DELETE FROM filler WHERE {is_dead}"
+        cluster.query(LIMITED, fill(10), delete, fill(1), "SELECT pg_stat_force_next_flush()")
+        assert cluster.run_timer()[OVER_LIMIT] == state
+        idle.close()
+
+    cluster.query(LIMITED, OVERRIDE, "VACUUM filler")
+    assert cluster.run_timer()[OVER_LIMIT] == state
+    cluster.query(LIMITED, OVERRIDE, "TRUNCATE filler")
+    assert cluster.run_timer()[f'govcloud_database_limit_bytes{{database="{LIMITED}"}}'] == 12 << 20

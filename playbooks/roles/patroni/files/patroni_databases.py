@@ -40,6 +40,8 @@ OPTIONS = "-c statement_timeout=0 -c lock_timeout=5s"
 MAX_WAL_LOGGED_DATABASES = 4
 """Up to this many new databases are copied through the WAL, at about 4 MB each. More are copied as files, which writes
 almost no WAL but forces two checkpoints each: too heavy a load on a busy cluster for adding just one database."""
+SESSION_DEFAULTS = {"idle_in_transaction_session_timeout": "10min", "client_connection_check_interval": "1s"}
+"""Settings for every database owner. Without the second, the statement of a killed job would run on and commit."""
 PUBLIC_MAY_CONNECT = """
 select datname from pg_database
 where datname in ('postgres', 'template1') and has_database_privilege('public', oid, 'connect')
@@ -75,7 +77,8 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
 
     `wanted` is {databases, passwords: {role: password}, connections}. A database is {name, owner}; that of a
     department's application also has `limits`: {connections, size_mb, temp_file_mb}, of which the sizes may be None.
-    The other owners get `connections`. Raises NameTaken before it changes anything.
+    The other owners get `connections`. The optional `parameters` names the service's own PostgreSQL parameters.
+    Raises NameTaken before it changes anything.
     """
     # The server finishes the statement of a killed run on its own, so wait for that session to end.
     connection.execute(f"set lock_timeout = 0; select pg_advisory_lock({ADVISORY_LOCK}); reset lock_timeout".encode())
@@ -90,6 +93,7 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
         yield from ensure_login_role(connection, owner, password)
     yield from _ensure_databases(connection, {database["name"]: database["owner"] for database in wanted["databases"]})
     yield from reserve_connections(connection, wanted)
+    yield from _set_session_defaults(connection, wanted)
     for role in roles.values():
         if role.comment == APPLICATION_COMMENT and role.name not in wanted["passwords"]:
             yield from _retire_role(connection, role)
@@ -117,6 +121,21 @@ def reserve_connections(connection: Connection, wanted: Mapping[str, Any]) -> li
             connection.execute(change.format(sql.Identifier(owner), limit, LIMIT_COMMENT.format(limit)))
             changes.append(f"alter role {owner} connection limit {limit}")
     return changes
+
+
+def _set_session_defaults(connection: Connection, wanted: Mapping[str, Any]) -> Iterator[str]:
+    """Give the owners SESSION_DEFAULTS, except where the role has its own value or the service declares one."""
+    roles = read_roles(connection)
+    for owner in dict.fromkeys(database["owner"] for database in wanted["databases"]):
+        present = roles[owner].settings
+        settings = {
+            name: None if name in wanted.get("parameters", ()) else default
+            for name, default in SESSION_DEFAULTS.items()
+            if present.get(name, default) == default
+        }
+        if changed := {name: value for name, value in settings.items() if present.get(name) != value}:
+            alter_role(connection, owner, build_setting_changes(owner, changed))
+            yield f"set session defaults of role {owner}"
 
 
 def _require_free_names(connection: Connection, names: list[str], roles: Mapping[str, DatabaseRole]) -> None:

@@ -11,7 +11,7 @@ import pwd
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import IntEnum
 from pathlib import Path
 from typing import Any
@@ -31,6 +31,12 @@ CONNECTIONS, SIZE_LIMIT, READ_ONLY_SIZE = "govcloud.connections", "govcloud.size
 READ_ONLY_SIZE holds the size in bytes at which the database was made read-only.
 """
 READ_ONLY = "default_transaction_read_only"
+BLOAT_ALLOWANCE = "govcloud.bloat_allowance"
+"""The role setting with the bytes that are added to the size limit, for dead rows that others kept from vacuum.
+
+It outlasts their transaction, because vacuum makes the space reusable but does not shrink the files.
+"""
+HORIZON_FILE = Path("/run/postgresql/govcloud-vacuum-horizon")
 GRACE_PERCENT = 10
 """How much a read-only database may still grow, in percent of its size limit, before its role is locked out."""
 ADVISORY_LOCK = 0x676F76
@@ -39,6 +45,18 @@ ATTEMPTS = 3
 ROLES = """
 SELECT rolname, rolcanlogin, rolconnlimit, shobj_description(r.oid, 'pg_authid'), coalesce(rolconfig, '{}')
 FROM pg_roles r ORDER BY rolname
+"""
+OLDEST_TRANSACTION = """
+SELECT xid::text, owner, coalesce(began < now() - interval '5s', false) FROM (
+    SELECT backend_xid, usename, xact_start FROM pg_stat_activity
+    UNION ALL SELECT transaction, owner, prepared FROM pg_prepared_xacts
+    UNION ALL SELECT xmin, NULL, NULL FROM pg_replication_slots
+) AS holders (xid, owner, began) WHERE age(xid) > 0 ORDER BY age(xid) DESC, owner
+"""
+DEAD_BYTES = """
+SELECT coalesce(sum((pg_relation_size(relid) + pg_indexes_size(relid))::float * n_dead_tup / (n_live_tup + n_dead_tup)),
+                0)::bigint
+FROM pg_stat_all_tables WHERE n_dead_tup > 0
 """
 SIZE_FIX = "raise size_gb in the topology and run 'govcloud deploy', or free space (docs/replication.md, size limits)"
 
@@ -69,7 +87,7 @@ class DatabaseRole:
 
 @dataclass(frozen=True)
 class DatabaseUsage:
-    """The size of an application's database in bytes, and its limit if it has one."""
+    """The size of an application's database in bytes, and its limit, with any bloat allowance, if it has one."""
 
     role: DatabaseRole
     size: int
@@ -101,8 +119,41 @@ def measure_databases(connection: Connection) -> list[DatabaseUsage]:
         size, *_ = connection.execute(query, [role.name]).fetchone() or (None,)
         if size is not None:
             limit = role.settings.get(SIZE_LIMIT)
-            usages.append(DatabaseUsage(role, size, int(limit) if limit else None))
+            allowance = int(role.settings.get(BLOAT_ALLOWANCE, 0))
+            usages.append(DatabaseUsage(role, size, int(limit) + allowance if limit else None))
     return usages
+
+
+def find_vacuum_blocker(connection: Connection, horizon_file: Path) -> str | None:
+    """Return the role whose transaction holds back vacuum in all databases, "" for a reader on a standby, or None.
+
+    A slot does not say how old its transaction is, so `horizon_file` keeps the oldest id from one check to the next.
+    """
+    holders = connection.execute(OLDEST_TRANSACTION).fetchall()
+    previous = horizon_file.read_text(encoding="ascii") if horizon_file.exists() else ""
+    horizon_file.write_text(holders[0][0] if holders else "", encoding="ascii")
+    return next((owner or "" for xid, owner, is_old in holders if is_old or xid == previous), None)
+
+
+def adjust_bloat_allowance(connection: Connection, usage: DatabaseUsage, blocker: str | None) -> DatabaseUsage:
+    """Raise a database's limit by its dead rows while another role holds back vacuum, until the database shrinks."""
+    role = usage.role
+    if usage.limit is None or READ_ONLY_SIZE in role.settings:
+        return usage
+    declared = int(role.settings[SIZE_LIMIT])
+    allowance = usage.limit - declared
+    if blocker not in {None, role.name} and usage.size > declared / 2:
+        # The owner's settings for its database must not apply to a superuser.
+        options = f"{OPTIONS} -c search_path=pg_catalog -c role=none"
+        with psycopg.connect(connection.info.dsn, dbname=role.name, options=options) as database:
+            allowance = max(allowance, database.execute(DEAD_BYTES).fetchall()[0][0] >> 20 << 20)
+    elif usage.size < declared * (100 - GRACE_PERCENT) / 100:
+        allowance = 0
+    if declared + allowance != usage.limit:
+        setting = {BLOAT_ALLOWANCE: str(allowance) if allowance else None}
+        connection.execute(build_setting_changes(role.name, setting)[0])
+        print(f"database {role.name} may exceed its limit by {allowance >> 20} MB of rows that others kept from vacuum")
+    return replace(usage, limit=declared + allowance)
 
 
 def build_setting_changes(role: str, settings: Mapping[str, str | None]) -> list[sql.Composed]:
@@ -168,7 +219,7 @@ def format_metrics(usages: list[DatabaseUsage]) -> str:
     """Return the sizes, limits and states in the text format of Prometheus."""
     metrics: dict[tuple[str, str], list[int | None]] = {
         ("size_bytes", "Size of an application's database."): [usage.size for usage in usages],
-        ("limit_bytes", "The size_gb of an application's database."): [usage.limit for usage in usages],
+        ("limit_bytes", "Its size_gb, plus any bloat allowance."): [usage.limit for usage in usages],
         ("over_limit", "0 within the limit, 1 read-only, 2 locked out."): [usage.state.value for usage in usages],
     }
     lines = []
@@ -180,15 +231,17 @@ def format_metrics(usages: list[DatabaseUsage]) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def check_databases(connection: Connection) -> str:
+def check_databases(connection: Connection, horizon_file: Path) -> str:
     """Enforce the limits of all databases and return their metrics. A standby does nothing and has no metrics."""
     if connection.execute("SELECT pg_is_in_recovery()").fetchone() == (True,):
         return ""
     is_free = connection.execute("SELECT pg_try_advisory_lock(%s)", [ADVISORY_LOCK]).fetchone() == (True,)
     usages = measure_databases(connection)
-    for usage in usages if is_free else ():
+    blocker = find_vacuum_blocker(connection, horizon_file)
+    for index, usage in enumerate(usages if is_free else ()):
         try:
-            for change in enforce_limits(connection, usage):
+            usages[index] = adjust_bloat_allowance(connection, usage, blocker)
+            for change in enforce_limits(connection, usages[index]):
                 print(change)
         except psycopg.Error as error:  # one database must not keep the others unchecked
             print(f"cannot enforce the limits of database {usage.role.name}: {error}")
@@ -205,13 +258,11 @@ def act_as_postgres() -> Iterator[None]:
         os.seteuid(0)
 
 
-def main(conninfo: str = CONNINFO, metrics_file: Path = METRICS) -> int:
+def main(conninfo: str = CONNINFO, metrics_file: Path = METRICS, horizon_file: Path = HORIZON_FILE) -> int:
     """Check the databases once and replace the metrics file. Old metrics never outlive a failed check."""
     try:
-        with act_as_postgres():
-            connection = psycopg.connect(conninfo, autocommit=True, options=OPTIONS)
-        with connection:
-            metrics = check_databases(connection)
+        with act_as_postgres(), psycopg.connect(conninfo, autocommit=True, options=OPTIONS) as connection:
+            metrics = check_databases(connection, horizon_file)
     except psycopg.OperationalError as error:
         # No failure of this unit: PostgreSQL is stopped on purpose at times, and has its own health checks.
         print(f"the sizes of the databases were not checked: {' '.join(str(error).split())}")

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass
+from pathlib import Path
 
 LARGE_WAL_MB = 4096
 LARGE_DISK_MB = 100 << 10
+# A container sees the memory of the whole machine, which it shares with others.
+CONTAINER_SHARE = 16
 
 
 @dataclass(frozen=True)
@@ -21,6 +25,11 @@ class HostSize:
         return HostSize(
             min(self.memory_mb, other.memory_mb), min(self.disk_mb, other.disk_mb), min(self.vcpus, other.vcpus)
         )
+
+
+def measure_memory_mb() -> int:
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+    return memory // CONTAINER_SHARE if Path("/run/systemd/container").exists() else memory
 
 
 def clamp(value: int, least: int, most: int) -> int:

@@ -100,6 +100,11 @@
     serve: {govcloud-database-limits.timer: []}
   when: patroni_databases | selectattr('limits', 'defined') | length > 0
 
+- name: Run the tenant watch
+  govcloud_host:
+    files: "{{ patroni_tenant_files }}"
+    serve: {govcloud-tenant-watch: "{{ patroni_tenant_files | map(attribute='path') }}"}
+
 # Patroni chooses the synchronous standbys while the standby clusters start.
 - name: Wait for a synchronous standby
   govcloud_run:
