@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from stacks.rollout.workspace import Workspace
 
 _HEALTH_LABELS = {
+    "warning": Text("warning", "警告"),
     "pass": Text("healthy", "健康"),
     "fail": Text("UNHEALTHY", "异常"),
     "unknown": Text("unknown", "未知"),
@@ -97,6 +98,7 @@ class CloudStatus:
             "exit_code": self.exit_code,
             "things": services["things"] if services else None,
             "remarks": services["remarks"] if services else [],
+            "warnings": services["warnings"] if services else [],
             "applications": {one.view.name: one.document() for one in self.applications},
         }
 
@@ -155,7 +157,7 @@ def cloud_tables(report: CloudStatus) -> Iterator[Table]:
     if report.applications:
         yield Table(_APPLICATION_COLUMNS, tuple(_application_rows(report.applications)))
     if report.services:
-        yield Table(_FINDING_COLUMNS, tuple(_finding_rows(report.services.findings)))
+        yield Table(_FINDING_COLUMNS, tuple(_finding_rows(report.services.findings + report.services.warnings)))
 
 
 def _component_row(one: EvaluatedView) -> tuple[Cell, ...]:

@@ -19,6 +19,8 @@ class Verdict(StrEnum):
     """The verdict (neither pass nor fail) for a smoke test of a self-managed application that is not running yet."""
     WAIVED = "waived"
     """The verdict (neither pass nor fail) for a preflight check that the topology waives."""
+    WARNING = "warning"
+    """The verdict (neither pass nor fail) for something that needs attention although the service is healthy."""
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceCheck
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
+from health.status.stalls import check_volume_watch
 from health.status.view import HealthFinding, failed, probe_failure, unknown
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
@@ -268,6 +269,11 @@ RULES = (
         "S19",
         Text("No etcd member's access filter has stopped.", "etcd 成员的访问过滤器均未停止。"),
         _check_access_filters,
+    ),
+    HealthRule(
+        "S20",
+        Text("Every etcd member's disk completes writes.", "每个 etcd 成员的磁盘都能完成写入。"),
+        lambda view: check_volume_watch(view.hosts, view.kind),
     ),
 )
 SMOKE_TESTS = (

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import backups
+from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.probes.objects import (
     ObjectServerReading,
@@ -24,6 +25,7 @@ from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceCheck
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from health.status.readings import Readings
+from health.status.stalls import HostReadings, check_volume_watch
 from health.status.view import HealthFinding, failed, probe_failure
 from inventories.fleet import Fleet, Host
 
@@ -44,6 +46,7 @@ class ObjectStoreView:
     replicas: Mapping[str, int]
     quorum: int
     kind: str = "object-store"
+    hosts: HostReadings = field(default_factory=dict)
 
     @property
     def answering(self) -> dict[str, ObjectServerReading]:
@@ -133,9 +136,9 @@ def list_object_store_views(fleet: Fleet, readings: Readings) -> Iterator[Object
     for name, hosts in list_object_stores(fleet).items():
         if hosts[0].name in responses:
             store = hosts[0].object_store
-            yield ObjectStoreView(
-                name, {host.name: responses[host.name] for host in hosts}, store.replica_by_server, store.quorum
-            )
+            servers = {host.name: responses[host.name] for host in hosts}
+            metrics = {host: reading for host, reading in readings.of(read_host).items() if host in servers}
+            yield ObjectStoreView(name, servers, store.replica_by_server, store.quorum, hosts=metrics)
 
 
 def _check_connectivity(view: ObjectStoreView) -> Iterator[HealthFinding]:
@@ -220,6 +223,11 @@ RULES = (
         "S56",
         Text("No site acknowledges object writes without replication.", "没有中心被设为单独写入对象。"),
         _check_unreplicated_writes,
+    ),
+    HealthRule(
+        "S57",
+        Text("Every object server's volume completes writes.", "每台对象服务器的数据卷都能完成写入。"),
+        lambda view: check_volume_watch(view.hosts, view.kind),
     ),
 )
 SMOKE_TESTS = (

@@ -8,7 +8,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health import durability
+from health import database_watches, durability
 from health.probes.database import build_platform_login
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
@@ -17,6 +17,7 @@ from health.probes.postgresql import PostgresReading, probe_pooler, read_postgre
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.replication import SMOKE_TESTS
 from health.status.readings import Readings
+from health.status.stalls import HostReadings, list_stalls
 from health.status.view import HealthFinding, failed, known_or_none, probe_failure, unknown
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
@@ -80,6 +81,7 @@ class DatabaseView:
     queued: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
     archive_command: str = ""
     poolers: Mapping[str, bool | Unknown] = field(default_factory=dict)
+    hosts: HostReadings = field(default_factory=dict)
 
     @property
     def leaders(self) -> tuple[MemberStatus, ...]:
@@ -101,6 +103,8 @@ class DatabaseView:
     def may_lose(self) -> int | None:
         """Return how many servers can fail without losing an acknowledged write: the number of synchronous standbys."""
         if self.requires_sync and any(durability.find_async_commit_settings(self)):
+            return 0
+        if list_stalls(self.hosts, self.kind).keys() & {*self.synchronous, *(leader.host for leader in self.leaders)}:
             return 0
         return len(self.synchronous) if self.leaders else None
 
@@ -187,6 +191,7 @@ def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseVi
             queued={server.name: host.queued for server in members if (host := known_or_none(hosts[server.name]))},
             archive_command=members[0].patroni.archive_command,
             poolers={server.name: poolers[server.name] for server in members if server.name in poolers},
+            hosts={server.name: hosts[server.name] for server in members},
         )
 
 
@@ -357,5 +362,6 @@ RULES = (
     HealthRule("S07", Text("Failover is automatic.", "自动切换处于启用状态。"), _check_not_paused),
     *durability.RULES,
     HealthRule("S18", Text("Every connection pooler serves queries.", "每个连接池均可执行查询。"), _check_poolers),
+    *database_watches.RULES,
 )
 KIND = ServiceChecks((RuleGroup(list_database_views, RULES),), SMOKE_TESTS, _list_probes)

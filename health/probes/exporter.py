@@ -13,6 +13,7 @@ from govcloud.text import Text
 from health.probes.data_flows import FlowReading, parse_flow_metrics
 from health.probes.failover import AgentReading, parse_agent_metrics
 from health.probes.http_client import ProbeClient
+from health.probes.watches import WatchReading, parse_watch_metrics
 
 PORT = 9100
 ARCHIVE_QUEUE_METRIC = "govcloud_archive_queue_oldest_timestamp_seconds"
@@ -108,6 +109,7 @@ class HostReading:
     etcd_filter_up: bool | None = None
     flows: Mapping[str, FlowReading] = field(default_factory=dict)
     running_units: frozenset[str] | Unknown | None = None
+    watches: WatchReading = field(default_factory=WatchReading)
 
     def free_bytes_at(self, path: str) -> float | None:
         """Return the free bytes of the file system that contains `path`, or None if the host does not report it."""
@@ -164,6 +166,7 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
         flows=parse_flow_metrics(samples, clock),
         etcd_filter_up=next((bool(value) for name, _, value in samples if name == "govcloud_etcd_filter_up"), None),
         running_units=_parse_running_units(samples),
+        watches=parse_watch_metrics(samples, clock),
     )
 
 

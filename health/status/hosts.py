@@ -11,6 +11,7 @@ from govcloud.text import Text
 from health.probes.exporter import HostReading, read_host
 from health.service_checks import HealthRule
 from health.status.readings import Readings
+from health.status.stalls import WATCH_UNITS
 from health.status.view import HealthFinding, failed, probe_failure, unknown
 from inventories.fleet import Fleet, Host
 from inventories.units import CHRONY_UNIT, list_units
@@ -84,6 +85,8 @@ def _list_stopped_units(host: Host, reading: HostReading | Unknown) -> tuple[str
         return ()
     if isinstance(running, Unknown):
         return running
+    if not reading.watches.silent_seconds:  # A host of an earlier release has no watches, which is a warning.
+        running |= {f"{unit}.service" for unit in WATCH_UNITS.values()}
     return tuple(unit for unit in list_units(host) if unit not in running and unit != CHRONY_UNIT)
 
 

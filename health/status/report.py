@@ -55,6 +55,7 @@ class EvaluatedView:
 
     view: StatusView
     findings: tuple[CheckResult, ...]
+    warnings: tuple[CheckResult, ...] = ()
 
     @property
     def verdict(self) -> Verdict:
@@ -89,6 +90,11 @@ class HealthReport:
         return (*platform, *(finding for evaluated in self.applications for finding in evaluated.findings))
 
     @property
+    def warnings(self) -> tuple[CheckResult, ...]:
+        """What needs attention but, unlike a finding, blocks no drill, restart or recovery."""
+        return tuple(warning for evaluated in self.views for warning in evaluated.warnings)
+
+    @property
     def exit_code(self) -> int:
         """0 if everything is healthy, 1 if a rule failed, 5 if none failed but a result is unknown."""
         return exit_code_for(finding.verdict for finding in self.findings)
@@ -104,7 +110,11 @@ class HealthReport:
                 "versions": list(view.versions),
                 "facts": view.document(),
             }
-        return {"things": things, "remarks": [finding.document() for finding in self.findings]}
+        return {
+            "things": things,
+            "remarks": [finding.document() for finding in self.findings],
+            "warnings": [warning.document() for warning in self.warnings],
+        }
 
 
 def check_health(cloud: Cloud, hosts: HostVariables, keys: ProbeCredentials | None, budget: TimeBudget) -> HealthReport:
@@ -153,9 +163,10 @@ def _list_views_with_rules(
 
 
 def _evaluate_view(view: StatusView, rules: tuple[HealthRule, ...]) -> EvaluatedView:
-    findings = (
+    results = [
         CheckResult(rule.id, r.verdict, view.name, r.where, r.message, is_probe_failure=r.is_probe_failure)
         for rule in rules
         for r in rule.evaluate(view)
-    )
-    return EvaluatedView(view, tuple(findings))
+    ]
+    findings = tuple(result for result in results if result.verdict is not Verdict.WARNING)
+    return EvaluatedView(view, findings, tuple(result for result in results if result.verdict is Verdict.WARNING))

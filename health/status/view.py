@@ -47,6 +47,10 @@ def failed(where: str, en: str, zh: str) -> HealthFinding:
     return HealthFinding(Verdict.FAIL, where, Text(en, zh))
 
 
+def warning(where: str, en: str, zh: str) -> HealthFinding:
+    return HealthFinding(Verdict.WARNING, where, Text(en, zh))
+
+
 def unknown(where: str, reason: Text) -> HealthFinding:
     return HealthFinding(Verdict.UNKNOWN, where, reason)
 

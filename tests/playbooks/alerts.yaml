@@ -44,6 +44,28 @@ SlotLosesWal:
 DiskNearlyFull:
   node_filesystem_avail_bytes{mountpoint="/"}: [6e9, 4e9]
   node_filesystem_size_bytes{mountpoint="/"}: 1e11
+DatabaseWritesStalled:
+  govcloud_write_stalled_seconds{component="postgresql",cause="volume-stalled"}: [_, 7]
+  govcloud_write_stalled_seconds{component="other"}: 7
+EtcdWritesStalled:
+  govcloud_write_stalled_seconds{component="etcd",cause="volume-stalled"}: [_, 7]
+  govcloud_write_stalled_seconds{component="other"}: 7
+ObjectWritesStalled:
+  govcloud_write_stalled_seconds{component="object-store",cause="volume-stalled"}: [_, 7]
+  govcloud_write_stalled_seconds{component="other"}: 7
+StallWatchDown:
+  govcloud_stall_watch_timestamp_seconds: [0+30, 0]
+TenantWatchDown:
+  govcloud_tenant_watch_timestamp_seconds: [0+30, 0]
+RewindRefused:
+  govcloud_rewind_refused{reason="no-space"}: [_, 1]
+DivergedCommitsSaved:
+  govcloud_diverged_transactions{path="timeline-2"}: [_, 100]
+TenantSessionsEnded:
+  govcloud_tenant_overuse_timestamp_seconds{action="ended"}: [-7200, 60]
+  govcloud_tenant_overuse_timestamp_seconds{action="reported"}: 0+30
+TenantOveruse:
+  govcloud_tenant_overuse_timestamp_seconds{action="reported"}: [60, 0+30]
 EtcdNoQuorum:
   up{job="etcd",instance="a"}: 1
   up{job="etcd",instance="b"}: 1

@@ -164,6 +164,65 @@ groups:
         annotations:
           summary: "The connection pooler on {{ $labels.instance }} accepts no connections"
           summary_zh: "{{ $labels.instance }} 上的连接池不接受连接"
+  - name: watches
+    rules:
+      - alert: DatabaseWritesStalled
+        expr: govcloud_write_stalled_seconds{component="postgresql"} > 0
+        labels: {rule: S92, severity: critical}
+        annotations:
+          summary: "PostgreSQL on {{ $labels.instance }} completes no writes: {{ $labels.cause }}. Run govcloud recover"
+          summary_zh: "{{ $labels.instance }} 上的 PostgreSQL 无法完成写入：{{ $labels.cause }}。请执行 govcloud recover"
+      - alert: EtcdWritesStalled
+        expr: govcloud_write_stalled_seconds{component="etcd"} > 0
+        labels: {rule: S20, severity: critical}
+        annotations:
+          summary: "etcd on {{ $labels.instance }} completes no writes: {{ $labels.cause }}. Run govcloud recover"
+          summary_zh: "{{ $labels.instance }} 上的 etcd 无法完成写入：{{ $labels.cause }}。请执行 govcloud recover"
+      - alert: ObjectWritesStalled
+        expr: govcloud_write_stalled_seconds{component="object-store"} > 0
+        labels: {rule: S57, severity: critical}
+        annotations:
+          summary: "The object server on {{ $labels.instance }} completes no writes: {{ $labels.cause }}. Run govcloud recover"
+          summary_zh: "{{ $labels.instance }} 上的对象服务器无法完成写入：{{ $labels.cause }}。请执行 govcloud recover"
+      - alert: StallWatchDown
+        expr: timestamp(govcloud_stall_watch_timestamp_seconds) - govcloud_stall_watch_timestamp_seconds > 30
+        for: 30s
+        labels: {rule: S93, severity: warning}
+        annotations:
+          summary: "The stall watch of {{ $labels.component }} on {{ $labels.instance }} has stopped or cannot finish its checks"
+          summary_zh: "{{ $labels.instance }} 上的 {{ $labels.component }} 写入停滞监视已停止或无法完成检查"
+      - alert: TenantWatchDown
+        expr: timestamp(govcloud_tenant_watch_timestamp_seconds) - govcloud_tenant_watch_timestamp_seconds > 30
+        for: 30s
+        labels: {rule: S93, severity: warning}
+        annotations:
+          summary: "The tenant watch on {{ $labels.instance }} has stopped or cannot finish its checks"
+          summary_zh: "{{ $labels.instance }} 上的租户监视已停止或无法完成检查"
+      - alert: RewindRefused
+        expr: govcloud_rewind_refused > 0
+        labels: {rule: S94, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot rejoin until its diverged commits are saved: {{ $labels.reason }}"
+          summary_zh: "{{ $labels.instance }} 的分叉提交无法保存，暂不能重新加入集群：{{ $labels.reason }}"
+      - alert: DivergedCommitsSaved
+        expr: govcloud_diverged_transactions
+        labels: {rule: S97, severity: warning}
+        annotations:
+          summary: "Review the {{ $value }} transaction(s) in {{ $labels.path }} on {{ $labels.instance }}, which the primary lacks"
+          summary_zh: "请核对 {{ $labels.instance }} 的 {{ $labels.path }} 中主库缺少的 {{ $value }} 个事务"
+      - alert: TenantSessionsEnded
+        expr: govcloud_tenant_overuse_timestamp_seconds{action="ended"} > time() - 3600
+        labels: {rule: S98, severity: warning}
+        annotations:
+          summary: "Sessions of role {{ $labels.owner }} on {{ $labels.instance }} were ended to protect the others: {{ $labels.resource }}"
+          summary_zh: "为保护其他部门，已终止角色 {{ $labels.owner }} 在 {{ $labels.instance }} 上的会话：{{ $labels.resource }}"
+      - alert: TenantOveruse
+        expr: govcloud_tenant_overuse_timestamp_seconds{action="reported"} > time() - 60
+        for: 4m
+        labels: {rule: S98, severity: warning}
+        annotations:
+          summary: "Role {{ $labels.owner }} overuses a shared resource of {{ $labels.instance }}: {{ $labels.resource }}"
+          summary_zh: "角色 {{ $labels.owner }} 过度占用 {{ $labels.instance }} 的共享资源：{{ $labels.resource }}"
   - name: etcd
     rules:
       - alert: EtcdNoQuorum
