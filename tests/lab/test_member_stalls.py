@@ -89,7 +89,7 @@ def has_objects(web: ProbeClient, server: Host, names: list[str]) -> bool:
 
 
 def is_wal_archived(city: DeployedCity, repository: Host, segment: str) -> bool:
-    find = ("find", "/var/lib/pgbackrest/archive/records", "-name", f"{segment}-*.zst")
+    find = ("find", "/var/lib/pgbackrest/sealed/archive/records", "-name", f"{segment}-*.zst")
     return bool(LabInjector(city.cloud, city.layout).enter(repository.name, find, 60).strip())
 
 
