@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import struct
 import subprocess
 import sys
 import time
@@ -125,6 +126,45 @@ def test_memory_is_bounded_for_one_session_and_for_several(watched: SharedCluste
         with sort(), sort(), sort():
             expect_overuse(watched, "memory", "ended", 60)
         victim.execute("INSERT INTO records VALUES (1)")
+
+
+@contextmanager
+def run_slow_standby(cluster: SharedCluster, bytes_per_second: int) -> Iterator[None]:
+    """Act as a synchronous standby that confirms WAL at a limited rate."""
+    with closing(psycopg.connect(cluster.conninfo, replication="database", application_name="slow")) as standby:
+        [(start,)] = cluster.server.admin("SELECT pg_current_wal_flush_lsn()::text")
+        stream = standby.pgconn
+        stream.exec_(f"START_REPLICATION PHYSICAL {start}".encode())
+
+        def confirm() -> None:
+            size, message = stream.get_copy_data(1)
+            time.sleep(max(size / bytes_per_second, 0.002))
+            if size <= 0:
+                stream.consume_input()
+            elif (header := bytes(message[:25])).startswith(b"w"):
+                end = struct.unpack("!q", header[1:9])[0] + size - len(header)
+                stream.put_copy_data(b"r" + struct.pack("!qqqq?", end, end, end, 0, 0))
+                stream.flush()
+
+        try:
+            with accidents.repeat_in_threads(confirm, 1, 10**6):
+                cluster.server.admin("ALTER SYSTEM SET synchronous_standby_names = slow")
+                cluster.server.admin("SELECT pg_reload_conf()")
+                yield
+        finally:
+            cluster.server.admin("ALTER SYSTEM SET synchronous_standby_names = ''")
+            cluster.server.admin("SELECT pg_reload_conf()")
+
+
+def test_import_that_outruns_the_standby_is_ended(watched: SharedCluster) -> None:
+    """It writes 20 MB a second, and the standby takes 6. The victim has the older transaction."""
+    pace = "pg_sleep_until(now() + n * interval '50ms')"
+    rows = f"SELECT repeat('x', 1000), generate_series(1, 1000) FROM generate_series(1, 200) n WHERE {pace} IS NOT NULL"
+    with run_slow_standby(watched, 6 << 20), watched.log_in(VICTIM) as victim:
+        victim.execute("BEGIN; INSERT INTO records VALUES (1)")
+        with accidents.keep_session(f"BEGIN; CREATE TABLE imported AS {rows}", partial(watched.log_in, OFFENDER)):
+            expect_overuse(watched, "wal", "ended", 30)
+        victim.execute("COMMIT")
 
 
 def test_exempt_role_is_only_reported(cluster: SharedCluster) -> None:

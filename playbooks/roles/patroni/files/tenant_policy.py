@@ -20,7 +20,7 @@ ORDINARY_SESSION_BYTES = 32 << 20
 """Memory that any session may use without being counted."""
 REPORTED_BYTES_PER_SECOND = 8 << 20
 """The rate of WAL or temporary files from which a role is reported."""
-MIN_BACKLOG_BYTES, MAX_BACKLOG_SECONDS = 32 << 20, 6.0
+MIN_BACKLOG_BYTES, MAX_BACKLOG_SECONDS = 32 << 20, 5.0
 MIN_SECONDS_TO_FULL_VOLUME = 20
 SPARE_LOGINS = 5
 
