@@ -143,6 +143,8 @@ def run_round(
             else:
                 played.play(faults)
         result.kinds, healed_at = [fault.kind for fault in played.injected], time.monotonic()
+        has_split_brain = bool(find_split_brain(load.checker.list_acknowledgements()))
+        cluster.require(not has_split_brain, "recovery was not tried, because it would overwrite one of the histories")
         restore_health(city, played, result, timeout_s)
         result.recovery_s = round(time.monotonic() - healed_at, 1)
         result.failovers = wait_for_roles(city, READY_TIMEOUT_S).timeline - before.timeline
