@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
-from typing import Any
 
 import pytest
 
 import patroni_catchup
+import patroni_discard
 from patroni_catchup import compute_slot_limit_mb
 from patroni_wal import (
+    ALONE_FOLDER,
     SEGMENT_BYTES,
     WalHistory,
-    list_synchronous_failovers,
-    list_upstream_failovers,
     parse_forks,
     parse_segment,
 )
@@ -81,37 +80,38 @@ def test_diverged_data_are_replaced_only_after_a_rewind(interrupted, system, sta
     monkeypatch.setattr(patroni_catchup, "read_control_data", lambda: {"Database system identifier": system})
     monkeypatch.setattr(patroni_catchup, "read_local_history", lambda: WalHistory(system, 1, FORK + 1, {}))
 
-    assert patroni_catchup.may_be_replaced_by(UPSTREAM) is replaced
+    assert patroni_catchup.may_be_replaced_by(UPSTREAM, lambda _: "") is replaced
 
 
-OWN_PROMOTION = [[1, FORK, "no target", "2026-01-01T00:00:00", "db-b"]]
+BEYOND_FORK = WalHistory("7", 1, FORK + 1, {})
 
 
 @pytest.mark.parametrize(
-    ("failed", "config", "history", "replaced"),
+    ("markers", "local", "lossless", "replaced"),
     [
-        (True, {"synchronous_mode": True}, OWN_PROMOTION, True),
-        (False, {"synchronous_mode": True}, OWN_PROMOTION, False),
-        (True, {"synchronous_mode": False}, OWN_PROMOTION, False),
-        (True, {"synchronous_mode": True, "standby_cluster": {"host": "dr"}}, OWN_PROMOTION, False),
-        (True, {"synchronous_mode": True}, [[1, FORK, "no target"], [2, FORK, "no target", "2026", "db-b"]], False),
-        (True, {}, [], False),
+        (["rewind-failed"], BEYOND_FORK, "2", True),
+        ([], BEYOND_FORK, "2", False),
+        (["rewind-failed"], BEYOND_FORK, "3", False),
+        (["rewind-failed", f"{ALONE_FOLDER}/1"], BEYOND_FORK, "2", False),
+        (["rewind-failed"], WalHistory("8", 1, FORK + 1, {}), "2", False),
+        (["rewind-failed"], WalHistory("7", 2, FORK + 9, {1: FORK + 1}), "2 3", False),
+        (["rewind-failed"], WalHistory("7", 4, FORK + 9, {1: FORK}), "2 3", False),
     ],
 )
 def test_former_primary_is_reseeded_only_after_a_synchronous_failover(
-    failed, config, history, replaced, tmp_path, monkeypatch
+    markers, local, lossless, replaced, tmp_path, monkeypatch
 ) -> None:
-    """After an asynchronous failover or a DR takeover its disk may hold the only copy of acknowledged writes."""
-    (tmp_path / "standby.signal").touch()
-    if failed:
-        (tmp_path / "rewind-failed").touch()
-    monkeypatch.setattr(patroni_catchup, "DATA", tmp_path)
+    """After any other promotion its disk may hold the only copy of acknowledged writes."""
+    for name in (*markers, "main/standby.signal"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).touch()
+    for module in (patroni_catchup, patroni_discard):
+        monkeypatch.setattr(module, "DATA", tmp_path / "main")
     monkeypatch.setattr(patroni_catchup, "FAILED_MARKER", tmp_path / "rewind-failed")
     monkeypatch.setattr(patroni_catchup, "was_interrupted", lambda: False)
-    monkeypatch.setattr(patroni_catchup, "read_local_history", lambda: WalHistory("7", 1, FORK + 1, {}))
-    node: Any = SimpleNamespace(get=lambda _: config, history=lambda: history)
+    monkeypatch.setattr(patroni_catchup, "read_local_history", lambda: local)
 
-    assert patroni_catchup.may_be_replaced_by(UPSTREAM, list_synchronous_failovers(node)) is replaced
+    assert patroni_catchup.may_be_replaced_by(UPSTREAM, lambda _: lossless) is replaced
 
 
 @pytest.mark.parametrize("busy", [True, False])
@@ -123,16 +123,3 @@ def test_slow_replay_is_awaited_while_recovery_is_busy(busy, monkeypatch) -> Non
     monkeypatch.setattr(patroni_catchup, "time", SimpleNamespace(sleep=lambda _: None))
 
     assert patroni_catchup.is_advancing(5) is busy
-
-
-@pytest.mark.parametrize(("is_synchronous", "expected"), [(True, {1, 4}), (False, set())])
-def test_dr_standby_trusts_only_failovers_within_the_active_sites(is_synchronous, expected) -> None:
-    """The DR site took over from timeline 2 and was the primary of timeline 3. One upstream host is down."""
-    history = [[1, 10, "", "", "south"], [2, 20, ""], [3, 30, "", "", "north"], [4, 40, "", "", "south"]]
-    peers = {
-        "north": SimpleNamespace(get=lambda _: {}),
-        "south": SimpleNamespace(get=lambda _: {"synchronous_mode": is_synchronous}, history=lambda: history),
-    }
-    node: Any = SimpleNamespace(get=lambda _: {"standby_cluster": {"host": "north,south"}}, open_peer=peers.get)
-
-    assert list_upstream_failovers(node) == expected

@@ -10,7 +10,7 @@ import pytest
 
 from dr_drills.failover.hosts.postgresql import build_script_command
 from patroni_rest import PROGRAMS
-from patroni_wal import parse_forks
+from patroni_wal import LOSSLESS_FOLDER, parse_forks
 from tests.playbooks.database_host import Instance, check_as_postgres, replicated_pair, run_as_postgres, wait_for
 
 pytestmark = pytest.mark.slow
@@ -23,7 +23,7 @@ patroni_wal.AS_POSTGRES = ("env", "PGHOST=" + sys.argv[1], "PGPORT=1", "PGUSER=p
 import patroni_catchup as c
 c.BASEBACKUP, c.STOPPED_MARKER, c.RESERVE = "pg_basebackup", c.DATA.with_name("stopped"), 0
 c.systemctl = lambda verb, *_: verb == "stop" and c.run("pg_ctl", "stop", "-D", c.DATA)
-node = types.SimpleNamespace(status=lambda: {"state": "starting"}, get=lambda _: {"standby_cluster": {"port": 1}})
+node = types.SimpleNamespace(status=lambda: {"state": "starting"})
 """
 RESEED = "try: c.reseed_after_failed_rewind(node, '')\nfinally: c.clean_up()"
 
@@ -152,7 +152,8 @@ def test_standby_that_crashed_beyond_a_fork_is_reseeded() -> None:
         assert "does not contain minimum recovery point" in (old.root / f"{old.port}.log").read_text()
         assert "left unchanged" in run_catchup(old, catch_up)
 
-        assert not run_catchup(old, "c.systemctl = print\nc.list_upstream_failovers = lambda _: {1}\n" + catch_up)
+        check_as_postgres("install", "-D", "/dev/null", new.data / LOSSLESS_FOLDER / "2")
+        assert not run_catchup(old, "c.systemctl = print\n" + catch_up)
 
         old.start()
         assert old.query("SELECT to_regclass('kept') IS NOT NULL AND to_regclass('diverged') IS NULL")

@@ -21,11 +21,12 @@ def rewind(tmp_path, monkeypatch):
     monkeypatch.setattr(patroni_rewind, "PROGRAMS", tmp_path)
     monkeypatch.setattr(patroni_rewind, "REWIND_MARKER", tmp_path / "rewinding")
     monkeypatch.setattr(patroni_rewind, "FAILED_MARKER", tmp_path / "rewind-failed")
+    monkeypatch.setattr(patroni_rewind, "save_before_rewind", lambda _: None)
 
     def run(script, *words):
         (tmp_path / "pg_rewind").write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / "pg_rewind").chmod(0o755)
-        return main(list(words))
+        return main(list(words or ("--source-server", "")))
 
     return run
 

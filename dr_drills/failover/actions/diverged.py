@@ -11,8 +11,7 @@ from dr_drills.failover.actions.errors import NeedsOperator
 from dr_drills.failover.actions.servers import allow_bootstrap, wipe_databases
 from dr_drills.failover.actions.timelines import TimelineHistory, read_timeline_histories
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.hosts.diverged import parse_lsn
-from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT, build_script_command
+from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT, build_script_command, parse_lsn
 from dr_drills.failover.observe.progress import format_bytes, join_texts
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
@@ -29,7 +28,7 @@ RUN_SCRIPT = (
 HASH_WAL_SCRIPT = f'{POSTGRESQL_PATHS_SCRIPT}head -c "$2" "$data/pg_wal/$1" 2>/dev/null | sha256sum'
 REPORTED_FIELDS = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
 DivergenceReports = Mapping[str, Mapping[str, Any]]
-"""The JSON output of hosts/diverged.py, by host."""
+"""The JSON output of patroni_diverged.py, by host."""
 
 
 def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:

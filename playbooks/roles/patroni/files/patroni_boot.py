@@ -113,7 +113,9 @@ def wait_until_safe(find_blocker: Callable[[], str], no_answer_timeout: float) -
     """Wait until this node may start. If hosts merely do not answer, wait at most `no_answer_timeout` seconds."""
     began, last_reason = time.monotonic(), ""
     while not STARTED_MARKER.exists() and (reason := find_blocker()):
-        if reason == TAKEOVER_UNKNOWN and time.monotonic() - began > no_answer_timeout:
+        if reason != TAKEOVER_UNKNOWN:
+            began = time.monotonic()  # Time without a network address must not use up the timeout.
+        elif time.monotonic() - began > no_answer_timeout:
             return
         if reason != last_reason:
             print(f"waiting: {reason}", flush=True)

@@ -12,11 +12,10 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Collection
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 
+import patroni_discard
 from patroni_progress import PROC, find_recovery, is_replaying, measure_io, wait_with_progress
 from patroni_rest import DATA, PROGRAMS, SETTINGS, PatroniNode, Refused, is_healthy, systemctl
 from patroni_rewind import FAILED_MARKER, FETCH_PROGRAM, REWIND_MARKER, WEEK, was_interrupted
@@ -27,8 +26,6 @@ from patroni_wal import (
     WalHistory,
     are_writes_saved,
     list_saved_tails,
-    list_synchronous_failovers,
-    list_upstream_failovers,
     parse_forks,
     parse_lsn,
     parse_segment,
@@ -153,24 +150,22 @@ def has_crashed_beyond_fork() -> bool:
     return crashed and fork is not None and fork < parse_lsn(control["Minimum recovery ending location"])
 
 
-def may_be_replaced_by(upstream: WalHistory, failovers: Collection[int] = ()) -> bool:
+def may_be_replaced_by(upstream: WalHistory, query: patroni_discard.Query) -> bool:
     """Return whether this standby can be re-created from its upstream without losing an acknowledged write."""
     if not (DATA / "standby.signal").exists():
         return False
     if was_interrupted():  # Patroni was already discarding what the upstream lacks
         return upstream.system == read_control_data()["Database system identifier"]
     local = read_local_history()
-    if FAILED_MARKER.exists() and local.timeline in failovers and local.timeline in upstream.forks:
-        # The synchronous standby never confirmed what lies beyond the fork, so no client was told that it committed.
-        local = replace(local, end=upstream.forks[local.timeline])
+    if FAILED_MARKER.exists() and patroni_discard.is_tail_unacknowledged(local, upstream, query):
+        return True
     return upstream.contains(local) or (FAILED_MARKER.exists() and are_writes_saved(local, upstream))
 
 
 class Upstream:
     """The server that this standby replicates from."""
 
-    def __init__(self, password: str, failovers: Collection[int] = ()) -> None:
-        self._failovers = failovers
+    def __init__(self, password: str) -> None:
         conninfo = run("postgres", "-D", DATA, "-C", "primary_conninfo")
         if not conninfo:
             raise Refused("this standby has no upstream")
@@ -193,10 +188,11 @@ class Upstream:
         system, timeline, end, _ = sql("IDENTIFY_SYSTEM", server).split("|")
         text = sql(f"TIMELINE_HISTORY {timeline}", server).partition("|")[2] if timeline != "1" else ""
         history_now = WalHistory(system, int(timeline), parse_lsn(end), parse_forks(text))
-        if not may_be_replaced_by(history_now, self._failovers):
-            raise Refused(
-                "this standby was left unchanged: it may have rows that its upstream lacks (docs/replication.md)"
-            )
+        if not may_be_replaced_by(history_now, self.ask):
+            reason = "this standby was left unchanged: it may have rows that its upstream lacks (docs/replication.md)"
+            if not patroni_discard.read_refusal():
+                patroni_discard.record_refusal({"error": reason})
+            raise Refused(reason)
         return history_now
 
 
@@ -341,7 +337,7 @@ def reseed_after_failed_rewind(node: PatroniNode, password: str) -> bool:
         if is_healthy(node.status()) and not list_saved_tails(read_local_history()):
             FAILED_MARKER.unlink(missing_ok=True)
         return False
-    upstream = Upstream(password, list_synchronous_failovers(node) | list_upstream_failovers(node))
+    upstream = Upstream(password)
     if upstream.history().contains(read_local_history()):
         return False
     print("this server could not be rewound")
@@ -382,7 +378,11 @@ def main() -> int:
         update_slot_wal_limit()
         clear_inactive_slot_xmins()
     try:
-        catch_up(PatroniNode.read())
+        node = PatroniNode.read()
+        if patroni_discard.read_refusal():
+            patroni_discard.retry_refused_rewind(node, is_waiting=is_standby_not_streaming(node))
+        patroni_discard.publish_metrics()
+        catch_up(node)
     except Refused as why:
         print(why, file=sys.stderr)
         return 2

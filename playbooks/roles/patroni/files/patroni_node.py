@@ -29,15 +29,16 @@ from patroni_rest import (
     is_healthy,
     systemctl,
 )
-from patroni_sizing import HostSize, size_parameters
+from patroni_sizing import HostSize, measure_memory_mb, size_parameters
 
 REST_PORT = 8008
 VENV = Path("/opt/govcloud/patroni")
 YAML = Path("/etc/patroni/patroni.yml")
 CERTIFICATE = Path("/etc/govcloud/tls/host.crt")
 UNIT = Path("/etc/systemd/system/patroni.service")
-# The WAL archive sender, whose queue is on the data volume. A cloud without backups has no such unit.
-SENDER_UNIT = "govcloud-archive"
+GUARD_FILES = tuple(Path(__file__).with_name(name) for name in ("patroni_guard.py", "patroni_leadership.py"))
+# The other units that write to the data volume. A cloud without backups has no archive sender.
+VOLUME_UNITS = ("govcloud-archive", "govcloud-stall-watch")
 ARCHIVER = Path("/usr/local/lib/govcloud/pgbackrest-archive")
 # Touched each time the running Patroni reloads its configuration.
 RELOAD_MARKER = Path("/run/govcloud-patroni-loaded")
@@ -45,8 +46,6 @@ RELOAD_MARKER = Path("/run/govcloud-patroni-loaded")
 RESTART_SECONDS = 50
 LEADER_ROLES = ("primary", "standby_leader")
 RUNNING = ("running", "streaming")
-# A container sees the memory of the whole machine, which it shares with others.
-CONTAINER_SHARE = 16
 
 
 def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connections: int) -> dict[str, Any]:
@@ -56,10 +55,7 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
     """
     version = _read_output([str(VENV / "bin" / "patroni"), "--version"])
     debian = _read_output(["dpkg-query", "-W", "-f", "${Status} ${Version}", "patroni"])
-    total = re.search(r"MemTotal:\s+(\d+)", Path("/proc/meminfo").read_text(encoding="ascii"))
-    memory = int(total[1]) // 1024 if total else 1024
-    share = CONTAINER_SHARE if Path("/run/systemd/container").exists() else 1
-    actual = HostSize(memory // share, shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
+    actual = HostSize(measure_memory_mb(), shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
     return {
         "promoted": None if (DATA / "PG_VERSION").exists() else find_promoted_cluster(scope, peers),
         "patroni": version.split()[-1] if version else "0",
@@ -136,7 +132,7 @@ def lacks_replication_rules() -> bool:
 def create_databases(wanted: dict[str, Any], timeout: float) -> list[str]:
     """Create the declared databases and owner roles as the user postgres, for as long as that makes progress."""
     argv = [str(VENV / "bin" / "python"), str(Path(__file__).with_name("patroni_databases.py"))]
-    request = json.dumps({key: wanted[key] for key in ("databases", "passwords", "connections")})
+    request = json.dumps({key: wanted.get(key, []) for key in ("databases", "passwords", "connections", "parameters")})
     with tempfile.NamedTemporaryFile("w") as output, tempfile.TemporaryFile("w+") as declaration:
         print(request, file=declaration)
         declaration.seek(0)
@@ -177,7 +173,7 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         return []
     changes: list[str] = []
     since = read_start_time()
-    if read_newest_mtime(UNIT, VENV / "requirements.sha256") > since:
+    if read_newest_mtime(UNIT, *GUARD_FILES, VENV / "requirements.sha256") > since:
         wait_for_other_nodes(node, standbys, timeout)
         changes += reload_if_changed(since) + switch_over(node, timeout)
         systemctl("restart", "patroni")
@@ -199,7 +195,7 @@ def stop_node(node: PatroniNode, timeout: float) -> list[str]:
     """Stop Patroni and PostgreSQL on this host; a primary switches over first."""
     changes = switch_over(node, timeout)
     systemctl("stop", "patroni")
-    _read_output(["systemctl", "stop", SENDER_UNIT])
+    _read_output(["systemctl", "stop", *VOLUME_UNITS])
     if (DATA / "postmaster.pid").exists():
         raise Refused(f"{node.name}: PostgreSQL did not stop: see 'journalctl -u patroni'")
     return [*changes, "stopped"]
@@ -208,7 +204,7 @@ def stop_node(node: PatroniNode, timeout: float) -> list[str]:
 def start_node(node: PatroniNode, timeout: float) -> list[str]:
     """Start this node and wait until it is healthy."""
     systemctl("start", "patroni")
-    _read_output(["systemctl", "start", SENDER_UNIT])
+    _read_output(["systemctl", "start", *VOLUME_UNITS])
     wait_until_healthy(node, timeout)
     return ["started"]
 

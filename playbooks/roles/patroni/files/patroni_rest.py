@@ -10,7 +10,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -45,10 +45,6 @@ class PatroniNode:
         url = f"https://{settings['address']}:{settings['rest_port']}"
         return cls(settings["name"], settings["scope"], url, f"Basic {login}", create_tls_context())
 
-    def open_peer(self, address: str) -> PatroniNode:
-        """Return a read-only client for the node at another address."""
-        return replace(self, url=f"https://{address}:{self.url.rpartition(':')[2]}", authorization="")
-
     def get(self, path: str) -> dict[str, Any]:
         """GET `path` from Patroni and return the JSON, whatever the HTTP status; empty if Patroni does not answer."""
         return fetch_json(self.url + path, self.context)
@@ -72,14 +68,6 @@ class PatroniNode:
 
     def members(self) -> list[dict[str, Any]]:
         return list(self.get("/cluster").get("members", []))
-
-    def history(self) -> list[list[Any]]:
-        """Return [timeline, LSN, reason, time, new primary] of each past timeline; the last two may be absent."""
-        try:
-            with urllib.request.urlopen(f"{self.url}/history", None, READ_TIMEOUT_S, context=self.context) as response:  # noqa: S310 (as above)
-                return list(json.load(response))
-        except (OSError, ValueError):
-            return []
 
 
 def create_tls_context() -> ssl.SSLContext:

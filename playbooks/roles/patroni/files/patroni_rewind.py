@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs pg_rewind for Patroni with access to archived WAL, and records how it failed for patroni_catchup.py."""
+"""Runs pg_rewind for Patroni once no acknowledged write is at risk, and records its failure for patroni_catchup.py."""
 
 from __future__ import annotations
 
@@ -9,9 +9,11 @@ import re
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
-from patroni_rest import DATA, PROGRAMS
+from patroni_discard import query_source, save_before_rewind
+from patroni_rest import DATA, PROGRAMS, Refused
 
 REWIND_MARKER = DATA.with_name("rewinding")
 """A marker file that is locked while pg_rewind runs. It remains if pg_rewind may have left the data half changed."""
@@ -84,12 +86,18 @@ def main(argv: list[str]) -> int:
     if REWIND_MARKER.exists():
         print("an earlier pg_rewind has not finished: see 'journalctl -u govcloud-catchup'", file=sys.stderr)
         return 1
+    FAILED_MARKER.unlink(missing_ok=True)
+    try:
+        save_before_rewind(partial(query_source, argv[argv.index("--source-server") + 1]))
+    except Refused as why:
+        print(why, file=sys.stderr)
+        FAILED_MARKER.touch()
+        return 1
     draft = REWIND_MARKER.with_suffix(".new")
     with draft.open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)
         draft.rename(REWIND_MARKER)
         _sync_folder()
-        FAILED_MARKER.unlink(missing_ok=True)
         result = run_rewind(argv)
         if not result.returncode:
             remove_diverged_wal(result.stderr)

@@ -1,9 +1,10 @@
-"""Compares WAL histories, and checks whether a recovery plan has saved this server's diverged writes."""
+"""Compares WAL histories, and checks whether this server's diverged writes were saved."""
 
 from __future__ import annotations
 
 import hashlib
 import json
+import os
 import re
 import subprocess
 from collections.abc import Mapping
@@ -11,12 +12,16 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from patroni_rest import DATA, PROGRAMS, PatroniNode
+from patroni_rest import DATA, PROGRAMS
 
-AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
+AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups") if not os.geteuid() else ()
 SEGMENT_BYTES = 16 << 20
 SAVED_MARKER = DATA.parents[1] / "diverged/.saved"
-"""Written by dr_drills/failover/hosts/diverged.py: the new primary's history, and where the saved WAL ends."""
+"""Written after diverged writes were saved: the new primary's history, and where the saved WAL ends."""
+LOSSLESS_FOLDER = "govcloud-lossless"
+"""A folder in the data directory, with a file for each timeline that began with every acknowledged write."""
+ALONE_FOLDER = "without-standby"
+"""A folder beside the data directory, with a file for each timeline on which this primary has dropped its standby."""
 SCAN_SECONDS = 600
 
 
@@ -60,28 +65,6 @@ def parse_forks(history: str) -> dict[int, int]:
     return {int(command): parse_lsn(lsn) for command, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
 
 
-def list_synchronous_failovers(node: PatroniNode) -> set[int]:
-    """Return the timelines that ended because Patroni promoted a synchronous standby of this cluster.
-
-    Patroni's history names the new primary only for the cluster's own promotions, not for a takeover by the DR site.
-    """
-    config = node.get("/config")
-    if not config.get("synchronous_mode") or config.get("standby_cluster"):
-        return set()
-    return {entry[0] for entry in node.history() if entry[4:] and entry[4]}
-
-
-def list_upstream_failovers(node: PatroniNode) -> set[int]:
-    """Return the synchronous failovers of the cluster that this standby cluster follows.
-
-    A DR standby can receive WAL that the synchronous standby never got. Timelines that the other cluster did not begin
-    are left out, because this server may have acknowledged writes on them as a primary.
-    """
-    hosts = (node.get("/config").get("standby_cluster") or {}).get("host", "")
-    found = {one for host in hosts.split(",") if host for one in list_synchronous_failovers(node.open_peer(host))}
-    return {timeline for timeline in found if timeline == 1 or timeline - 1 in found}
-
-
 def list_saved_tails(local: WalHistory) -> list[dict[str, Any]]:
     """Return the ends of the saved WAL on this server's timeline, each with the history that it was compared to.
 
@@ -96,7 +79,7 @@ def list_saved_tails(local: WalHistory) -> list[dict[str, Any]]:
 
 
 def are_writes_saved(local: WalHistory, upstream: WalHistory) -> bool:
-    """Return whether a recovery plan saved every commit of this server that `upstream` lacks.
+    """Return whether every commit of this server that `upstream` lacks was saved.
 
     The WAL identifies the data. pg_control cannot, because Patroni runs crash recovery before it tries a rewind.
     """

@@ -85,6 +85,8 @@ patroni_local_defaults:
   unix_socket_directories: /var/run/postgresql
   log_checkpoints: "on"
   log_lock_waits: "on"
+  # A login that hangs occupies a connection slot, by default for a minute.
+  authentication_timeout: 10s
   # By default, crash recovery first calls fsync on every file, and even an empty database has 300.
   recovery_init_sync_method: syncfs
 patroni_moving:
@@ -120,6 +122,10 @@ patroni_first_files:
   - {path: "{{ patroni_tools }}/patroni_feedback.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_feedback.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_progress.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_progress.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_wal.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_wal.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_diverged.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_diverged.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_discard.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_discard.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_leadership.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_leadership.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/patroni_guard.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_guard.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_tablespaces.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_tablespaces.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_sizing.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_sizing.py', rstrip=false) }}"}
   - {path: "{{ patroni_tools }}/patroni_trial.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_trial.py', rstrip=false) }}"}
@@ -132,12 +138,14 @@ patroni_first_files:
 # A drop-in that takes effect at the next start, so changing it restarts no database.
 patroni_boot: |
   [Service]
+  # By default, systemd stops Patroni when the kernel kills one backend for its memory.
+  OOMPolicy=continue
   RuntimeDirectory=patroni
   RuntimeDirectoryPreserve=yes
   ExecStart=
   ExecStart=/usr/bin/python3 {{ patroni_tools }}/patroni_boot.py --scope={{ patroni_scope }}
   {%- for option, hosts in patroni_boot_asks.items() if hosts %} --{{ option }}={{ hosts | map(attribute='address') | join(',') }}{% endfor %}
-  {%- if patroni_standby_of %} --unheard=60{% endif %} -- /opt/govcloud/patroni/bin/patroni /etc/patroni/patroni.yml
+  {%- if patroni_standby_of %} --unheard=60{% endif %} -- {{ patroni_tools }}/patroni_guard.py /etc/patroni/patroni.yml
 patroni_boot_asks:
   peers: "{{ patroni_peers | difference(patroni_others) | rejectattr('address', 'equalto', patroni_address) }}"
   store: "{{ patroni_etcd }}"
@@ -170,6 +178,12 @@ patroni_limits_files:
     content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.service', rstrip=false) }}"
   - path: /etc/systemd/system/govcloud-database-limits.timer
     content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.timer', rstrip=false) }}"
+patroni_tenant_files:
+  - {path: "{{ patroni_tools }}/tenant_usage.py", content: "{{ lookup('ansible.builtin.file', 'tenant_usage.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/tenant_policy.py", content: "{{ lookup('ansible.builtin.file', 'tenant_policy.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/tenant_pooler.py", content: "{{ lookup('ansible.builtin.file', 'tenant_pooler.py', rstrip=false) }}"}
+  - {path: "{{ patroni_tools }}/tenant_watch.py", content: "{{ lookup('ansible.builtin.file', 'tenant_watch.py', rstrip=false) }}"}
+  - {path: /etc/systemd/system/govcloud-tenant-watch.service, content: "{{ lookup('ansible.builtin.template', 'tenant-watch.service.j2') }}"}
 patroni_pooler_unit: |
   [Unit]
   StartLimitIntervalSec=0

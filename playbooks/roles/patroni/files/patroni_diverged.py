@@ -1,6 +1,8 @@
 """Counts and saves the transactions that a stopped server committed after its timeline forked from the primary's.
 
-Runs on a database host as postgres, with only the standard library: `count|save BIN DATA HISTORY`, where HISTORY is the
+The controller sends this file to hosts of any version, so it may import only the standard library.
+
+It runs on a database host as postgres, with the arguments `count|save BIN DATA HISTORY`, where HISTORY is the
 new primary's timeline history as JSON. It prints one JSON object. If the controller stops waiting, the call still
 completes; later calls print `busy` until then, and its result afterwards.
 
@@ -144,7 +146,14 @@ class StoppedServer:
                         found[int(name[1], 16), number] = file
         return found
 
-    def read_history(self, timeline: int) -> TimelineAncestry:
+    @staticmethod
+    def get_applied_lsn(control: dict[str, str]) -> int:
+        keys = ("Latest checkpoint location", "Minimum recovery ending location")
+        return max(parse_lsn(control[key]) for key in keys)
+
+    def read_history(self, control: dict[str, str]) -> TimelineAncestry:
+        segments = self.list_segments(int(control["Bytes per WAL segment"]))
+        timeline = max([int(control["Latest checkpoint's TimeLineID"]), *(one for one, _ in segments)])
         text = (self.data / f"pg_wal/{timeline:08X}.history").read_text() if timeline > 1 else ""
         ends = re.findall(r"^(\d+)\s+(\w+/\w+)", text, re.MULTILINE)
         return list(
@@ -159,17 +168,14 @@ class StoppedServer:
         control = self.read_control()
         size = int(control["Bytes per WAL segment"])
         segments = self.list_segments(size)
-        timeline = max([int(control["Latest checkpoint's TimeLineID"]), *(one for one, _ in segments)])
-        history = self.read_history(timeline)
+        history = self.read_history(control)
         fork = find_fork(history, remote)
         # The segment in which a timeline begins also holds the end of the previous one, so the newest file counts.
         own = {n: file for (one, n), file in sorted(segments.items()) if one in dict(history) and n >= fork // size}
-        applied = max(
-            parse_lsn(control[key]) for key in ("Latest checkpoint location", "Minimum recovery ending location")
-        )
+        applied = self.get_applied_lsn(control)
         start = max(fork, min(own, default=0) * size)
         end, commits = self._scan(own, start, size) if own else (fork, 0)
-        last = segments.get((timeline, (end - 1) // size))
+        last = segments.get((history[-1][0], (end - 1) // size))
         return {
             "history": history,
             "tail": last and {"history": history, **fingerprint_wal(last, end, size)},
