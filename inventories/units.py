@@ -27,8 +27,9 @@ UNITS_BY_COMPONENT = {
 }
 """The main units of each component, in start order."""
 SUPPORTING_UNITS = {
-    Component.ETCD: ("govcloud-etcd-filter",),
-    Component.PATRONI: ("govcloud-catchup.timer",),
+    Component.ETCD: ("govcloud-etcd-filter", "govcloud-etcd-watch"),
+    Component.PATRONI: ("govcloud-catchup.timer", "govcloud-stall-watch", "govcloud-tenant-watch"),
+    Component.OBJECT_STORE: ("govcloud-objects-watch",),
     Component.FLOW_AGENT: ("govcloud-flows",),
     Component.WAL_ARCHIVER: ("govcloud-archive",),
     Component.BACKUP_REPOSITORY: ("govcloud-backup-budget.timer", "govcloud-backup-report.timer"),

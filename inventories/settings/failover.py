@@ -1,4 +1,4 @@
-"""The failover agent's variables: which database clusters each etcd or database host observes."""
+"""The variables of the failover agent and the stall watch: which database clusters each host observes."""
 
 from __future__ import annotations
 
@@ -21,24 +21,27 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     if registry.service(host).kind not in OBSERVING_KINDS:
         return {}
     clusters, round_trip_ms = [], 0.0
+    stall_watch: dict[str, Any] = {}
     for name in registry.cloud.of_kind("postgresql"):
         databases = registry.of_site_role(name, SiteRole.ACTIVE)
-        if not (databases and has_fast_failover(registry.cloud, name)):
-            continue
-        members = etcd_members(registry, databases[0])
-        if host.service == name or host in members:
-            clusters.append({"scope": name, "databases": _describe_hosts(databases), "etcd": _describe_hosts(members)})
+        members = etcd_members(registry, databases[0]) if databases else ()
+        cluster = {"scope": name, "databases": _describe_hosts(databases), "etcd": _describe_hosts(members)}
+        if host.service == name:
+            can_hand_over = host in databases and registry.service(host).sync == "city"
+            stall_watch = {"failover_stall_cluster": cluster if can_hand_over else {}}
+        if databases and has_fast_failover(registry.cloud, name) and (host.service == name or host in members):
+            clusters.append(cluster)
             sites = [member.site for member in members]
             round_trip_ms = max(round_trip_ms, longest_round_trip(registry.cloud, sites, f"services.{name}"))
     if not clusters:
-        return {"failover_clusters": []}
+        return {"failover_clusters": [], **stall_watch}
     pings, timeout = compute_agent_timings(round_trip_ms)
     timings = {
         "ping_interval_seconds": PING_INTERVAL_SECONDS,
         "lost_after_pings": pings,
         "etcd_timeout_seconds": timeout,
     }
-    return {"failover_clusters": clusters, "failover_timings": timings}
+    return {"failover_clusters": clusters, "failover_timings": timings, **stall_watch}
 
 
 def _describe_hosts(hosts: tuple[PlannedHost, ...]) -> list[dict[str, Any]]:

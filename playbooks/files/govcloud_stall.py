@@ -13,7 +13,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-METRICS_FOLDER = Path("/var/lib/prometheus/node-exporter")
 METRICS_SECONDS = 5.0
 CHECK_SECONDS = 1.0
 SAMPLE_SECONDS = 0.5
@@ -130,15 +129,15 @@ def format_stall_metrics(component: str, stall: Stall | None) -> str:
     return text
 
 
-def keep_publishing(component: str, probes: Sequence[Probe]) -> None:
+def keep_publishing(component: str, probes: Sequence[Probe], folder: Path) -> None:
     """Write the metrics every few seconds, and within a second after a stall begins or ends."""
-    path, written_at, published = METRICS_FOLDER / f"govcloud_stall_{component}.prom", -math.inf, None
+    path, written_at, published = folder / f"govcloud_stall_{component}.prom", -math.inf, None
     while True:
         stall = find_stall(probes)
         if stall != published or time.monotonic() - written_at >= METRICS_SECONDS:
             if not (stall and published) and stall != published:
                 print(f"writes have stalled: {stall.cause}" if stall else "writes complete again", flush=True)
-            with suppress(OSError):  # On a full root disk the metrics go stale, which `status` reports.
+            with suppress(OSError):  # If the folder is full, the metrics go stale, which `status` reports.
                 path.with_suffix(".new").write_text(format_stall_metrics(component, stall), encoding="utf-8")
                 path.with_suffix(".new").replace(path)
             written_at, published = time.monotonic(), stall
@@ -146,8 +145,12 @@ def keep_publishing(component: str, probes: Sequence[Probe]) -> None:
 
 
 def watch_probes(component: str, probes: Sequence[Probe], react: Callable[[Stall | None], None]) -> None:
-    """Run the probes, publish their metrics, and call `react` after every sample. Returns only if a thread has died."""
-    publisher = threading.Thread(target=keep_publishing, args=(component, probes), daemon=True)
+    """Run the probes, publish their metrics, and call `react` after every sample. Returns only if a thread has died.
+
+    The metrics go to the unit's runtime directory, which is in memory, because the root disk may be stalled too.
+    """
+    folder = Path(os.environ["RUNTIME_DIRECTORY"])
+    publisher = threading.Thread(target=keep_publishing, args=(component, probes, folder), daemon=True)
     threads = [publisher, *(probe.thread for probe in probes)]
     for thread in threads:
         thread.start()

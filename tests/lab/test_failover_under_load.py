@@ -65,6 +65,8 @@ def list_failovers(city: LabCity) -> list[tuple[str, str]]:
 
 
 def stop_sending_to_standby(city: LabCity, roles: Roles) -> None:
+    """The stall watch would fail over too early. It starts again when the test powers the host off and on."""
+    city.run_on(roles.primary.name, "systemctl", "stop", "govcloud-stall-watch")
     query = f"SELECT pid FROM pg_stat_replication WHERE application_name = '{roles.standby.name}'"
     city.run_on(roles.primary.name, "sh", "-c", f"kill -STOP {int(city.run_sql_on(roles.primary.name, query))}")
 
@@ -101,6 +103,35 @@ def test_false_alarm_loses_no_write(load: Load) -> None:
 
     load.wait_until_flowing()
     wait_for_roles(city, READY_TIMEOUT_S)
+
+
+def test_primary_with_a_stalled_volume_hands_over_and_rejoins(load: Load) -> None:
+    """It still answers pings and renews its lease, so only the stall watch can act."""
+    city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
+
+    with lose_primary(city, before, "disk-stall"):
+        wait_for_failover(load, before)
+
+    assert wait_for_roles(city, READY_TIMEOUT_S).standby == before.primary
+    assert city.run_govcloud("drill history", "--json").document["failovers"][-1]["cause"] == "volume-stalled"
+
+
+@pytest.mark.city
+@pytest.mark.parametrize("is_primary_stalled", [False, True])
+def test_stalled_standby_causes_no_failover(load: Load, *, is_primary_stalled: bool) -> None:
+    """The primary goes on alone, or waits if its own volume is stalled too."""
+    city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
+
+    with ExitStack() as stalls:
+        for host in (before.standby, before.primary)[: 1 + is_primary_stalled]:
+            stalls.callback(city.injector.heal, "disk-stall", "host", host.name)
+            city.injector.inject("disk-stall", "host", host.name)
+        time.sleep(15)
+        if not is_primary_stalled:
+            load.wait_until_flowing()
+
+    load.wait_until_flowing()
+    assert wait_for_roles(city, READY_TIMEOUT_S) == before
 
 
 def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -> None:

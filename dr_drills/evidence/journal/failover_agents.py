@@ -13,6 +13,7 @@ from inventories.components import Component
 from inventories.fleet import Fleet
 
 AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
+EVENT_FIELDS = ("at", "from", "to", "by", "observers", "cause")
 
 
 def allow_automatic_failover(etcd: EtcdClient) -> None:
@@ -28,11 +29,11 @@ def allow_automatic_failover(etcd: EtcdClient) -> None:
 
 
 def read_failovers(fleet: Fleet, keys: ProbeCredentials) -> list[dict[str, Any]]:
-    """Return the automatic failovers of all clusters with `failover: fast`, oldest first. Raises NoAnswer."""
+    """Return the automatic failovers of all synchronous clusters, oldest first. Raises NoAnswer."""
     clusters = {
-        cluster.scope: tuple(member.address for member in cluster.etcd_members)
-        for host in fleet.running(Component.FAILOVER_AGENT)
-        for cluster in host.failover_agent.clusters
+        host.patroni.scope: tuple(member.address for member in host.patroni.etcd_members)
+        for host in fleet.running(Component.PATRONI)
+        if host.patroni.is_synchronous and not host.patroni.is_dr_standby
     }
     events = (event for scope, members in clusters.items() for event in _read_events(EtcdClient(scope, members, keys)))
     return sorted(events, key=lambda event: str(event["at"]))
@@ -44,4 +45,4 @@ def _read_events(etcd: EtcdClient) -> Iterator[dict[str, Any]]:
             event = dict(json.loads(entry.text))
         except (ValueError, TypeError):
             event = {}  # A damaged record still shows that a failover happened.
-        yield {"service": etcd.name, **{name: event.get(name) for name in ("at", "from", "to", "by", "observers")}}
+        yield {"service": etcd.name, **{name: event.get(name) for name in EVENT_FIELDS}}

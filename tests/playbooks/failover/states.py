@@ -11,6 +11,12 @@ CLUSTER = Cluster("db", {"db-a": "a", "db-b": "b"})
 LEADER, SYNC, CONFIG, FAILOVER = (CLUSTER.patroni_key(name) for name in ("leader", "sync", "config", "failover"))
 STANDBY = CLUSTER.patroni_key("members/db-b")
 TERM = 7
+LOST_AFTER = 7
+DESCRIPTION = {
+    "scope": "db",
+    "databases": [{"name": f"db-{site}", "address": f"db-{site}", "site": site} for site in "ab"],
+    "etcd": [{"name": "etcd", "address": "127.0.0.1", "site": "c"}],
+}
 HEALTHY = {
     LEADER: "db-a",
     SYNC: json.dumps({"leader": "db-a", "sync_standby": "db-b"}),

@@ -2,84 +2,19 @@
 
 from __future__ import annotations
 
-import http.client
 import json
-import subprocess
 import time
 
 import pytest
 
-from failover_agent import Observer, Reachability, format_metrics
-from failover_etcd import EtcdUnavailable, Transaction
+from failover_agent import format_metrics
 from failover_policy import MAX_HANDOVERS, PLAN_LOCK
 from health.probes.exporter import parse_host_metrics
-from tests.playbooks.failover.states import CLUSTER, CONFIG, FAILOVER, HEALTHY, LEADER, SYNC
-from tests.ports import free_port
+from tests.playbooks.failover.states import CLUSTER, CONFIG, FAILOVER, HEALTHY, LEADER, LOST_AFTER, SYNC
 
 pytestmark = pytest.mark.slow
 
-LOST_AFTER = 7
-DESCRIPTION = {
-    "scope": "db",
-    "databases": [{"name": f"db-{site}", "address": f"db-{site}", "site": site} for site in "ab"],
-    "etcd": [{"name": "etcd", "address": "127.0.0.1", "site": "c"}],
-}
 REQUESTS_OF_A_HANDOVER = 6
-
-
-@pytest.fixture(scope="module")
-def etcd_port(etcd_program, tmp_path_factory):
-    port, peer = free_port(), f"http://127.0.0.1:{free_port()}"
-    url, folder = f"http://127.0.0.1:{port}", tmp_path_factory.mktemp("etcd")
-    options = [f"--listen-client-urls={url}", f"--advertise-client-urls={url}", f"--listen-peer-urls={peer}"]
-    with subprocess.Popen([etcd_program, f"--data-dir={folder}", *options], stderr=subprocess.DEVNULL) as server:
-        yield port
-        server.kill()
-
-
-class Agents:
-    """Starts observers whose pings are set by the test; `before_request` runs before each of their requests."""
-
-    def __init__(self, port):
-        self.port, self.started = port, []
-        self.etcd = self.start("test")[0].etcd
-
-    def start(self, site, before_request=lambda: None):
-        class Connection(http.client.HTTPConnection):
-            def request(self, *arguments):
-                before_request()
-                super().request(*arguments)
-
-        network = Reachability(LOST_AFTER, {"db-a": LOST_AFTER})
-        settings = {"name": f"agent-{site}-{len(self.started)}", "site": site, "etcd_timeout_seconds": 10}
-        self.started.append(Observer(settings, DESCRIPTION, network, lambda address: Connection(address, self.port)))
-        return self.started[-1], network
-
-    def put(self, keys):
-        self.etcd.commit(Transaction({}, puts=tuple((key, value, "") for key, value in keys.items())))
-
-    def read(self, prefix="/"):
-        return self.etcd.read([prefix])
-
-    def count_events(self):
-        return len(self.read(CLUSTER.agent_key("events/")))
-
-
-@pytest.fixture
-def agents(etcd_port, monkeypatch):
-    monkeypatch.setattr("failover_agent.VOTE_SECONDS", 600)  # A busy machine must not let votes expire.
-    made, deadline = Agents(etcd_port), time.monotonic() + 60
-    while True:
-        try:
-            made.etcd.commit(Transaction({}, deletes=tuple(made.read())))
-            break
-        except EtcdUnavailable:
-            assert time.monotonic() < deadline
-            time.sleep(0.1)
-    made.put(HEALTHY)
-    yield made
-    for observer in made.started:
-        observer.etcd.close()
 
 
 def test_second_site_completes_the_handover_and_status_sees_the_record(agents) -> None:

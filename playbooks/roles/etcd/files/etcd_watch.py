@@ -21,7 +21,6 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-import govcloud_stall
 from govcloud_stall import Stall, Volume, watch_probes
 
 SETTINGS = Path("/etc/govcloud/etcd.json")
@@ -75,7 +74,6 @@ def main() -> int:
     # Both import codecs at their first use, which must not be during a stall.
     is_serving(watch.local)
     volume.count_completed_writes()
-    govcloud_stall.METRICS_FOLDER = Path(os.environ["RUNTIME_DIRECTORY"])
     watch_probes("etcd", [volume.create_probe()], watch.kill_if_left_behind)
     return 1
 

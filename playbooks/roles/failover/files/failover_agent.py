@@ -27,13 +27,14 @@ from failover_policy import (
     HANDOVER_WINDOW_SECONDS,
     Cluster,
     ClusterState,
+    Handover,
     Refusal,
     Vote,
     build_transaction,
     decide_handover,
 )
 
-METRICS = Path("/var/lib/prometheus/node-exporter/govcloud_failover.prom")
+METRICS = Path("/run/govcloud-failover/govcloud_failover.prom")
 METRICS_SECONDS = 5.0
 VOTE_SECONDS = 3
 POLL_SECONDS = {"reachable": 0.05, "conflict": 0.05, "etcd-unavailable": 0.1, "not-confirmed": 0.25}
@@ -60,20 +61,41 @@ class Reachability:
         return 2 * self.missed.get(address, 0) >= self.lost_after
 
 
+@dataclass
+class OutcomeLog:
+    scope: str
+    last_code: str = ""
+
+    def __call__(self, code: str, message: str) -> str:
+        """Log an outcome unless it repeats the previous one, and return its code."""
+        if code != self.last_code:
+            print(f"{self.scope}: {message}", flush=True)
+        self.last_code = code
+        return code
+
+
+def commit_handover(etcd: EtcdClient, state: ClusterState, handover: Handover, by: str) -> tuple[str, str]:
+    """Send a handover to etcd, and return an outcome code and its message. Raises EtcdUnavailable."""
+    now = datetime.now(UTC).isoformat(timespec="seconds")
+    if not etcd.commit(build_transaction(state, handover, etcd.grant_lease(HANDOVER_WINDOW_SECONDS), by, now)):
+        return "conflict", "the cluster changed before the handover; this agent changed nothing"
+    return "handed-over", f"fenced {handover.primary} ({handover.cause}) and offered its lease to {handover.candidate}"
+
+
 class Observer:
     """Monitors the primary of one Patroni cluster from this host, and votes for a failover if it is unreachable."""
 
     def __init__(
         self, settings: Mapping[str, Any], cluster: Mapping[str, Any], network: Reachability, connect: Connect
     ) -> None:
-        self.cluster = Cluster(cluster["scope"], {host["name"]: host["site"] for host in cluster["databases"]})
+        self.cluster = Cluster.from_settings(cluster)
         self.metrics: list[str] = []
         self._name, self._site, self._network = settings["name"], settings["site"], network
         self._addresses: dict[str, str] = {host["name"]: host["address"] for host in cluster["databases"]}
         self._members = [host["address"] for host in sorted(cluster["etcd"], key=lambda m: m["site"] != self._site)]
         self.etcd = EtcdClient(self._list_members, connect, settings["etcd_timeout_seconds"])
         self._vote_key, self._vote_lease = self.cluster.agent_key(f"votes/{self._name}"), ""
-        self._last_logged = ""
+        self._log = OutcomeLog(self.cluster.scope)
 
     def run(self) -> None:
         """Check the cluster's primary and refresh the failover metrics in an endless loop."""
@@ -106,11 +128,7 @@ class Observer:
         decision = decide_handover(state)
         if isinstance(decision, Refusal):
             return self._log(decision.code, f"the primary is unreachable; {decision.message}")
-        now = datetime.now(UTC).isoformat(timespec="seconds")
-        slot_lease = self.etcd.grant_lease(HANDOVER_WINDOW_SECONDS)
-        if not self.etcd.commit(build_transaction(state, decision, slot_lease, self._name, now)):
-            return self._log("conflict", "the cluster changed before the handover; this agent changed nothing")
-        return self._log("handed-over", f"fenced {decision.primary} and offered its lease to {decision.candidate}")
+        return self._log(*commit_handover(self.etcd, state, decision, self._name))
 
     def refresh_metrics(self) -> None:
         """Update the failover metrics from the lease handovers recorded in etcd. Raises EtcdUnavailable."""
@@ -148,13 +166,6 @@ class Observer:
         if self._vote_lease:
             self.etcd.commit(Transaction({}, deletes=(self._vote_key,)))
             self._vote_lease = ""
-
-    def _log(self, code: str, message: str) -> str:
-        """Log an outcome unless it repeats the previous one, and return its code."""
-        if code != self._last_logged:
-            print(f"{self.cluster.scope}: {message}", flush=True)
-        self._last_logged = code
-        return code
 
 
 def keep_rejecting_suspects(network: Reachability, interval: float) -> None:

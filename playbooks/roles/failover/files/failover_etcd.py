@@ -87,8 +87,9 @@ class EtcdClient:
     def grant_lease(self, seconds: int) -> str:
         return str(self._call("lease/grant", {"TTL": str(seconds)})["ID"])
 
-    def renew_lease(self, lease: str) -> None:
-        self._call("lease/keepalive", {"ID": lease})
+    def renew_lease(self, lease: str) -> bool:
+        """Renew a lease, and return whether it still existed."""
+        return int(self._call("lease/keepalive", {"ID": lease}).get("result", {}).get("TTL", 0)) > 0
 
     def close(self) -> None:
         for connection in self._connections.values():

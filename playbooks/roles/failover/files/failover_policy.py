@@ -1,6 +1,6 @@
-"""Decides whether the lease of an unreachable primary is handed over, and builds the etcd transaction that does it.
+"""Decides whether the lease of an unreachable or stalled primary is handed over, and builds the etcd transaction.
 
-There is no I/O and no clock here. The safety argument is in docs/failover.md.
+There is no I/O and no clock here. The safety argument is in docs/fencing.md.
 """
 
 from __future__ import annotations
@@ -30,6 +30,10 @@ class Cluster:
     sites: Mapping[str, str]
     """The site of each database host."""
 
+    @classmethod
+    def from_settings(cls, settings: Mapping[str, Any]) -> Cluster:
+        return cls(settings["scope"], {host["name"]: host["site"] for host in settings["databases"]})
+
     def patroni_key(self, name: str) -> str:
         return f"/service/{self.scope}/{name}"
 
@@ -39,7 +43,7 @@ class Cluster:
     @property
     def prefixes(self) -> tuple[str, ...]:
         """The etcd key prefixes that a failover decision reads, all at one revision."""
-        return (self.patroni_key(""), self.agent_key("votes/"), self.agent_key("recent/"), PLAN_LOCK, PLAN_PERMIT)
+        return (self.patroni_key(""), *map(self.agent_key, ("votes/", "recent/", "ready/")), PLAN_LOCK, PLAN_PERMIT)
 
 
 @dataclass(frozen=True)
@@ -60,7 +64,7 @@ class Vote:
 
 @dataclass(frozen=True)
 class Handover:
-    """A decision to move Patroni's leader lease from the unreachable `primary` to the standby `candidate`.
+    """A decision to move Patroni's leader lease from `primary` to the standby `candidate`.
 
     `slot` is the etcd key that counts this handover against the rate limit.
     """
@@ -69,6 +73,7 @@ class Handover:
     candidate: str
     votes: Mapping[str, Vote]
     slot: str
+    cause: str = "unreachable"
 
 
 @dataclass(frozen=True)
@@ -127,15 +132,9 @@ def decide_handover(state: ClusterState) -> Handover | Refusal:
     """Decide whether to move the leader lease to a synchronous standby; return the handover or the refusal."""
     if state.leader is None:
         return Refusal("no-leader", "no host holds the lease; Patroni is electing a primary")
-    if refusal := _check_cluster_mode(state):
-        return refusal
     primary = state.leader.value
-    standbys = _list_synchronous_standbys(state, primary)
-    if not standbys:
-        return Refusal("no-synchronous-standby", "no running standby is known to have every acknowledged write")
-    if not state.free_slots:
-        limit = f"{MAX_HANDOVERS} handovers in {HANDOVER_WINDOW_SECONDS // 60} minutes"
-        return Refusal("rate-limit", f"the limit of {limit} is reached; Patroni fails over when the lease expires")
+    if isinstance(standbys := _list_candidates(state, primary), Refusal):
+        return standbys
     votes = state.list_votes(state.leader.revision)
     for standby in standbys:
         supporting = {key: vote for key, vote in votes.items() if standby in vote.reachable}
@@ -143,6 +142,31 @@ def decide_handover(state: ClusterState) -> Handover | Refusal:
         if len(sites) >= REQUIRED_SITES and state.cluster.sites[standby] in sites:
             return Handover(primary, standby, supporting, state.free_slots[0])
     return Refusal("not-confirmed", "waiting for observers at the standby's site and at a second site")
+
+
+def decide_stall_handover(state: ClusterState, host: str, cause: str) -> Handover | Refusal:
+    """Decide whether `host`, which cannot write, gives its lease to a synchronous standby that can."""
+    if state.leader is None or state.leader.value != host:
+        return Refusal("not-primary", "it does not hold the lease")
+    if isinstance(standbys := _list_candidates(state, host), Refusal):
+        return standbys
+    for standby in standbys:
+        if (key := state.cluster.agent_key(f"ready/{standby}")) in state.entries:
+            vote = Vote(standby, state.cluster.sites[standby], state.leader.revision, (standby,))
+            return Handover(host, standby, {key: vote}, state.free_slots[0], cause)
+    return Refusal("standby-not-ready", "no synchronous standby reports that it can write")
+
+
+def _list_candidates(state: ClusterState, primary: str) -> list[str] | Refusal:
+    if refusal := _check_cluster_mode(state):
+        return refusal
+    standbys = _list_synchronous_standbys(state, primary)
+    if not standbys:
+        return Refusal("no-synchronous-standby", "no running standby is known to have every acknowledged write")
+    if not state.free_slots:
+        limit = f"{MAX_HANDOVERS} handovers in {HANDOVER_WINDOW_SECONDS // 60} minutes"
+        return Refusal("rate-limit", f"the limit of {limit} is reached; Patroni fails over if the lease expires")
+    return standbys
 
 
 def _check_cluster_mode(state: ClusterState) -> Refusal | None:
@@ -156,7 +180,7 @@ def _check_cluster_mode(state: ClusterState) -> Refusal | None:
         return Refusal("asynchronous", "commits do not wait for a named synchronous standby")
     lock, permit = state.entries.get(PLAN_LOCK), state.entries.get(PLAN_PERMIT)
     if lock and not (permit and permit.value == str(lock.created)):
-        return Refusal("plan-running", "a govcloud plan is running; Patroni fails over when the lease expires")
+        return Refusal("plan-running", "a govcloud plan is running; Patroni fails over if the lease expires")
     return None
 
 
@@ -183,7 +207,8 @@ def build_transaction(state: ClusterState, handover: Handover, slot_lease: str, 
     leader, sync, config = (cluster.patroni_key(name) for name in ("leader", "sync", "config"))
     compared = (leader, sync, config, PLAN_LOCK, PLAN_PERMIT, handover.slot, *handover.votes)
     observers = {vote.observer: vote.site for vote in handover.votes.values()}
-    event = json.dumps({"at": at, "from": handover.primary, "to": handover.candidate, "by": by, "observers": observers})
+    hosts = {"from": handover.primary, "to": handover.candidate, "by": by, "observers": observers}
+    event = json.dumps({"at": at, **hosts, "cause": handover.cause})
     return Transaction(
         expected={key: state.get_revision(key) for key in compared},
         deletes=(leader,),

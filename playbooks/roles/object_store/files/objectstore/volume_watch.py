@@ -15,7 +15,6 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 
-import govcloud_stall
 from govcloud_stall import STALL_SECONDS, Probe, Stall, Volume, watch_probes
 from objectstore.settings import ALONE, Server, Settings, load_settings
 
@@ -88,7 +87,6 @@ def main() -> int:
             withdraw_if_dispensable(settings)
             renew_at = time.monotonic() + RENEWAL_SECONDS
 
-    govcloud_stall.METRICS_FOLDER = RUNTIME
     watch_probes("object-store", [Probe("volume-stalled", check_volume, volume.count_completed_writes)], react)
     return 1
 
