@@ -22,7 +22,9 @@ from health.probes.patroni import PatroniReading, StreamingStandby, read_patroni
 from health.probes.postgresql import CommitSetting, PostgresReading, ReplicationSlot, read_postgres
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
+from health.probes.watches import WatchReading
 from health.status.readings import Readings
+from health.status.stalls import WATCH_UNITS
 from inventories.components import Component
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
@@ -162,4 +164,7 @@ def _build_host_reading(site: str, stanzas: list[dict[str, str]]) -> HostReading
         if site in pair:
             trips[pair[0] if pair[1] == site else pair[1]] = RoundTrip(milliseconds / 1000, 5.0)
     backups = {stanza["name"]: BackupAges(full=86_400, incremental=1200, archived=30) for stanza in stanzas}
-    return HostReading(0.1, "1.5.0", trips, backups, {"/": 9e9}, failover=AgentReading(2.0), etcd_filter_up=True)
+    watches = WatchReading(dict.fromkeys(WATCH_UNITS, 2.0))
+    return HostReading(
+        0.1, "1.5.0", trips, backups, {"/": 9e9}, failover=AgentReading(2.0), etcd_filter_up=True, watches=watches
+    )

@@ -81,4 +81,7 @@ def test_saved_commits_and_offenders_are_named_without_failing(tmp_path: Path) -
 
 
 def test_hosts_of_an_earlier_release_get_a_warning() -> None:
-    assert {warning.rule for warning in build_report(well()).warnings} == {"S20", "S93"}
+    report = build_report(read_metrics(PRIMARY, ""))
+
+    assert ({warning.rule for warning in report.warnings}, report.findings) == ({"S93"}, ())
+    assert build_report(well()).warnings == ()
