@@ -16,6 +16,7 @@ OFFENDER, OTHER = 100, 200
 
 
 def test_leak_is_blamed_rather_than_a_larger_dump() -> None:
+    """Nothing is ended while the table has room."""
     sessions = [Session(1, OTHER, locks=26000), Session(2, OFFENDER, locks=9000, advisory_locks=9000)]
 
     assert list(policy.judge_locks(sessions, 20000, lambda: True)) == [Overuse(OFFENDER, "locks", [2])]
@@ -23,6 +24,7 @@ def test_leak_is_blamed_rather_than_a_larger_dump() -> None:
 
 
 def test_nobody_is_blamed_for_a_server_that_is_too_small_for_all() -> None:
+    """Each of 35 roles takes an equal share."""
     sessions = [Session(n, n, locks=1000) for n in range(35)]
 
     assert not list(policy.judge_locks(sessions, 20000, lambda: True))
@@ -30,6 +32,7 @@ def test_nobody_is_blamed_for_a_server_that_is_too_small_for_all() -> None:
 
 
 def test_very_long_transaction_is_ended_unless_it_is_a_dump_or_a_waiting_commit() -> None:
+    """One that is an hour old is only reported."""
     sessions = [
         *(Session(pid, pid, horizon_seconds=seconds) for pid, seconds in enumerate((30, 3600, 86400))),
         Session(3, 3, horizon_seconds=86400, is_dump=True),
@@ -41,6 +44,7 @@ def test_very_long_transaction_is_ended_unless_it_is_a_dump_or_a_waiting_commit(
 
 @pytest.mark.parametrize(("free", "ended"), [(500, ()), (90, [7])])
 def test_temporary_files_end_a_session_only_when_space_runs_out(tmp_path: Path, free: int, ended: list[int]) -> None:
+    """The files of a parallel query count for its leader."""
     folder = tmp_path / "base/pgsql_tmp"
     (folder / "pgsql_tmp7.0.fileset").mkdir(parents=True)
     for name, size in {"pgsql_tmp7.1": 100, "pgsql_tmp7.0.fileset/0.0": 100, "pgsql_tmp8.0": 150}.items():
@@ -64,12 +68,14 @@ def test_temporary_files_end_a_session_only_when_space_runs_out(tmp_path: Path, 
     ids=["slow", "keeps-up", "stalled", "briefly-slow", "absent"],
 )
 def test_standby_is_outrun_only_while_it_works(replicated: tuple[int, ...], *, expected: bool) -> None:
+    """The primary writes 100 MB a second."""
     history = [WalPosition(at, (1 + 100 * at) * MB, size * MB or None) for at, size in enumerate(replicated)]
 
     assert policy.is_standby_outrun(history) == expected
 
 
 def test_wal_of_a_data_flow_is_not_blamed_on_the_owner_of_its_target() -> None:
+    """Both write to the same database."""
     flow, owner = Session(1, 300, 5, horizon_seconds=20), Session(2, OTHER, 5, horizon_seconds=2)
 
     assert list(policy.judge_wal([flow, owner], Counter({5: MB}), is_harmful=True)) == [Overuse(300, "wal", [1])]

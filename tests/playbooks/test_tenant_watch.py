@@ -84,6 +84,7 @@ def can_write(cluster: SharedCluster, port: int = 0) -> bool:
 
 
 def test_leaked_locks_keep_others_out_without_the_watch(cluster: SharedCluster) -> None:
+    """This is the negative control: the locks outlast the failed statement."""
     with cluster.log_in(OFFENDER) as session:
         with pytest.raises(psycopg.errors.OutOfMemory):
             session.execute(accidents.LEAK_ADVISORY_LOCKS)
@@ -93,6 +94,7 @@ def test_leaked_locks_keep_others_out_without_the_watch(cluster: SharedCluster) 
 
 @pytest.mark.parametrize("name", ["advisory-locks", "advisory-locks-repeated", "table-locks"])
 def test_only_the_session_that_fills_the_lock_table_is_ended(watched: SharedCluster, name: str) -> None:
+    """Other holders of advisory locks stay, also those of the same role."""
     with watched.log_in(VICTIM) as victim, watched.log_in(OFFENDER) as colleague:
         for session in (victim, colleague):
             session.execute("SELECT pg_advisory_lock(-n) FROM generate_series(1, 50) n")
@@ -119,6 +121,7 @@ def test_large_migration_bulk_load_and_dump_are_left_alone(watched: SharedCluste
 
 
 def test_memory_is_bounded_for_one_session_and_for_several(watched: SharedCluster) -> None:
+    """The victim's session survives, so the server did not crash."""
     sort = partial(accidents.keep_session, accidents.build_sort(130, "100GB"), partial(watched.log_in, OFFENDER))
     with watched.log_in(VICTIM) as victim:
         with pytest.raises(psycopg.errors.OutOfMemory):
@@ -183,6 +186,7 @@ def test_exempt_role_is_only_reported(cluster: SharedCluster) -> None:
 
 
 def test_storm_of_more_logins_than_the_server_has_slots(watched: SharedCluster) -> None:
+    """Pending logins take slots before the role's connection limit applies."""
     with accidents.storm_connections(partial(watched.log_in, OFFENDER), threads=60):
         expect_overuse(watched, "connections", "ended", 30)
         assert wait_until(lambda: can_write(watched), MAX_PAUSE_SECONDS, 0.05)
@@ -226,6 +230,7 @@ def test_statement_of_a_killed_client_does_not_commit(cluster: SharedCluster, *,
 
 
 def test_idle_timeout_yields_to_the_roles_and_the_services_own(cluster: SharedCluster) -> None:
+    """The default returns when the service no longer declares a value."""
     name, declaration = "idle_in_transaction_session_timeout", build_declaration(derive_variables(NEEDS))
     cluster.query(OFFENDER, f"ALTER ROLE {OFFENDER} SET {name} = '1h'")
 

@@ -43,6 +43,7 @@ def test_every_required_unit_is_reported_unless_it_runs(state):
 
 
 def test_host_of_an_earlier_release_needs_no_watches():
+    """Their absence is a warning of other rules."""
     host = next(host for host in everyone().hosts if host.name == STANDBY)
     lines = export_states(dict.fromkeys(list_units(host), "active"))
 

@@ -34,6 +34,8 @@ def read_metrics(host: str, text: str, age: float = 0) -> Readings:
 
 @pytest.mark.parametrize(("host", "component", "stalled", "silent"), WATCHED)
 def test_stall_and_silent_watch_fail_their_service(host: str, component: str, stalled: str, silent: str) -> None:
+    """The last report of a silent watch does not count as a stall."""
+
     def list_failures(stall: Stall | None, age: float) -> list[tuple[str, str, bool]]:
         responses = read_metrics(host, format_stall_metrics(component, stall), age).responses
         servers = {one.name: SILENT for one in everyone().hosts}
@@ -47,6 +49,7 @@ def test_stall_and_silent_watch_fail_their_service(host: str, component: str, st
 
 
 def test_primary_that_may_be_unable_to_commit_is_not_healthy() -> None:
+    """Patroni reports it as running in all three cases."""
     hung = read_metrics(PRIMARY, format_stall_metrics("postgresql", Stall("postgresql-hung", 7)))
     no_locks = swapped(read_postgres, {PRIMARY: Unknown(Text("FATAL: out of shared memory", ""))})
     views = [
@@ -59,6 +62,7 @@ def test_primary_that_may_be_unable_to_commit_is_not_healthy() -> None:
 
 
 def test_refused_rewind_and_silent_tenant_watch_fail() -> None:
+    """Both also count on a standby."""
     readings = read_metrics(
         STANDBY, 'govcloud_rewind_refused{reason="no-space"} 1\ngovcloud_tenant_watch_timestamp_seconds 0'
     )
@@ -67,6 +71,7 @@ def test_refused_rewind_and_silent_tenant_watch_fail() -> None:
 
 
 def test_saved_commits_and_offenders_are_named_without_failing(tmp_path: Path) -> None:
+    """The warnings are in both languages."""
     log = OveruseLog(tmp_path / "metrics")
     log.record("sports_halls_db", "locks", "ended")
     log.publish()
@@ -81,6 +86,7 @@ def test_saved_commits_and_offenders_are_named_without_failing(tmp_path: Path) -
 
 
 def test_hosts_of_an_earlier_release_get_a_warning() -> None:
+    """A failure would refuse the restarts that upgrade them."""
     report = build_report(read_metrics(PRIMARY, ""))
 
     assert ({warning.rule for warning in report.warnings}, report.findings) == ({"S93"}, ())
