@@ -154,10 +154,12 @@ def describe_disks(paths: list[str], data: str) -> dict[str, Any]:
 
 def list_watched_stalls() -> list[str]:
     """Return the causes that the host's stall watches report. The file of a watch that has stopped is ignored."""
-    fresh = (
-        one for one in METRICS.glob("govcloud_stall_*.prom") if time.time() - one.stat().st_mtime < METRICS_MAX_AGE_S
-    )
-    return [cause for path in fresh for cause in re.findall(r'cause="([\w-]+)"', read_text(path))]
+    causes = []
+    for text in map(read_text, METRICS.glob("govcloud_stall_*.prom")):
+        written = re.search(r"^govcloud_stall_watch_timestamp_seconds\S* (\d+)", text, re.MULTILINE)
+        if written and time.time() - int(written[1]) < METRICS_MAX_AGE_S:
+            causes += re.findall(r'cause="([\w-]+)"', text)
+    return causes
 
 
 def find_database_hang() -> str:

@@ -102,11 +102,12 @@ def test_write_error_is_a_fault_unless_the_volume_is_full(host, monkeypatch, num
 
 def test_database_hangs_if_it_is_silent_or_a_running_watch_says_so(host):
     """A stopped database does not hang, and a stopped watch is not believed."""
-    metrics = write(
-        host / "govcloud_stall_postgresql.prom", 'govcloud_write_stalled_seconds{cause="replication-hung"} 9'
-    )
-    assert host_report.find_database_hang() == "replication-hung"
-    os.utime(metrics, (0, 0))
-    assert not host_report.find_database_hang()
+    for age_s, hang in ((0, "replication-hung"), (60, "")):
+        stamp = f'govcloud_stall_watch_timestamp_seconds{{component="postgresql"}} {time.time() - age_s:.0f}\n'
+        write(
+            host / "govcloud_stall_postgresql.prom",
+            stamp + 'govcloud_write_stalled_seconds{cause="replication-hung"} 9',
+        )
+        assert host_report.find_database_hang() == hang
     with socket.create_server("socket", family=socket.AF_UNIX):
         assert host_report.find_database_hang() == "postgresql-hung"

@@ -72,7 +72,7 @@ def open_database_pair(city: DeployedCity) -> Iterator[DatabasePair]:
         yield pair
     finally:
         for fault in pair.injector.in_force():
-            pair.injector.heal(fault.fault, fault.kind, fault.name)
+            pair.injector.heal(*fault)
         pair.recover("--yes", 0)
         for host in (pair.primary, pair.standby, DR_HOST):
             pair.run(host, f"rm -rf {COPIES}")
