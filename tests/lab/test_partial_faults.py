@@ -9,8 +9,10 @@ import pytest
 
 from govcloud.errors import OutsideFailed
 from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.production import allow_drills, build_production_command
+from tests.lab.test_drills import run_drill
 from tests.soak.city import LabCity
-from tests.soak.cluster import wait_for
+from tests.soak.cluster import read_last_handover, reset_handover_limit, wait_for
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(1800)]
 
@@ -52,6 +54,20 @@ def test_disk_fault_stops_writes_until_the_host_boots_again(city: LabCity, fault
             city.injector.heal("power", "host", host)
         city.injector.heal(fault, "host", host)
         wait_for(lambda name=host: write_file(city, name), 60)
+
+
+@pytest.mark.parametrize("environment", ["lab", "production"])
+def test_stall_drill_passes_by_a_handover(stage: DeployedCity, city: LabCity, environment: str) -> None:
+    """Both injectors stall the volume for long enough, and the drill's lock does not hold the stall watch back."""
+    reset_handover_limit(city)
+    before = read_last_handover(city)
+    command = build_production_command(stage) if environment == "production" else stage.govcloud
+
+    with allow_drills(stage):
+        drill = run_drill(stage, "disk-stall", command=command)
+
+    assert (drill["environment"], drill["rows"]["lost"]) == (environment, 0)
+    assert read_last_handover(city) > before
 
 
 def does_packet_arrive(city: LabCity, sender: str, receiver: str) -> bool:
