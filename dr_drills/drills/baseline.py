@@ -63,11 +63,11 @@ class BaselineClient:
         return next((one.detail for one in reversed(self.list_attempts()) if not one.acknowledged), "no answer in time")
 
 
-def require_clean_baseline(clients: Sequence[BaselineClient], clock: TimeSource, folder: Path) -> None:
+def require_clean_baseline(clients: Sequence[BaselineClient], clock: TimeSource, folder: Path, limit_s: float) -> None:
     """Return as soon as all clients are clean at once, without a wait if they already are. Raises GateRefused."""
-    until_s = clock.monotonic() + WAIT_LIMIT_S
+    until_s = clock.monotonic() + limit_s
     while failing := [one for one in clients if not one.is_clean(clock.monotonic())]:
-        if clock.monotonic() > until_s or any(one.is_down(clock.monotonic()) for one in failing):
+        if clock.monotonic() >= until_s or any(one.is_down(clock.monotonic()) for one in failing):
             failing.sort(key=lambda one: not one.is_down(clock.monotonic()))
             failures = {one.name: one.find_last_failure() for one in failing}
             raise build_baseline_error(folder, failures, [one.name for one in failing if one.is_application])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from dr_drills.drills.baseline import WAIT_LIMIT_S
 from dr_drills.drills.history import serialize_fault
 from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
@@ -22,41 +23,40 @@ def inject_faults(
     faults: tuple[PlannedFault, ...],
     clock: TimeSource,
     get_evidence: GetEvidence,
-    await_baseline: Callable[[], None],
+    require_baseline: Callable[[float], None],
 ) -> None:
     """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken.
 
-    `await_baseline` is called directly before the first fault. Later faults are meant to strike a degraded cloud.
+    `require_baseline` raises unless all clients are served within the given seconds. It guards only the first fault,
+    because later ones are meant to strike a degraded cloud.
     """
     if not faults:
         return
     with log.phase("inject"):
         schedule = sorted(_build_fault_schedule(faults), key=lambda entry: entry[0])
         clock.sleep(schedule[0][0])
-        await_baseline()
+        require_baseline(WAIT_LIMIT_S)
         began = clock.monotonic() - schedule[0][0]
-        for offset_s, fault, is_injection in schedule:
+        for index, (offset_s, fault, is_injection) in enumerate(schedule):
             clock.sleep(max(0.0, began + offset_s - clock.monotonic()))
-            if is_injection:
-                _inject_fault(log, injector, fault, clock, get_evidence)
-            else:
+            if not is_injection:
                 _heal_timed_fault(log, injector, fault)
+                continue
+            facts = {**serialize_fault(fault.key), "meaning": FAULTS_BY_ID[fault.fault].meaning._asdict()}
+            intent = log.write(EventKind.FAULT_INTENT, fault.fault, **facts)
+            if (
+                index == 0
+            ):  # Journaling can take seconds under load. No wait is possible: outages count from the intent.
+                require_baseline(0.0)
+            injector.inject(*fault.key)
+            seconds = round(clock.monotonic() - intent.clock_s, 3)
+            log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=seconds, **get_evidence(fault.key))
 
 
 def _build_fault_schedule(faults: tuple[PlannedFault, ...]) -> list[tuple[float, PlannedFault, bool]]:
     """Return (seconds from the start, fault, is_injection) for each injection and each timed healing."""
     injections = [(fault.after_s, fault, True) for fault in faults]
     return injections + [(f.after_s + f.lasts_s, f, False) for f in faults if f.lasts_s is not None]
-
-
-def _inject_fault(
-    log: RunLog, injector: FaultInjector, fault: PlannedFault, clock: TimeSource, get_evidence: GetEvidence
-) -> None:
-    facts = {**serialize_fault(fault.key), "meaning": FAULTS_BY_ID[fault.fault].meaning._asdict()}
-    event = log.write(EventKind.FAULT_INTENT, fault.fault, **facts)
-    injector.inject(*fault.key)
-    seconds = round(clock.monotonic() - event.clock_s, 3)
-    log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=seconds, **get_evidence(fault.key))
 
 
 def _heal_timed_fault(log: RunLog, injector: FaultInjector, fault: PlannedFault) -> None:

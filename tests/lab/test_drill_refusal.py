@@ -50,6 +50,7 @@ def reject_writes(stage: DeployedCity) -> Iterator[None]:
 
 def test_production_drill_is_refused_while_an_application_cannot_write(stage: DeployedCity) -> None:
     """No fault is injected, and no test record remains, although none of the writes returned an ID."""
+    stage.wait_until_healthy()
     with reject_writes(stage), allow_drills(stage):
         drill = ("drill", "run", stage.path, "site-network-loss-unattended", "--site", "north", "--json")
         refused = build_production_command(stage).run(*drill, expect=4)

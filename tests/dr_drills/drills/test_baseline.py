@@ -67,6 +67,15 @@ def test_brief_failure_only_delays_the_fault(tmp_path: Path, resolved: ResolvedS
     assert start_s == pytest.approx(until_s + WINDOW_AFTER_RELAPSE_S, abs=0.5)
 
 
+def test_failure_while_the_fault_is_journaled_still_refuses(tmp_path: Path) -> None:
+    """Writing the intent takes 3 s, during which the client starts to fail."""
+    cloud = FailingCloud(tmp_path, fails_at=lambda t: t > 7)
+    with cloud.begin(BY_LEASE) as journal, pytest.raises(GateRefused):
+        cloud.run_drill(BY_LEASE, journal, lambda event: cloud.sleep(3.0 if event.kind == "fault-intent" else 0.0))
+
+    assert {event.kind for event in journal.events} & {"fault-intent", "fault-injected"} == {"fault-intent"}
+
+
 def test_real_operation_starts_although_clients_fail(tmp_path: Path) -> None:
     """Failing clients are the reason for a recovery."""
     switchover = build_scenario("switchover", (), THERE_AND_BACK.courses)

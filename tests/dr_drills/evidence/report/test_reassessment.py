@@ -23,6 +23,7 @@ UNMEASURED = {"verdict": ("pass", "unknown"), "R19": (None, "unknown")}
 SAMPLES: dict[str, dict[str, Any]] = {
     "d2d3bf5/drill": {},
     "f3564a6/oldcity": {},
+    "389f4449/drill": UNMEASURED,
     "389f4449/synthetic": {**UNMEASURED, "outage petitions-hotline": (18.1, 42.7)},
 }
 
