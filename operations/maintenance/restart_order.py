@@ -33,8 +33,7 @@ RESTART_TIMEOUT_S = 600.0
 NON_BLOCKING_RULES = frozenset(
     {
         "S06", "S09", "S10", "S16", "S17", "S37", "S38", "S39", "S51", "S52", "S55", "S63", "S64", "S73", "S74",
-        "S93",
-        "S75", "S91",
+        "S75", "S91", "S93",
     }
 )  # fmt: skip
 """Health rules that do not block a restart: those on versions, archiving, free space, jobs and maintenance.
