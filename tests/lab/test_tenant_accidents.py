@@ -16,7 +16,7 @@ import pytest
 
 from govcloud.parallel import NoAnswer
 from govcloud.polling import wait_until
-from health.probes.exporter import read_host
+from health.probes.exporter import PORT, parse_samples
 from inventories.fleet import Host
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.tenant_accidents import ACCIDENTS
@@ -58,8 +58,9 @@ class Neighbours:
     victim: Endpoint
 
     def list_blamed(self, since: float) -> set[tuple[str, str]]:
-        overuses = read_host(self.city.web, self.primary.address).watches.overuses
-        return {(one.role, one.resource) for one in overuses if one.age < time.monotonic() - since + 1}
+        """Return the roles and resources that the watch has named since a Unix time. Lab hosts share this clock."""
+        page = self.city.web.get(f"http://{self.primary.address}:{PORT}/metrics?collect[]=textfile").body.decode()
+        return {(one["owner"], one["resource"]) for _, one, at in parse_samples(page) if "owner" in one and at >= since}
 
 
 @pytest.fixture(scope="module")
@@ -91,6 +92,8 @@ def test_victim_keeps_writing_and_offender_is_named(neighbours: Neighbours, name
         offender = replace(offender, address=neighbours.primary.address, port=5432)
     wanted = {(offender.user, resource)} if (resource := RESOURCES[name]) else set()
     blamed: set[tuple[str, str]] = set()
+    since = time.time() + 1
+    time.sleep(2)  # The metrics have whole seconds, and the previous accident must not count.
 
     with victim.connect() as kept, ACCIDENTS[name](offender.connect):
         started = polled = time.monotonic()
@@ -102,7 +105,7 @@ def test_victim_keeps_writing_and_offender_is_named(neighbours: Neighbours, name
             if time.monotonic() - polled > 3:
                 polled = time.monotonic()
                 with suppress(NoAnswer):
-                    blamed |= neighbours.list_blamed(started)
+                    blamed |= neighbours.list_blamed(since)
             if wanted <= blamed:
                 end = min(end, time.monotonic() + MIN_SECONDS)
             time.sleep(0.1)
