@@ -20,6 +20,8 @@ WINDOW_S, WINDOW_AFTER_RELAPSE_S = 5.0, 10.0
 SUCCESSES_AFTER_FAILURE = 3
 WAIT_LIMIT_S, DOWN_LIMIT_S = 60.0, 20.0
 """The longest wait for a clean window, and the shorter one for a client whose requests all fail."""
+LAST_CHECK_LIMIT_S = 5.0
+"""The wait after a fault is journaled. It is short and needs no window, because it adds to the measured outage."""
 MIN_HANG_S = 2.0
 """A running request hangs if it is older than this, and than twice the slowest of the client's recent successes."""
 
@@ -40,8 +42,8 @@ class BaselineClient:
         running = partial(runner.find_oldest_running_s, name)
         return cls(name, partial(runner.attempts, name), max_pause_s, running, is_application)
 
-    def is_clean(self, now_s: float) -> bool:
-        """Return whether the client is being served, and has been for the whole window."""
+    def is_clean(self, now_s: float, *, needs_window: bool = True) -> bool:
+        """Return whether the client is being served and, with `needs_window`, has been for the whole window."""
         running_s, attempts = self.find_oldest_running_s(), self.list_attempts()
         streak = list(takewhile(lambda one: one.acknowledged, reversed(attempts)))
         earlier = attempts[: len(attempts) - len(streak)]
@@ -51,7 +53,7 @@ class BaselineClient:
         if running_s is not None and now_s - running_s > max(MIN_HANG_S, 2 * slowest_s):
             return False
         window_s = WINDOW_AFTER_RELAPSE_S if any(one.acknowledged for one in earlier) else WINDOW_S
-        return now_s - streak[-1].began_s >= window_s
+        return not needs_window or now_s - streak[-1].began_s >= window_s
 
     def is_down(self, now_s: float) -> bool:
         attempts = self.list_attempts()
@@ -63,10 +65,12 @@ class BaselineClient:
         return next((one.detail for one in reversed(self.list_attempts()) if not one.acknowledged), "no answer in time")
 
 
-def require_clean_baseline(clients: Sequence[BaselineClient], clock: TimeSource, folder: Path, limit_s: float) -> None:
+def require_clean_baseline(
+    clients: Sequence[BaselineClient], clock: TimeSource, folder: Path, *, is_last_check: bool
+) -> None:
     """Return as soon as all clients are clean at once, without a wait if they already are. Raises GateRefused."""
-    until_s = clock.monotonic() + limit_s
-    while failing := [one for one in clients if not one.is_clean(clock.monotonic())]:
+    until_s = clock.monotonic() + (LAST_CHECK_LIMIT_S if is_last_check else WAIT_LIMIT_S)
+    while failing := [one for one in clients if not one.is_clean(clock.monotonic(), needs_window=not is_last_check)]:
         if clock.monotonic() >= until_s or any(one.is_down(clock.monotonic()) for one in failing):
             failing.sort(key=lambda one: not one.is_down(clock.monotonic()))
             failures = {one.name: one.find_last_failure() for one in failing}

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from dr_drills.drills.baseline import WAIT_LIMIT_S
 from dr_drills.drills.history import serialize_fault
 from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
@@ -23,11 +22,11 @@ def inject_faults(
     faults: tuple[PlannedFault, ...],
     clock: TimeSource,
     get_evidence: GetEvidence,
-    require_baseline: Callable[[float], None],
+    require_baseline: Callable[..., None],
 ) -> None:
     """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken.
 
-    `require_baseline` raises unless all clients are served within the given seconds. It guards only the first fault,
+    `require_baseline` raises unless all clients are served within a bounded time. It guards only the first fault,
     because later ones are meant to strike a degraded cloud.
     """
     if not faults:
@@ -35,7 +34,7 @@ def inject_faults(
     with log.phase("inject"):
         schedule = sorted(_build_fault_schedule(faults), key=lambda entry: entry[0])
         clock.sleep(schedule[0][0])
-        require_baseline(WAIT_LIMIT_S)
+        require_baseline()
         began = clock.monotonic() - schedule[0][0]
         for index, (offset_s, fault, is_injection) in enumerate(schedule):
             clock.sleep(max(0.0, began + offset_s - clock.monotonic()))
@@ -44,10 +43,8 @@ def inject_faults(
                 continue
             facts = {**serialize_fault(fault.key), "meaning": FAULTS_BY_ID[fault.fault].meaning._asdict()}
             intent = log.write(EventKind.FAULT_INTENT, fault.fault, **facts)
-            if (
-                index == 0
-            ):  # Journaling can take seconds under load. No wait is possible: outages count from the intent.
-                require_baseline(0.0)
+            if index == 0:  # Journaling can take seconds under load.
+                require_baseline(is_last_check=True)
             injector.inject(*fault.key)
             seconds = round(clock.monotonic() - intent.clock_s, 3)
             log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=seconds, **get_evidence(fault.key))

@@ -13,7 +13,7 @@ from functools import partial
 
 from dr_drills.drills.application_selection import select_no_applications
 from dr_drills.drills.application_watch import ApplicationWatch
-from dr_drills.drills.baseline import WAIT_LIMIT_S, BaselineClient, require_clean_baseline
+from dr_drills.drills.baseline import BaselineClient, require_clean_baseline
 from dr_drills.drills.decisions import FailoverDecider
 from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.gates import describe_active_faults, require_no_findings
@@ -225,7 +225,7 @@ class RunController:
                 require_no_findings([*list_platform_findings(found), *self._applications.list_blocking_findings(found)])
             self._require_clean_baseline(waiter)
 
-    def _require_clean_baseline(self, waiter: ClientWaiter, limit_s: float = WAIT_LIMIT_S) -> None:
+    def _require_clean_baseline(self, waiter: ClientWaiter, *, is_last_check: bool = False) -> None:
         clients = [BaselineClient(name, partial(waiter.clients.attempts, name)) for name in waiter.clients.rates()]
         if not clients:
             raise build_baseline_error(self._folder, {})
@@ -235,7 +235,7 @@ class RunController:
                 for name in uploads.rates()
             ]
         clients += self._applications.list_required_clients()
-        require_clean_baseline(clients, self._clock, self._folder, limit_s)
+        require_clean_baseline(clients, self._clock, self._folder, is_last_check=is_last_check)
 
     def _decide(self, waiter: ClientWaiter, observers: SiteObservers) -> bool:
         """Wait for the failover decision and return whether the recovery plans may start."""

@@ -76,6 +76,15 @@ def test_failure_while_the_fault_is_journaled_still_refuses(tmp_path: Path) -> N
     assert {event.kind for event in journal.events} & {"fault-intent", "fault-injected"} == {"fault-intent"}
 
 
+def test_brief_failure_while_the_fault_is_journaled_is_waited_out(tmp_path: Path) -> None:
+    """A stall of the controller's disk delays the journal and the clients together."""
+    cloud = FailingCloud(tmp_path, fails_at=lambda t: 7 < t < 9)
+    with cloud.begin(BY_LEASE) as journal:
+        cloud.run_drill(BY_LEASE, journal, lambda event: cloud.sleep(3.0 if event.kind == "fault-intent" else 0.0))
+
+    assert 109 < next(event.clock_s for event in journal.events if event.kind == "fault-injected") < 110
+
+
 def test_real_operation_starts_although_clients_fail(tmp_path: Path) -> None:
     """Failing clients are the reason for a recovery."""
     switchover = build_scenario("switchover", (), THERE_AND_BACK.courses)
