@@ -121,14 +121,15 @@ def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, 
     codes = send(files) if files else {}
     for file, code in codes.items():
         with suppress(FileNotFoundError):  # dropped meanwhile
-            if code == CONFLICT:
+            # Two promotions from one timeline each archive its last segment as `.partial`, which no restore reads.
+            if code == CONFLICT and file.suffix != ".partial":
                 file.rename(file.with_name(f"conflict-{file.name}"))
                 losses.record(folder.name, "conflict")
                 print(
                     f"{folder.name} has a different {file.name}; the local one is kept as conflict-{file.name}",
                     flush=True,
                 )
-            elif not code:
+            elif code in {0, CONFLICT}:
                 file.unlink()
     return set(codes.values()) <= {0, CONFLICT}
 
