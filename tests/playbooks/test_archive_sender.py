@@ -73,6 +73,16 @@ def test_conflicting_file_is_kept_and_counted(queue: Path, losses: WalLossCounte
     assert read_losses(queue) == {("far", "conflict")}
 
 
+def test_conflicting_partial_segment_is_not_a_loss(queue: Path, losses: WalLossCounters) -> None:
+    """Both servers that were promoted from one timeline archive it."""
+    (queue / "far" / NAMES[0]).rename(queue / "far" / f"{NAMES[0]}.partial")
+
+    assert send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
+
+    assert sorted(file.name for file in (queue / "far").iterdir()) == NAMES[1:]
+    assert not read_losses(queue)
+
+
 @pytest.mark.parametrize(
     ("limit", "left", "lost"), [("16GiB", NAMES, set()), ("16KB", NAMES[::2], {("far", "dropped")})]
 )
