@@ -75,12 +75,14 @@ def test_conflicting_file_is_kept_and_counted(queue: Path, losses: WalLossCounte
 
 def test_conflicting_partial_segment_is_not_a_loss(queue: Path, losses: WalLossCounters) -> None:
     """Both servers that were promoted from one timeline archive it."""
-    (queue / "far" / NAMES[0]).rename(queue / "far" / f"{NAMES[0]}.partial")
+    folder = queue / "third"
+    folder.mkdir()
+    (folder / f"{NAMES[1]}.partial").touch()
 
-    assert send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
+    assert send_oldest_batch(folder, lambda files: dict.fromkeys(files, CONFLICT), losses)
 
-    assert sorted(file.name for file in (queue / "far").iterdir()) == NAMES[1:]
-    assert not read_losses(queue)
+    assert not list(folder.iterdir())
+    assert all(line.endswith(" 0") for line in losses.format_metrics("third").splitlines())
 
 
 @pytest.mark.parametrize(
