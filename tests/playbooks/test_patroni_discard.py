@@ -5,12 +5,13 @@ from __future__ import annotations
 import pytest
 
 from patroni_wal import LOSSLESS_FOLDER
-from tests.playbooks.database_host import check_as_postgres, replicated_pair, run_as_postgres
+from tests.playbooks.database_host import check_as_postgres, replicated_pair, run_as_postgres, wait_for
 
 pytestmark = pytest.mark.slow
 
 IMPORTS = "import sys, patroni_discard as discard, patroni_diverged, patroni_rewind\n"
 FULL_VOLUME = "patroni_diverged.RESERVED_BYTES = 1 << 60\n"
+FLUSHED = "SELECT pg_current_wal_flush_lsn()"
 METRICS = "print(*discard.list_metrics(), end='')"
 RETRY = "discard.systemctl = print\ndiscard.retry_refused_rewind(None, is_waiting=True)"
 
@@ -61,3 +62,21 @@ def test_rewind_after_a_synchronous_failover_needs_no_copy(diverged) -> None:
 
     assert rewind(old, new, FULL_VOLUME) == 0
     assert not list(old.root.glob("diverged/timeline-*"))
+
+
+@pytest.mark.parametrize("is_promoted_too", [False, True])
+def test_server_on_the_same_timeline_needs_a_copy_only_if_its_wal_differs(is_promoted_too) -> None:
+    """Two promotions at the same position give equal histories."""
+    with replicated_pair("wal_keep_size = 64MB") as (old, new):
+        old.stop()
+        new.query("SELECT pg_promote()", "CHECKPOINT", "CREATE TABLE later ()")
+        check_as_postgres("touch", old.data / "standby.signal")
+        old.configure("" if is_promoted_too else f"primary_conninfo = '{new.conninfo}'")
+        old.start()
+        if is_promoted_too:
+            old.query("SELECT pg_promote()", "CREATE TABLE later (own int)")
+        wait_for(old, f"NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{new.query(FLUSHED)}'")
+        old.stop()
+
+        assert rewind(old, new, FULL_VOLUME) == int(is_promoted_too)
+        assert (old.root / "diverged/.refused").exists() is is_promoted_too

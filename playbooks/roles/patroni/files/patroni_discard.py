@@ -67,7 +67,7 @@ def save_before_rewind(query: Query) -> None:
             server = StoppedServer(PROGRAMS, DATA, lock.fileno())
             local = _read_stopped_history(server)
             if not (is_tail_unacknowledged(local, source, query) or are_writes_saved(local, source)):
-                _save_commits(server, source)
+                _save_commits(server, source, query)
     except (SaveError, OSError) as error:
         facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
         record_refusal(facts)
@@ -81,9 +81,20 @@ def _read_stopped_history(server: StoppedServer) -> WalHistory:
     return WalHistory(control["Database system identifier"], timelines[-1], server.get_applied_lsn(control), forks)
 
 
-def _save_commits(server: StoppedServer, source: WalHistory) -> None:
+def _has_same_wal(tail: dict[str, Any], query: Query) -> bool:
+    """Return whether the source has this end of WAL, as when a standby caught up after Patroni chose to rewind it.
+
+    Equal histories do not prove that, because two servers can be promoted at the same position.
+    """
+    read = f"pg_read_binary_file('pg_wal/{tail['file']}', 0, {tail['length']}, true)"
+    return bool(query(f"SELECT encode(sha256({read}), 'hex')") == tail["sha256"])
+
+
+def _save_commits(server: StoppedServer, source: WalHistory, query: Query) -> None:
     reference = [(timeline, start) for timeline, start in source.list_timelines()]
     counted = answer_request(server, "count", reference, FOLDER)
+    if list(map(tuple, counted["history"])) == reference and counted["tail"] and _has_same_wal(counted["tail"], query):
+        return
     if counted["transactions"] or not counted["exact"]:
         path = Path(answer_request(server, "save", reference, FOLDER)["path"])
         (path / "automatic").touch()
