@@ -32,11 +32,18 @@ PATRONI_UNIT = "patroni"
 POSTGRES_DIR = "/var/lib/postgresql"
 BALLAST = f"{POSTGRES_DIR}/govcloud-drill-ballast"
 FILL_DISK_SCRIPT = """
-free=$(df --output=avail -B1 "$(dirname "$1")" | tail -1)
-fallocate --length "$free" "$1"
-cat /dev/zero >> "$1" 2> /dev/null || true
+touch "$1" || exit
+offset=0 length=$(df --output=avail -B1 "$1" | tail -1)
+while [ "$length" -ge 4096 ]; do
+    fallocate --offset "$offset" --length "$length" "$1" 2> /dev/null
+    offset=$((offset + length)) length=$((length / 2))
+done
+dd if=/dev/zero of="$1" bs=64K count=1024 seek="$offset" oflag=seek_bytes conv=notrunc 2> /dev/null || true
 """
-"""Fills the disk to the last block; `cat` follows `fallocate` because `df` may under-report free space."""
+"""Fills the disk to the last block, and writes at most 64 MiB, because a volume can be larger than the machine's disk.
+
+An allocation fails if a service has written since `df`, so ever smaller ones take what is left.
+"""
 STOP_UNITS_SCRIPT = 'systemctl stop $(systemctl list-units --plain --no-legend --state=active "$@" | cut -d" " -f1)'
 SIGNAL_UNITS_SCRIPT = """
 signal=$1; shift

@@ -12,6 +12,7 @@ from typing import Any
 
 import psycopg
 
+from govcloud.errors import OutsideFailed
 from tests.soak import cluster
 from tests.soak.checker import find_split_brain
 from tests.soak.city import LabCity
@@ -152,7 +153,7 @@ def run_round(
         result.longest_gap_s = round(load.checker.measure_longest_gap(started_at, time.monotonic()), 1)
         if TENANT_ACCIDENT in result.kinds and result.longest_gap_s > TENANT_PAUSE_LIMIT_S:
             result.failures.append(f"another tenant's accident paused writes for {result.longest_gap_s} s")
-    except NotReady as error:
+    except (NotReady, OutsideFailed) as error:
         result.failures += [*verify_acknowledging_server(load), str(error)]
 
 
