@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -15,6 +16,7 @@ from lab.commands import run_command
 from lab.down import tear_down_lab
 from lab.hosts import cgroups, disk_faults, disks
 from lab.hosts.machine import LabMachine
+from lab.injector import FILL_DISK_SCRIPT
 from lab.layout import LabLayout
 from tests.lab.prerequisites import skip_unless_ci
 
@@ -97,6 +99,20 @@ def test_failed_disk_returns_errors_and_keeps_flushed_data(disk: Path, tmp_path:
     disk_faults.release_mount(tmp_path / "data")
     disks.mount_root_disk(disk, tmp_path / "data", 1)
     assert (tmp_path / "data/kept").read_text() == "flushed"
+
+
+@pytest.mark.parametrize("error_mib", [-8, 0, 8])
+def test_disk_is_filled_without_being_written_out(disk: Path, tmp_path: Path, error_mib: int) -> None:
+    """The free space that `df` reports may be outdated, because services write and delete in the meantime."""
+    folder, stored = tmp_path / "data", disk.stat().st_blocks
+    outdated = f"df() {{ echo {shutil.disk_usage(folder).free + (error_mib << 20)}; }}"
+
+    run_command("bash", "-c", outdated + FILL_DISK_SCRIPT, "fill", folder / "ballast")
+    run_command("sync", "--file-system", folder)
+
+    with pytest.raises(OSError, match="No space left"):
+        (folder / "row").write_bytes(bytes(1 << 20))
+    assert (disk.stat().st_blocks - stored) * 512 < 100 << 20
 
 
 def test_fault_never_hits_the_file_system_of_the_hosts_folder(
