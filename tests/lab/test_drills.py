@@ -55,6 +55,7 @@ def test_snapshot_comparison_detects_an_active_fault(stage: DeployedCity) -> Non
         stage.govcloud.run("lab", "heal", stage.path)
 
 
+@pytest.mark.city
 def test_switchover_and_back_is_fast_and_loses_nothing(stage: DeployedCity) -> None:
     """The primary moves to the other site and back.
 

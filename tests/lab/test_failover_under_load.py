@@ -90,6 +90,7 @@ def test_agents_replace_a_primary_whose_site_is_cut_and_record_it(load: Load) ->
     assert list_failovers(city)[len(earlier) :] == [(before.primary.name, before.standby.name)]
 
 
+@pytest.mark.city
 def test_false_alarm_loses_no_write(load: Load) -> None:
     """The primary ignores pings but keeps serving, so it is fenced while clients write to it."""
     city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)

@@ -15,7 +15,7 @@ from tests.lab.fault_proxy import Fault
 from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment, two_site_deployment
 
-pytestmark = [*LAB, pytest.mark.timeout(600)]
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(600)]
 
 DOWN = 10**6
 """Calls that a site which is down spoils: all."""

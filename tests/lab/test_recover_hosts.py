@@ -46,6 +46,7 @@ def list_repairs(document: dict[str, Any]) -> set[tuple[str, str]]:
     return {(one["action"], one["host"]) for one in document["repairs"] if one["ok"]}
 
 
+@pytest.mark.city
 def test_database_host_that_is_off_is_named_and_started(city: DeployedCity) -> None:
     """It is not mistaken for what a takeover left behind, so no plan runs."""
     host = "records-north-1"
