@@ -37,7 +37,6 @@ lint:
 
 types:
 	$(BIN)/mypy
-	$(BIN)/mypy --config-file playbooks/mypy.ini
 
 unit:
 	$(BIN)/pytest -q -n auto --dist loadfile -m "not (lab or slow or stock or pulumi_cli)" </dev/null

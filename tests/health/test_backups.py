@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from backup_report import format_state_metrics
-from backup_state import BUDGET, write_state
 from health.backups import HOUR, BackupView, LostWal, _check_backup_age, _check_budget, _check_lost_wal
 from health.probes.exporter import BackupAges, parse_host_metrics
+from playbooks.host.backup.backup_report import format_state_metrics
+from playbooks.host.backup.backup_state import BUDGET, write_state
 
 
 @pytest.mark.parametrize(("schedule", "hours", "old"), [("daily", 47, 0), ("daily", 49, 1), ("weekly", 49, 0)])
@@ -39,7 +39,7 @@ def test_repeated_backup_failures_are_reported_before_the_backup_is_old(failures
 )
 def test_exported_repository_budget_is_evaluated(state, verdicts, tmp_path, monkeypatch) -> None:
     """A stale measurement is unknown rather than a pass."""
-    monkeypatch.setattr("backup_state.STATE", tmp_path)
+    monkeypatch.setattr("playbooks.host.backup.backup_state.STATE", tmp_path)
     write_state(BUDGET, {"used": 90, "budget": 100, "checked": 100_000} | state)
     reading = parse_host_metrics("\n".join(["node_time_seconds 100000", *format_state_metrics([])]), 100_000)
 

@@ -13,7 +13,7 @@ import yaml
 
 from dr_drills.failover.hosts.fences import FENCE_DIRECTORY
 from inventories.settings.backup import ARCHIVE_COMMAND
-from patroni_node import ARCHIVER
+from playbooks.host.database.patroni_node import ARCHIVER
 from tests.playbooks.role_rendering import VARIABLES, read_role, render_template, render_text
 
 DATABASE, REPOSITORY = "citizen-db-east-1", "files-far-1"

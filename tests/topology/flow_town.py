@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.playbooks.application_databases import build_topology
+from tests.playbooks.host.database.application_databases import build_topology
 
 PROVINCE = {"networks": ["192.0.2.0/24"], "postgresql": {"hosts": ["192.0.2.1"], "user": "city"}}
 

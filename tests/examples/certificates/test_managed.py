@@ -12,12 +12,12 @@ from pathlib import Path
 import httpx
 import pytest
 
-from application_runtime.sandbox import render_template
 from govcloud.polling import poll
 from health.probes.service_probe import load_service_probe
 from health.probes.transaction import Presence, TransactionProbe
 from inventories.applications import ProxiedDatabase
 from inventories.components import ProxyEndpoint
+from playbooks.host.applications.sandbox import render_template
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.dr_drills.workloads.server import DATABASE, PASSWORD, USER, Server, running
 from tests.examples.certificates.test_scans import FIELDS, PDF

@@ -2,13 +2,13 @@
 
 import pytest
 
-from flow_agent import FlowWorker
-from flow_settings import FlowEndpoint, FlowProblem, FlowSpec
 from health.probes.exporter import parse_host_metrics, read_host
 from health.status.data_flows import FLOW_RULES, list_flow_views
 from health.status.readings import Readings
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
+from playbooks.host.flows.agent import FlowWorker
+from playbooks.host.flows.settings import FlowEndpoint, FlowProblem, FlowSpec
 from tests.inventories import clouds
 from tests.topology.flow_town import build_flow_topology
 

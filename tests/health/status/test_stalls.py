@@ -9,12 +9,12 @@ import pytest
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from govcloud_stall import Stall, format_stall_metrics
 from health.probes.exporter import parse_host_metrics, read_host
 from health.probes.objects import read_object_server
 from health.probes.postgresql import read_postgres
 from health.status.readings import Readings
-from tenant_watch import OveruseLog
+from playbooks.host.database.tenant_watch import OveruseLog
+from playbooks.host.stall import Stall, format_stall_metrics
 from tests.dr_drills.city import PRIMARY, SILENT, STANDBY, everyone, swapped, well
 from tests.health.status.cases import host_reading
 from tests.health.status.test_report import build_report, get_view_document, list_findings

@@ -12,7 +12,7 @@ import pytest
 from inventories.derive import derive_inventory
 from inventories.loading import load_program_folders
 from tests.inventories import clouds
-from tests.playbooks.application.hosts import build_topology
+from tests.playbooks.host.applications.hosts import build_topology
 
 HOST = "roads-desk-west-1"
 

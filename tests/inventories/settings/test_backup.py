@@ -7,7 +7,7 @@ import pytest
 from govcloud.errors import InputInvalid
 from inventories.derive import derive_inventory
 from tests.inventories import clouds
-from tests.playbooks.application_databases import build_topology
+from tests.playbooks.host.database.application_databases import build_topology
 
 
 def test_each_cluster_backs_up_to_another_city() -> None:

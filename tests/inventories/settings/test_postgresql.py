@@ -10,7 +10,7 @@ from govcloud.errors import InputInvalid
 from inventories.applications import ProxiedDatabase
 from inventories.derive import derive_inventory
 from tests.inventories import clouds
-from tests.playbooks.application_databases import derive_variables
+from tests.playbooks.host.database.application_databases import derive_variables
 
 
 def variables(**changed: Any) -> dict[str, dict[str, Any]]:

@@ -19,7 +19,7 @@ from lab.namespaces import in_namespace
 from tests.lab.application_city import ApplicationCity, QuotingDumper
 from tests.lab.examples.profiles import open_example
 from tests.lab.serve.approvers import create_approvers
-from tests.playbooks.database_host import Instance, check_as_postgres, relocated_programs
+from tests.playbooks.host.database.database_host import Instance, check_as_postgres, relocated_programs
 
 Connector = Callable[[], psycopg.Connection]
 

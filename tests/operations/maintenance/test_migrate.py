@@ -13,7 +13,7 @@ from govcloud.home import get_state_directory
 from govcloud.text import Text
 from operations.maintenance import migrate
 from tests.lab.serve.year import YEAR
-from tests.playbooks.application_databases import build_topology
+from tests.playbooks.host.database.application_databases import build_topology
 from tests.stacks import small
 from tests.stacks.store.operators import CLOUD, Operator
 from topology.load import load_cloud

@@ -14,18 +14,19 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
-import patroni_limits
-import restore_access
-import restore_check
-import restore_load
-import restore_migrate
-import restore_scratch
 from govcloud.errors import OutsideFailed
 from operations.maintenance.migrate import MigrationDatabase, copy_snapshot
 from operations.restore.plan import plan_changes, plan_rehearsal_load
 from operations.restore.transfer import transfer_dump
-from restore_tables import Server
-from tests.playbooks.application_databases import SharedCluster, build_declaration, derive_variables, shared_cluster
+from playbooks.host.backup import restore_access, restore_check, restore_load, restore_migrate, restore_scratch
+from playbooks.host.backup.restore_tables import Server
+from playbooks.host.database import patroni_limits
+from tests.playbooks.host.database.application_databases import (
+    SharedCluster,
+    build_declaration,
+    derive_variables,
+    shared_cluster,
+)
 
 pytestmark = pytest.mark.slow
 OWN, OTHER = "roads_own_db", "roads_other_db"

@@ -14,7 +14,7 @@ import pytest
 from govcloud.errors import AnswerNo
 from operations.restore import run
 from operations.restore.plan import BaseBackup
-from tests.playbooks.backup_site import ACCOUNT, BackupSite, backup_site
+from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
 
 pytestmark = pytest.mark.slow
 DATABASES = ("one", "three", "two")

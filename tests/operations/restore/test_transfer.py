@@ -13,15 +13,14 @@ from functools import partial
 import psycopg
 import pytest
 
-import restore_load
-import restore_scratch
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from inventories.certificates import create_ca
 from operations.restore.plan import plan_changes, plan_rehearsal_load
 from operations.restore.transfer import transfer_dump
-from restore_locks import retry_locking
-from restore_process import Failed
-from restore_tables import Server
+from playbooks.host.backup import restore_load, restore_scratch
+from playbooks.host.backup.restore_locks import retry_locking
+from playbooks.host.backup.restore_process import Failed
+from playbooks.host.backup.restore_tables import Server
 from tests.dr_drills.workloads.server import running
 
 ODD_NAME = '"Odd\'s 表 $$ *"'
@@ -220,8 +219,8 @@ def test_lock_retry_makes_autovacuum_yield(server: Server) -> None:
 
 def test_lock_failure_names_the_blocking_session(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its statement is not shown, because it may hold personal data."""
-    monkeypatch.setattr("restore_locks.ATTEMPTS", 1)
-    monkeypatch.setattr("restore_locks.PAUSE_SECONDS", 0)
+    monkeypatch.setattr("playbooks.host.backup.restore_locks.ATTEMPTS", 1)
+    monkeypatch.setattr("playbooks.host.backup.restore_locks.PAUSE_SECONDS", 0)
     with psycopg.connect(host=server.socket, dbname="live", application_name="batch") as writer:
         writer.execute("UPDATE people SET t = 'private'")
 

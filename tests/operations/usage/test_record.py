@@ -16,7 +16,7 @@ from health.probes import exporter
 from operations.usage.readings import MeteredResource
 from operations.usage.record import _read_storage, record_usage
 from operations.usage.store import open_usage_store
-from patroni_limits import DatabaseRole, DatabaseUsage, format_metrics
+from playbooks.host.database.patroni_limits import DatabaseRole, DatabaseUsage, format_metrics
 from tests.operations.usage.county import build_county, record_servers
 
 

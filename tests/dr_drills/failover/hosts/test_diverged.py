@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from dr_drills.failover.hosts.postgresql import build_script_command
-from patroni_diverged import find_fork, parse_lsn
+from playbooks.host.database.patroni_diverged import find_fork, parse_lsn
 
 PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/none"))
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}

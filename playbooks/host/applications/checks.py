@@ -1,0 +1,158 @@
+"""Checks that an application's program is ready, and that the databases and applications it depends on respond."""
+
+from __future__ import annotations
+
+import http.client
+import math
+import socket
+import ssl
+import struct
+import threading
+import time
+from collections.abc import Callable, Sequence
+from contextlib import closing, suppress
+
+from playbooks.host.applications.proxy import ProxyControl, backend_name
+from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable, PostgresRecords, build_conninfo
+from playbooks.host.applications.settings import LOOPBACK, Instance, Need, Settings
+
+HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
+TOLERATED_FAILURES = 1
+"""The number of consecutive failures that are ignored for a check that was passing."""
+DATABASE_INTERVAL_S, DATABASE_GRACE_S = 5.0, 10.0
+"""The grace period is longer than a fast failover or a switchover, during which all instances stay in service."""
+SSL_REQUEST = struct.pack("!II", 8, 80877103)
+
+
+def find_readiness_problem(instance: Instance) -> str:
+    """Probe the program's port or readiness path; return why it is not ready, or "" if it is ready.
+
+    The text never contains the program's output.
+    """
+    if not instance.port:
+        return ""
+    try:
+        if not instance.ready_path:
+            socket.create_connection((LOOPBACK, instance.port), instance.ready_timeout).close()
+            return ""
+        with closing(_connect_to_program(instance)) as connection:
+            headers = {"Host": instance.domain, "X-Forwarded-Proto": "https", "X-Forwarded-For": instance.address}
+            connection.request("GET", instance.ready_path, headers=headers | {"User-Agent": "govcloud-application"})
+            with connection.getresponse() as response:
+                response.read(1 << 20)
+    except ConnectionRefusedError:
+        return f"nothing listens on {LOOPBACK}:{instance.port}"
+    except (OSError, http.client.HTTPException):
+        return f"port {instance.port} gave no valid response within {instance.ready_timeout} s"
+    return "" if 200 <= response.status < 300 else f"{instance.ready_path} answers with status {response.status}"
+
+
+def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:
+    if not instance.tls:
+        return http.client.HTTPConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout)
+    # The program's own certificate cannot be verified, and the connection never leaves the host.
+    context = _create_unverified_context()
+    return http.client.HTTPSConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout, context=context)
+
+
+def _create_unverified_context() -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context
+
+
+def is_database_reachable(port: int) -> bool:
+    """Return whether PostgreSQL responds behind a local port.
+
+    The check does not log in, so it sends no secret and works when the application has used up its connections.
+    """
+    answer = b""
+    with suppress(OSError), socket.create_connection((LOOPBACK, port), TIMEOUT_S) as connection:
+        connection.sendall(SSL_REQUEST)
+        if (answer := connection.recv(1)) == b"S":
+            # PostgreSQL would log a handshake that is abandoned.
+            with _create_unverified_context().wrap_socket(connection) as session:
+                session.unwrap()
+    return bool(answer)
+
+
+class DatabaseWatch:
+    """Notices that this host has lost its path to a primary, which the program's readiness path may not show.
+
+    In a partition between the active sites, DNS would otherwise keep sending clients to the site without the primary.
+    """
+
+    def __init__(self, needs: Sequence[Need], clock: Callable[[], float] = time.monotonic) -> None:
+        self._names, self._clock = {need.port: need.name for need in needs}, clock
+        self._due_at, self._failing_since = 0.0, math.inf
+
+    def find_problem(self) -> str:
+        """Return a message if a database has been unreachable for DATABASE_GRACE_S, else ""."""
+        if (now := self._clock()) < self._due_at:
+            return ""
+        for port, name in self._names.items():
+            if not is_database_reachable(port):
+                self._failing_since = min(self._failing_since, now)
+                is_lost = self._clock() - self._failing_since >= DATABASE_GRACE_S
+                return f"this host cannot reach the database {name}" if is_lost else ""
+        self._due_at, self._failing_since = now + DATABASE_INTERVAL_S, math.inf
+        return ""
+
+
+def find_database_error(settings: Settings, need: Need) -> str:
+    """Log in to the primary of one of the application's databases; return the error message, or "" on success."""
+    with closing(PostgresRecords(build_conninfo(settings, need))) as database:
+        try:
+            database.require_primary()
+        except DatabaseUnavailable as error:
+            return str(error) or "no answer"
+    return ""
+
+
+def find_missing_need(settings: Settings, proxy: ProxyControl) -> str:
+    """Return a message naming a required database or application that is unavailable, or "" if all are available."""
+    reachable = proxy.list_reachable_backends()
+    for upstream in settings.upstreams:
+        if upstream.kind == "application" and backend_name(upstream) not in reachable:
+            return f"waiting for the application {upstream.name}"
+    # The lease shows whether the first database answers.
+    for need in settings.list_needs("database")[settings.is_single_instance :]:
+        if find_database_error(settings, need):
+            return f"waiting for the database {need.name}"
+    return ""
+
+
+class BackgroundCheck:
+    """Repeats a slow health check in a background thread and keeps the latest result.
+
+    `read` starts the checking, and `pause` stops it.
+    """
+
+    def __init__(self, check: Callable[[], str]) -> None:
+        self._check = check
+        self._lock = threading.Lock()
+        self._wanted = threading.Event()
+        self._problem: str | None = None
+        self._generation = self._failures = 0
+
+    def read(self) -> str | None:
+        """Return the problem that the check found, "" if it passed, or None if it has not run since `pause`."""
+        self._wanted.set()
+        return self._problem
+
+    def pause(self) -> None:
+        with self._lock:
+            self._wanted.clear()
+            self._problem = None
+            self._generation += 1
+
+    def run(self, stop: threading.Event) -> None:
+        while self._wanted.wait() and not stop.is_set():
+            generation = self._generation
+            problem = self._check()
+            with self._lock:
+                self._failures = self._failures + 1 if problem else 0
+                is_tolerated = self._problem == "" and self._failures <= TOLERATED_FAILURES
+                if generation == self._generation and not is_tolerated:
+                    self._problem = problem
+            stop.wait(UNHEALTHY_INTERVAL_S if problem else HEALTHY_INTERVAL_S)

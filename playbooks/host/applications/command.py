@@ -1,0 +1,110 @@
+"""The command line of `govcloud-application`. Each command imports only what it needs, so that `exec` starts fast."""
+
+from __future__ import annotations
+
+import argparse
+import fcntl
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from contextlib import closing
+from pathlib import Path
+
+from playbooks.host.applications.processes import run_confined
+from playbooks.host.applications.reporting import InstallFailed, redact_secrets
+from playbooks.host.applications.settings import PROGRAM_SLICE, HostPaths, Settings, load_settings
+
+
+def run_deployment_step(paths: HostPaths, step: str, deployment: str) -> int:
+    """Run one deployment step (`prepare`, `update` or `verify`), print its result as JSON, and return the exit code."""
+    from playbooks.host.applications.rollout import Rollout  # noqa: PLC0415 - see the module's docstring
+
+    paths.state.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with paths.installer_lock.open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        try:
+            print(json.dumps(getattr(Rollout(paths, deployment), step)()))
+        except (InstallFailed, OSError, subprocess.TimeoutExpired) as error:
+            print(redact_secrets(str(error), load_settings(paths.desired).secrets.values()), file=sys.stderr)
+            return 1
+    return 0
+
+
+def run_job(settings: Settings, name: str) -> int:
+    """Run an application's scheduled job if it is due, this instance is ready, and no other host has claimed it."""
+    from playbooks.host.applications import health, jobs, records  # noqa: PLC0415 - see the module's docstring
+
+    job, instance = settings.program.jobs[name], settings.instance
+    scheduled = jobs.find_scheduled_time(job.schedule, time.time())
+    if scheduled is None:
+        print(f"The job was not run, because it was not scheduled in the last {jobs.WINDOW_SECONDS} s.")
+        return 0
+
+    def may_claim(primary: str) -> bool:
+        is_preferred = settings.is_single_instance or instance.is_dr == (primary in settings.dr_databases)
+        own = health.fetch_health(instance.address, instance.health_port)
+        is_ready = own is not None and own.state == health.READY
+        return is_ready and (is_preferred or time.time() > scheduled + jobs.REMOTE_HOST_DELAY_S)
+
+    with closing(records.PostgresRecords(records.build_conninfo(settings))) as store:
+
+        def run_command() -> bool:
+            store.close()  # the role has few connections to spare
+            result = run_confined(f"job-{name}", job.command, settings.program.user, job.timeout, None, PROGRAM_SLICE)
+            print(f"The job was killed after {job.timeout} s." if result.is_timed_out else f"Exit code {result.code}.")
+            return result.code == 0
+
+        print(jobs.JobRun(store, name, scheduled, job.timeout, instance.host, may_claim).run(run_command))
+    return 0
+
+
+def run_request(settings: Settings) -> int:
+    """Read `{argv, timeout}` from stdin, run that command as the application's user, and return its exit code."""
+    try:
+        request = json.load(sys.stdin)
+        argv, seconds = request["argv"], float(request["timeout"])
+        is_valid = isinstance(argv, list) and argv and all(isinstance(word, str) for word in argv) and seconds > 0
+    except (ValueError, KeyError, TypeError):
+        is_valid = False
+    if not is_valid:
+        print('Expected {"argv": [...], "timeout": SECONDS} on stdin.', file=sys.stderr)
+        return 2
+    return run_confined(f"exec-{os.getpid()}", argv, settings.program.user, seconds).code
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="govcloud-application", description="Runs a department's application.")
+    commands = parser.add_subparsers(dest="command", required=True)
+    for step in ("prepare", "update", "verify"):
+        commands.add_parser(step, help="a step of `govcloud deploy`").add_argument("deployment")
+    commands.add_parser("agent", help="supervise the program")
+    commands.add_parser("fence", help="kill the program when the agent dies")
+    commands.add_parser("job", help="run a scheduled job (called by its systemd timer)").add_argument("name")
+    commands.add_parser("await-mount", help="wait until a folder is mounted").add_argument("path", type=Path)
+    commands.add_parser("exec", help='run {"argv": [...], "timeout": SECONDS} from stdin as the program\'s user')
+    arguments, paths = parser.parse_args(), HostPaths()
+    os.umask(0o022)
+    # An exception lets hooks and jobs be killed, and their results be recorded.
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    if arguments.command == "exec":
+        return run_request(load_settings(paths.active))
+    if arguments.command == "job":
+        return run_job(load_settings(paths.active), arguments.name)
+    if arguments.command == "agent":
+        from playbooks.host.applications.agent import run_agent  # noqa: PLC0415 - see the module's docstring
+
+        run_agent(load_settings(paths.active), paths)
+        return 0
+    if arguments.command == "fence":
+        from playbooks.host.applications.fence import run_fence  # noqa: PLC0415 - see the module's docstring
+
+        run_fence(load_settings(paths.active), paths)
+        return 0
+    if arguments.command == "await-mount":
+        from playbooks.host.applications.folders import await_mount  # noqa: PLC0415 - see the module's docstring
+
+        return 0 if await_mount(arguments.path) else 1
+    return run_deployment_step(paths, arguments.command, arguments.deployment)

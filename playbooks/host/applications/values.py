@@ -1,0 +1,64 @@
+"""Builds the values that an application's templates can use."""
+
+from __future__ import annotations
+
+from typing import Any
+from urllib.parse import quote
+
+from playbooks.host.applications.reporting import InstallFailed
+from playbooks.host.applications.settings import BUCKET, CA_FILE, LOOPBACK, REGION, Need, Settings
+
+SSL_MODE = "verify-full"
+
+
+def build_template_values(settings: Settings) -> dict[str, Any]:
+    """Return the variables for an application's templates. Raises InstallFailed if a required secret has no value."""
+    for need in settings.list_needs("secret"):
+        if need.key not in settings.secrets:
+            command = f"govcloud app secret PATH {settings.name} {need.key}"
+            raise InstallFailed("secret", f"The secret {need.key} has no value. Set it with `{command}`.")
+    instance = settings.instance
+    own = {
+        "name": settings.name,
+        "dns_name": instance.dns_name,
+        "domain": instance.domain,
+        "url": f"https://{instance.domain}" if instance.domain else "",
+        "port": instance.port or "",
+        "site": instance.site,
+        "host": instance.host,
+        "address": instance.address,
+    }
+    return {"app": own} | {
+        need.key: _describe_need(need, settings.secrets.get(need.key, "")) for need in settings.needs
+    }
+
+
+def _describe_need(need: Need, secret: str) -> Any:
+    endpoint = f"{LOOPBACK}:{need.port}"
+    if need.kind == "database":
+        location = f"{endpoint}/{need.name}?sslmode={SSL_MODE}&sslrootcert={CA_FILE}"
+        return {
+            "host": LOOPBACK,
+            "port": need.port,
+            "name": need.name,
+            "user": need.name,
+            "password": secret,
+            "sslmode": SSL_MODE,
+            "sslrootcert": CA_FILE,
+            "url": f"postgresql://{need.name}:{quote(secret, safe='')}@{location}",
+            "jdbc_url": f"jdbc:postgresql://{location}",
+        }
+    if need.kind == "bucket":
+        return {
+            "endpoint": f"https://{endpoint}",
+            "bucket": BUCKET,
+            "access_key": need.name,
+            "secret_key": secret,
+            "region": REGION,
+            "ca_file": CA_FILE,
+        }
+    if need.kind == "folder":
+        return {"path": need.path}
+    if need.kind == "application":
+        return {"url": f"{'https' if need.tls else 'http'}://{endpoint}"}
+    return secret

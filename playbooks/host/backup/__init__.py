@@ -1,0 +1,1 @@
+"""Archives WAL, makes backups with pgBackRest, and restores from them."""

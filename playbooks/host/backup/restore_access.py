@@ -1,0 +1,85 @@
+"""Gives a restore an unprivileged login for loading into an application's database.
+
+Loading evaluates the database's own constraints, indexes and triggers, which a department wrote. SET ROLE would not
+confine them, because a function can reset it. So the session itself has no more rights than the database's owner.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+import secrets
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+
+from playbooks.host.backup.restore_process import Failed
+from playbooks.host.backup.restore_tables import Server, literal
+
+APPLICATION_COMMENT = "application role managed by govcloud"
+"""The comment by which patroni_databases.py marks the role of a department's application."""
+APPLICATION_OWNER = f"""
+SELECT datdba, datdba::regrole FROM pg_database
+WHERE datname = {{}} AND shobj_description(datdba, 'pg_authid') = '{APPLICATION_COMMENT}'
+"""
+# The rights beyond the owner's are for checksums and for loading rows without triggers, and reach only this database.
+GRANT_ACCESS = """
+SELECT 'CREATE ROLE {loader}' WHERE to_regrole('{loader}') IS NULL \\gexec
+BEGIN;
+ALTER ROLE {loader} LOGIN BYPASSRLS PASSWORD '{verifier}';
+GRANT {owner} TO {loader};
+GRANT SET ON PARAMETER session_replication_role TO {loader};
+GRANT SELECT ON pg_largeobject TO {loader};
+COMMIT;
+"""
+REVOKE_ACCESS = """
+ALTER ROLE {loader} NOLOGIN PASSWORD NULL;
+SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = '{loader}';
+BEGIN; REASSIGN OWNED BY {loader} TO {owner}; DROP OWNED BY {loader}; COMMIT;
+"""
+ITERATIONS = 4096
+
+
+@dataclass(frozen=True)
+class DatabaseAccess:
+    """The psql command line and environment variables that a restore uses to connect to one database."""
+
+    psql: list[str]
+    environment: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+
+def build_verifier(password: str) -> str:
+    """Return a SCRAM-SHA-256 verifier, so that the password appears in no statement."""
+    salt = secrets.token_bytes(16)
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, ITERATIONS)
+    client, server = (hmac.digest(salted, label, "sha256") for label in (b"Client Key", b"Server Key"))
+    parts = (base64.b64encode(part).decode() for part in (salt, hashlib.sha256(client).digest(), server))
+    return "SCRAM-SHA-256${}:{}${}:{}".format(ITERATIONS, *parts)
+
+
+def find_application_owner(server: Server, database: str) -> tuple[str, str] | None:
+    """Return the OID and quoted name of a database's owner role, or None if it is not an application's role."""
+    oid, _, name = server.ask(APPLICATION_OWNER.format(literal(database))).partition("|")
+    return (oid, name) if oid else None
+
+
+@contextmanager
+def open_access(server: Server, database: str) -> Iterator[DatabaseAccess]:
+    """Yield the psql login for loading restored data into a database.
+
+    An application's database gets a temporary unprivileged role. Any other database is loaded as the superuser.
+    """
+    if (found := find_application_owner(server, database)) is None:
+        yield DatabaseAccess(server.psql(database))
+        return
+    # One name for each owner, so that the remains of a killed restore never get another application's rights.
+    names, password = {"loader": f"govcloud_loader_{found[0]}", "owner": found[1]}, secrets.token_hex(24)
+    port = server.ask(GRANT_ACCESS.format(**names, verifier=build_verifier(password)) + "SHOW port", database)
+    try:
+        login = ["-h", "127.0.0.1", "-p", port, "-U", names["loader"], "-w"]
+        yield DatabaseAccess([*server.psql(database), *login], {"PGPASSWORD": password, "PGSSLMODE": "require"})
+    finally:
+        # The load has been committed or not by now, and a failure to clean up must not change what is reported.
+        with suppress(Failed):
+            server.ask(REVOKE_ACCESS.format(**names) + f"DROP ROLE {names['loader']}", database)

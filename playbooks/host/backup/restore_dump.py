@@ -1,0 +1,100 @@
+"""Dumps a temporary restored copy of a database as SQL, for restore_load.py to load into the primary."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from threading import Event, Lock, Thread
+
+from playbooks.host.backup.restore_load import EMPTY_SEARCH_PATH
+from playbooks.host.backup.restore_objects import (
+    ALL_OBJECTS,
+    COPY_SCRIPT,
+    REQUIRE_OBJECT,
+    select_objects,
+    select_references,
+)
+from playbooks.host.backup.restore_process import PROGRAMS, Failed, run, start
+from playbooks.host.backup.restore_tables import SESSION, TABLES, Server
+
+SAMPLE_ROWS = 100
+HEARTBEAT_SECONDS = 10
+# Generated columns are computed by the load. A sample cannot satisfy foreign keys, so tables that have one are emptied
+# before the keys are added.
+SAMPLE_SCRIPT = f"""
+SELECT format('SELECT %L', format('COPY %s (%s) FROM stdin;', name, columns)),
+    format('COPY (SELECT %s FROM ONLY %s LIMIT {SAMPLE_ROWS}) TO stdout', columns, name), $$SELECT '\\.'$$,
+    (SELECT format('SELECT %L', format('TRUNCATE ONLY %s;', name)) FROM pg_constraint
+        WHERE conrelid = name::regclass AND contype = 'f' LIMIT 1)
+FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
+    SELECT string_agg(quote_ident(attname), ', ') AS columns FROM pg_attribute
+    WHERE attrelid = name::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = '') AS listed
+WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL \\gexec
+"""
+
+
+def dump(socket: str, database: str, action: str, *tables: str) -> None:
+    """Dump a restored database, some of its tables, or sample rows as SQL to standard output, and exit."""
+    server = Server(socket)
+    pg_dump = [str(PROGRAMS / "pg_dump"), *server.address(database), "--no-subscriptions", "--encoding=UTF8"]
+    if action == "rehearse-sample":
+        _dump_sample(server, database, pg_dump)
+        sys.exit(0)
+    options = ["--no-blobs", *(f"--table={table}" for table in tables)]
+    if action == "replace-rows":
+        sequences = server.ask("SELECT oid::regclass FROM pg_class WHERE relkind = 'S'", database).splitlines()
+        options += ["--data-only", *(f"--exclude-table-data={sequence}" for sequence in sequences)]
+    references = [] if tables else [ALL_OBJECTS]
+    for table in tables:
+        references += select_references(table, server.describe_tables(database, table)[table]["references"] or ())
+    _forward_output([*pg_dump, *options])
+    if references:
+        _dump_objects(server, database, references)
+    sys.exit(0)
+
+
+def _dump_objects(server: Server, database: str, references: Sequence[str]) -> None:
+    """Dump PostgreSQL's large objects to standard output.
+
+    Finding them scans whole tables, so empty lines are written meanwhile to show the loader that the dump is alive.
+    """
+    ended, writing = Event(), Lock()
+
+    def write(text: str) -> None:
+        with writing:
+            print(text, end="", flush=True)
+
+    def send_heartbeats() -> None:
+        while not ended.wait(HEARTBEAT_SECONDS):
+            write("\n")
+
+    write(REQUIRE_OBJECT)
+    Thread(target=send_heartbeats, daemon=True).start()
+    script = SESSION + COPY_SCRIPT.format(select_objects(references))
+    with start([*server.psql(database), "-v", "FETCH_COUNT=100"]) as psql:
+        assert psql.stdin and psql.stdout and psql.stderr  # noqa: PT018 - narrows their types
+        with psql.stdin:
+            psql.stdin.write(script)
+        for line in psql.stdout:
+            write(line)
+        ended.set()
+        if psql.wait():
+            raise Failed(psql.stderr.read().strip()[-2000:])
+
+
+def _dump_sample(server: Server, database: str, pg_dump: Sequence[str]) -> None:
+    _forward_output([*pg_dump, "--schema-only", "--section=pre-data"])
+    _forward_output(server.psql(database), SESSION + SAMPLE_SCRIPT)
+    rest = run([*pg_dump, "--schema-only", "--section=post-data"])
+    sys.stdout.buffer.write(rest.encode().replace(EMPTY_SEARCH_PATH, b"\n", 1))
+
+
+def _forward_output(argv: Sequence[str], script: str = "") -> None:
+    """Run a program whose output goes to this script's standard output, and from there to restore_load.py.
+
+    The program has no timeout, because it must wait while the loader builds an index. It ends when the loader does.
+    """
+    with start(argv, stdout=None) as process:
+        _, errors = process.communicate(script)
+    if process.returncode:
+        raise Failed(errors.strip()[-2000:])

@@ -1,0 +1,283 @@
+"""Loads a restored table or database into the primary. The load is atomic and verified; replaced data is kept."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import contextmanager, nullcontext, suppress
+from itertools import chain
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from playbooks.host.backup.restore_access import find_application_owner, open_access
+from playbooks.host.backup.restore_leases import freeze_leases
+from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill_on_stall
+from playbooks.host.backup.restore_tables import (
+    KEPT,
+    LIVE,
+    SESSION,
+    STAGING,
+    Server,
+    checksum_query,
+    identifier,
+    literal,
+    run_subcommand,
+)
+
+READ_TIMEOUT_S = 60
+HEADER_BYTES = 2048
+DROP_STAGING = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);\n"
+EMPTY_SEARCH_PATH = b"\nSELECT pg_catalog.set_config('search_path', '', false);\n"
+# pg_dump empties the search path, which breaks constraints, indexes and generated columns whose functions use names
+# without a schema. They get the path that the database's owner has, after pg_catalog.
+OWNER_SEARCH_PATH = b"""
+SELECT set_config('search_path', concat_ws(', ', 'pg_catalog', (
+    SELECT string_agg(replace(option_value, '"$user"', datdba::regrole::text), ', '
+        ORDER BY setrole DESC, setdatabase DESC)
+    FROM pg_db_role_setting, pg_options_to_table(setconfig) WHERE option_name = 'search_path' AND option_value <> '""'
+    AND setdatabase IN (0, d.oid) AND setrole IN (0, datdba)
+), datdba::regrole, 'public'), false) FROM pg_database d WHERE datname = current_database();
+"""
+# Rows are loaded with triggers off, so that no ON DELETE CASCADE reaches another table. Each foreign key is checked by
+# adding a duplicate of it, which is then rolled back.
+FOREIGN_KEYS = """
+SAVEPOINT checked;
+SELECT format('ALTER TABLE %s ADD %s', conrelid::regclass, pg_get_constraintdef(oid)) FROM pg_constraint
+WHERE contype = 'f' AND conparentid = 0 AND ARRAY[conrelid, confrelid]::regclass[]
+    && (ARRAY(SELECT relid FROM pg_partition_ancestors({table})) || {table}::regclass) \\gexec
+ROLLBACK TO checked;
+"""
+# Sequences only move forward: no number is issued twice.
+SEQUENCES = """
+SELECT format('SELECT setval(%1$L, max(%2$I)) FROM %3$s HAVING max(%2$I) >= (SELECT last_value FROM %1$s)',
+    seqrelid::regclass, attname, attrelid::regclass)
+FROM pg_depend JOIN pg_sequence ON classid = 'pg_class'::regclass AND objid = seqrelid AND seqincrement > 0
+JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid AND atttypid::regtype::text ~ 'int$|^integer$'
+WHERE attrelid = {table}::regclass \\gexec
+"""
+# The dump comments on each extension, which only the extension's owner may do.
+LEND_EXTENSION = "UPDATE pg_extension SET extowner = {owner} WHERE extname = {name};"
+
+
+def read_frames(stream: BinaryIO) -> Iterator[bytes]:
+    """Yield the chunks of a length-prefixed stream, in which a four-byte length precedes each chunk.
+
+    A length of zero marks the end; a stream that ends without it is incomplete.
+    """
+    while True:
+        signal.alarm(READ_TIMEOUT_S)
+        head = stream.read(4)
+        body = stream.read(int.from_bytes(head))
+        signal.alarm(0)
+        if len(head) < 4 or len(body) < int.from_bytes(head):
+            raise Failed("the transfer of the dump was cut short")
+        if not body:
+            return
+        yield body
+
+
+def adapt_header(dump: Iterator[bytes]) -> Iterator[bytes]:
+    """Yield the chunks of a pg_dump script, with its initial SET statements adapted to this PostgreSQL server."""
+    header = b""
+    while len(header) < HEADER_BYTES and (chunk := next(dump, b"")):
+        header += chunk
+    # PostgreSQL before 17 does not know this setting.
+    header = header.replace(b"\nSET transaction_timeout = 0;\n", b"\n", 1)
+    yield header.replace(EMPTY_SEARCH_PATH, OWNER_SEARCH_PATH, 1)
+    yield from dump
+
+
+def build_assertion(condition: str, otherwise: str) -> str:
+    return (
+        f"DO {literal(f'BEGIN IF NOT ({condition}) THEN RAISE USING MESSAGE = {literal(otherwise)}; END IF; END')};\n"
+    )
+
+
+def build_checksum_checks(tables: dict[str, Any]) -> str:
+    return "SET search_path = pg_catalog;\n" + "".join(
+        build_assertion(
+            f"({checksum_query(name, table)}) ->> 'checksum' = {literal(table['checksum'])}",
+            f"{name} differs from the restored copy after loading",
+        )
+        for name, table in tables.items()
+    )
+
+
+def run_in_transaction(server: Server, database: str, before: str, dump: Iterable[bytes], after: str) -> None:
+    """Run the SQL script `before`, then the dump, then a closing SQL script, all in one transaction."""
+    options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
+    first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
+    with open_access(server, database) as access, tempfile.TemporaryFile() as errors:
+        psql = subprocess.Popen(
+            # terse: details would quote rows, and end up in reports
+            [*access.psql, "-v", "VERBOSITY=terse"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=errors,
+            env={**os.environ, **access.environment, "PGOPTIONS": options},
+        )
+        assert psql.stdin
+        try:
+            with kill_on_stall(psql, "loading", server.measure_work):
+                with suppress(BrokenPipeError), psql.stdin:
+                    for chunk in chain([first.encode()], dump, [last.encode()]):
+                        psql.stdin.write(chunk)
+                psql.wait()
+        finally:
+            psql.kill()
+            psql.wait()
+        errors.seek(0)
+        if psql.returncode:
+            raise Failed(errors.read().decode(errors="replace").strip()[-700:])
+
+
+def build_kept_name(prefix: str, name: str) -> str:
+    """Return the name under which a replaced table or database is kept; it needs no quotes and fits in 63 bytes."""
+    plain = "".join(char if char.isascii() and char.isalnum() else "_" for char in name.lower())
+    return f"{prefix}_{plain}"[:63]
+
+
+def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    """Replace the rows of live tables with the dump's rows.
+
+    The tables are not re-created, so views, grants and foreign keys stay attached. Readers are not blocked.
+    """
+    tables, kept = request["tables"], []
+    before = f"LOCK TABLE {', '.join(tables)} IN EXCLUSIVE MODE; SET LOCAL session_replication_role = replica;\n"
+    for number, name in enumerate((name for name in tables if not tables[name]["partitioned"]), 1):
+        if request["overwrites"]:
+            kept.append(f"{KEPT}." + build_kept_name(f"t{request['stamp']}_{number}", name))
+            before += f"CREATE SCHEMA IF NOT EXISTS {KEPT}; CREATE TABLE {kept[-1]} AS TABLE ONLY {name};\n"
+            before += f"DELETE FROM ONLY {name};\n"
+        else:
+            before += build_assertion(f"NOT EXISTS (TABLE ONLY {name})", f"{name} is no longer empty")
+    checks = "".join(script.format(table=literal(name)) for script in (FOREIGN_KEYS, SEQUENCES) for name in tables)
+    run_in_transaction(server, request["database"], before, dump, build_checksum_checks(tables) + checks)
+    return kept
+
+
+def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    run_in_transaction(server, request["database"], "", dump, build_checksum_checks(request["tables"]))
+    return []
+
+
+@contextmanager
+def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
+    """Create the staging database for a restore, and let the unprivileged loader role use it during the block.
+
+    For an application's database, the connection limit is lifted and the application owns the extensions until the
+    block ends.
+    """
+    server.ask(DROP_STAGING + request["definition"])
+    if (owner := find_application_owner(server, STAGING)) is None:
+        yield
+        return
+    limit = server.ask(f"SELECT datconnlimit FROM pg_database WHERE datname = '{STAGING}'")
+    before, after = (f"ALTER DATABASE {STAGING} CONNECTION LIMIT {number};" for number in (-1, limit))
+    for name, schema in request.get("extensions", {}).items():
+        before += f"CREATE EXTENSION IF NOT EXISTS {identifier(name)} SCHEMA {identifier(schema)};"
+        before += LEND_EXTENSION.format(owner=owner[0], name=literal(name))
+        after += LEND_EXTENSION.format(owner="current_user::text::regrole", name=literal(name))
+    server.ask(before, STAGING)
+    yield
+    server.ask(after, STAGING)
+
+
+def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
+    # ANALYZE evaluates index expressions, so it needs the owner's search path, too.
+    closing = f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(request['tables'])}"
+    with prepare_staging(server, request):
+        run_in_transaction(server, STAGING, "", dump, closing)
+
+
+def end_sessions(server: Server, database_oid: str, last: int) -> None:
+    """Terminate the sessions of a database that is being renamed.
+
+    The session with the PID `last` is terminated only when no other session can commit any more.
+    """
+    sessions = f"FROM pg_stat_activity WHERE datid = {database_oid}"
+    is_renaming = f"classid = 'pg_database'::regclass AND objid = {database_oid} AND mode = 'AccessExclusiveLock'"
+    server.ask(
+        f"SELECT pg_terminate_backend(pid) {sessions} AND pid <> {last};"
+        f"SELECT EXISTS (SELECT FROM pg_locks WHERE {is_renaming} AND granted) AS is_closed \\gset\n"
+        f"SELECT pg_terminate_backend(pid) {sessions} AND :'is_closed' AND pid = {last}"
+        f" AND NOT EXISTS (SELECT {sessions} AND pid <> {last})"
+    )
+
+
+def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    """Load the dump into a new database, then swap it with the live database by renaming both in one transaction.
+
+    With `keeps_leases`, the new database gets the leases and job records that the live one has at the swap.
+    """
+    name = request["database"]
+    kept = [build_kept_name(f"{KEPT}_{request['stamp']}", name)] if request["overwrites"] else []
+    renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
+    script = "".join(f"ALTER DATABASE {old} RENAME TO {new};" for old, new in renames)
+    try:
+        load_staging(server, request, dump)
+        old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
+        freezing = freeze_leases(server, name) if kept and old and request.get("keeps_leases") else nullcontext()
+        with freezing as leases, ThreadPoolExecutor() as pool:
+            if leases:
+                run_in_transaction(server, STAGING, leases.preamble, adapt_header(iter([leases.dump])), "")
+            # The rename holds back new sessions while it waits for the existing ones to end.
+            renaming = pool.submit(server.ask, f"BEGIN; {script} COMMIT;")
+            while kept and old and wait([renaming], 0.2).not_done:
+                end_sessions(server, old, leases.holder if leases else 0)
+            renaming.result()
+    finally:
+        server.ask(DROP_STAGING)
+    return kept
+
+
+def rehearse_load(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+    """Verify that the dump can be loaded on this server: load it into a temporary database, then drop that database."""
+    try:
+        load_staging(server, request, dump)
+    finally:
+        server.ask(DROP_STAGING)
+    return []
+
+
+ACTIONS = {
+    "create-table": create_table,
+    "replace-rows": replace_rows,
+    "create-database": swap_database,
+    "replace-database": swap_database,
+    "rehearse-database": rehearse_load,
+    "rehearse-sample": rehearse_load,
+}
+
+
+def abort_transfer(*_: object) -> None:
+    raise Failed("the transfer was interrupted")
+
+
+def load(socket: str = LIVE) -> list[str]:
+    """Read a JSON request and a dump from standard input; return the names under which replaced data is kept."""
+    for number in (signal.SIGALRM, signal.SIGHUP, signal.SIGTERM):
+        signal.signal(number, abort_transfer)
+    server, stream = Server(socket), read_frames(sys.stdin.buffer)
+    request = json.loads(next(stream))
+    free = shutil.disk_usage(server.ask("SHOW data_directory")).free
+    if free < request["room"]:
+        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {request['room'] >> 20} MB")
+    with Path(socket, "govcloud-restore.lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise Failed("another restore is loading into this cluster") from None
+        return ACTIONS[request["action"]](server, request, adapt_header(stream))
+
+
+if __name__ == "__main__":
+    sys.exit(run_subcommand(load))

@@ -1,0 +1,279 @@
+"""Restores a PostgreSQL cluster to a point in time as a temporary ("scratch") copy on a backup repository host.
+
+The caller keeps renewing a lease on the copy; the copy is removed when the lease ends.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+import shutil
+import sys
+import time
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+from playbooks.host.backup.backup_archive import find_last_segment_before_gap, list_last_batch
+from playbooks.host.backup.restore_dump import dump
+from playbooks.host.backup.restore_process import (
+    ENCRYPTION_CONFIG_DIR,
+    PROGRAMS,
+    RESTORE_PROCESSES,
+    STALL_SECONDS,
+    Failed,
+    count_bytes,
+    run,
+    run_while_progressing,
+)
+from playbooks.host.backup.restore_replay import find_replayed_segment, replay_wal
+from playbooks.host.backup.restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
+
+ROOT = Path("/var/lib/pgbackrest/scratch")
+SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")
+RESERVE = 1 << 30
+RESERVE_PERCENT = 6
+"""The percentage of the volume that a temporary restored copy leaves free; the object store refuses uploads at 5%."""
+ARRIVAL_SECONDS = 60
+# What pg_dump --create would write, for a database of another name. List settings are stored already quoted.
+DEFINITION = """
+WITH d AS (SELECT *, {staging}::text AS new, coalesce(to_json(p) ->> 'datlocale', to_json(p) ->> 'daticulocale') AS icu
+    FROM pg_database p WHERE datname = current_database())
+SELECT line FROM (
+SELECT 1, format('CREATE DATABASE %I TEMPLATE template0 OWNER %s ENCODING %L LC_COLLATE %L LC_CTYPE %L %s
+    CONNECTION LIMIT %s; REVOKE ALL ON DATABASE %1$I FROM PUBLIC;', new, datdba::regrole, pg_encoding_to_char(encoding),
+    datcollate, datctype, 'LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(icu), datconnlimit) FROM d
+UNION ALL SELECT 2, format('GRANT %s ON DATABASE %I TO %s %s;', privilege_type, new,
+    CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+    CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) FROM d, aclexplode(coalesce(datacl, acldefault('d', datdba)))
+UNION ALL SELECT 3, format('ALTER ROLE %s IN DATABASE %I SET %I = %s;',
+    CASE setrole WHEN 0 THEN 'ALL' ELSE setrole::regrole::text END, new, option_name,
+    CASE WHEN option_name ~ '^(search_path|temp_tablespaces|.*_preload_libraries)$' AND option_value <> '""'
+    THEN option_value ELSE quote_literal(option_value) END)
+    FROM d JOIN pg_db_role_setting ON setdatabase = d.oid, pg_options_to_table(setconfig)
+) AS lines (step, line) ORDER BY step
+"""
+# An application cannot create these itself. Other schemas than these two do not exist before the dump is loaded.
+SUPERUSER_EXTENSIONS = """
+SELECT coalesce(json_object_agg(extname, nspname ORDER BY e.oid), '{}')
+FROM pg_extension e JOIN pg_roles r ON r.oid = extowner JOIN pg_namespace n ON n.oid = extnamespace
+WHERE rolsuper AND extname <> 'plpgsql' AND nspname IN ('public', 'pg_catalog')
+"""
+
+
+def backups(*stanzas: str) -> list[dict[str, Any]]:
+    """Return the error-free backups of the given stanzas."""
+    return [
+        {
+            "stanza": stanza["name"],
+            "label": backup["label"],
+            "ended": backup["timestamp"]["stop"],
+            "size": backup["info"]["size"],
+            "timeline": int(backup["archive"]["stop"][:8], 16),
+            "lsn": backup["lsn"]["stop"],
+        }
+        for stanza in json.loads(run(["pgbackrest", "info", "--output=json"], seconds=60))
+        for backup in stanza["backup"]
+        if stanza["name"] in stanzas and not backup["error"]
+    ]
+
+
+def newest(*stanzas: str) -> dict[str, Any] | None:
+    """Return the end of the stanzas' WAL archive: last replayable segment, its arrival time, system id and timelines.
+
+    Returns None if no WAL has been archived.
+    """
+    ends = [
+        (archive["max"], stanza["name"], archive["id"], stanza["db"][-1]["system-id"], _find_last_stop(stanza))
+        for stanza in json.loads(run(["pgbackrest", "info", "--output=json"], seconds=60))
+        for archive in stanza["archive"][-1:]
+        if stanza["name"] in stanzas and archive["max"]
+    ]
+    if not ends:
+        return None
+    segment, stanza, version, system, backed_up = max(ends)
+    folder = Path("archive", stanza, version)
+    # If the primary was lost while it sent a batch, a replay cannot get past the first segment that is missing.
+    batch = list_last_batch([read_repository_path() / folder.parent], segment)
+    segment = find_last_segment_before_gap([name for name in batch if name >= backed_up]) or segment
+    arrived = max(
+        file.stat().st_mtime for file in (read_repository_path() / folder / segment[:16]).glob(f"{segment}-*")
+    )
+    history = folder / f"{segment[:8]}.history"
+    known = (
+        run(["pgbackrest", f"--stanza={stanza}", "repo-get", history])
+        if (read_repository_path() / history).exists()
+        else ""
+    )
+    return {"segment": segment, "archived": arrived, "system": str(system), "forks": parse_forks(known)}
+
+
+def _find_last_stop(stanza: dict[str, Any]) -> str:
+    return str(stanza["backup"][-1]["archive"]["stop"]) if stanza["backup"] else ""
+
+
+def write_json(path: Path, document: object) -> None:
+    path.with_suffix(".new").write_text(json.dumps(document))
+    path.with_suffix(".new").rename(path)
+
+
+def prepare(name: str, request: str) -> str:
+    """Record the request for a temporary restored copy, unless already recorded; return the copy's socket directory."""
+    (ROOT / name).mkdir(mode=0o700, exist_ok=True)
+    if not (ROOT / name / "order").exists():
+        write_json(ROOT / name / "state", {"phase": "waiting"})
+        write_json(ROOT / name / "order", json.loads(request))
+    return str(ROOT / name)
+
+
+def renew(name: str, seconds: str) -> dict[str, Any]:
+    """Keep a temporary restored copy for another `seconds` from now, and return the state of its restore."""
+    write_json(ROOT / name / "lease", time.monotonic() + float(seconds))
+    state = dict(json.loads((ROOT / name / "state").read_text()))
+    if state["phase"] == "replaying":
+        state["progress"] = find_replayed_segment(ROOT / name / "log")
+    return state
+
+
+def advance(name: str, at: str) -> None:
+    """Make a paused scratch server replay WAL up to the later time `at`; `renew` reports when it has got there."""
+    write_json(ROOT / name / "state", {"phase": "replaying"})
+    write_json(ROOT / name / "next", at)
+
+
+def count_spare_bytes() -> int:
+    """Return how many more bytes a temporary restored copy may write without stopping object uploads or backups."""
+    disk = shutil.disk_usage(ROOT)
+    return disk.free - max(RESERVE, disk.total * RESERVE_PERCENT // 100)
+
+
+def serve(name: str) -> None:
+    """Build a temporary restored copy, and keep it until its lease ends or the disk fills up.
+
+    When this function returns, systemd stops the copy's server and removes its files.
+    """
+    folder = ROOT / name
+    Thread(target=build, args=(folder,), daemon=True).start()
+    while time.monotonic() < json.loads((folder / "lease").read_text()):
+        if count_spare_bytes() < -RESERVE // 8:
+            raise Failed(f"{ROOT} is nearly full")
+        time.sleep(1)
+
+
+def build(folder: Path) -> None:
+    request = json.loads((folder / "order").read_text())
+    try:
+        for phase, step in (("waiting", await_wal), ("restoring", unpack), ("replaying", replay)):
+            write_json(folder / "state", {"phase": phase})
+            step(folder, request)
+        write_json(folder / "state", {"phase": "ready"})
+        while request.get("pauses"):
+            replay(folder, request | {"at": await_next_target(folder)})
+            write_json(folder / "state", {"phase": "ready"})
+    except (Failed, OSError) as failed:
+        write_json(folder / "state", {"phase": "failed", "error": str(failed)})
+
+
+def await_next_target(folder: Path) -> str:
+    """Wait until `advance` requests a later recovery target, stop the paused scratch server, and return that time."""
+    while not (folder / "next").exists():
+        time.sleep(0.1)
+    at = str(json.loads((folder / "next").read_text()))
+    (folder / "next").unlink()
+    run([PROGRAMS / "pg_ctl", "stop", "-D", folder / "data", "-m", "fast", "-t", f"{STALL_SECONDS:.0f}"])
+    return at
+
+
+def read_repository_path() -> Path:
+    return Path(SETTINGS.read_text().partition("\nrepo1-path=")[2].splitlines()[0])
+
+
+def await_wal(folder: Path, request: dict[str, Any]) -> None:
+    """Wait until the primary's last WAL segment is in the archive, for as long as earlier segments keep arriving.
+
+    Giving up is not an error: the replay shows whether the segment was needed.
+    """
+    segment, until, latest = request["segment"], time.monotonic() + ARRIVAL_SECONDS, ""
+    archives = [read_repository_path() / "archive" / stanza for stanza in request["stanzas"]]
+    while segment and time.monotonic() < until:
+        groups = sorted(
+            (directory.name, directory) for archive in archives for directory in archive.glob("*/" + "[0-9A-F]" * 16)
+        )
+        arrived = max((file.name[:24] for _, group in groups[-1:] for file in group.glob("*.zst")), default="")
+        if find_last_segment_before_gap(list_last_batch(archives, segment)) == segment:
+            return
+        if latest < arrived < segment:
+            latest, until = arrived, time.monotonic() + ARRIVAL_SECONDS
+            write_json(folder / "state", {"phase": "waiting", "progress": f"{arrived} / {segment}"})
+        time.sleep(0.3)
+
+
+def pgbackrest(folder: Path, stanza: str) -> list[str]:
+    return [
+        "pgbackrest",
+        f"--config={folder}/pgbackrest.conf",
+        f"--config-include-path={ENCRYPTION_CONFIG_DIR}",
+        f"--stanza={stanza}",
+    ]
+
+
+def unpack(folder: Path, request: dict[str, Any]) -> None:
+    need, free = request["size"] * 6 // 5, max(0, count_spare_bytes())
+    if free < need:
+        raise Failed(f"{ROOT} has {free >> 20} MB available, but the restore needs {need >> 20} MB: raise volume_gb")
+    (folder / "pgbackrest.conf").write_text(
+        f"[global]\nrepo1-path={read_repository_path()}\nlog-level-file=off\nlock-path={folder}\n"
+        + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in request["stanzas"])
+    )
+
+    def report_progress() -> int:
+        done = count_bytes(folder / "data", folder / "tablespaces")
+        write_json(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {request['size'] >> 20} MB"})
+        return done
+
+    options = [f"--set={request['label']}", f"--tablespace-map-all={folder}/tablespaces"]
+    argv = [*pgbackrest(folder, request["stanza"]), *options, f"--process-max={RESTORE_PROCESSES}", "restore"]
+    run_while_progressing(argv, report_progress)
+
+
+def replay(folder: Path, request: dict[str, Any]) -> None:
+    """Replay WAL to the requested time, then promote the temporary server, or with `pauses` only pause it.
+
+    A paused server can advance to a later time, but keeps the locks of the transaction at which the replay stopped.
+    That suits only a rehearsal, whose target is a moment at which nobody had locked the tables to compare.
+    """
+    data = folder / "data"
+    fetch = (f"{shlex.join(pgbackrest(folder, stanza))} archive-get %f %p" for stanza in request["stanzas"])
+    settings = {
+        "unix_socket_directories": str(folder),
+        "listen_addresses": "",
+        "log_line_prefix": "",
+        "archive_mode": "off",
+        "autovacuum": "off",
+        "fsync": "off",
+        "max_logical_replication_workers": "0",
+        "default_transaction_read_only": "on",
+        "restore_command": " || ".join(fetch),
+        "recovery_target_time": request["at"],
+        "recovery_target_timeline": request["target_timeline"],
+        "recovery_target_action": "pause" if request.get("pauses") else "promote",
+    }
+    (data / "postgresql.conf").write_text("".join(f"{name} = {literal(value)}\n" for name, value in settings.items()))
+    (data / "postgresql.auto.conf").write_text("")
+    (data / "pg_hba.conf").write_text("local all all peer\n")
+    is_done = "pg_get_wal_replay_pause_state() = 'paused'" if request.get("pauses") else "NOT pg_is_in_recovery()"
+    replay_wal(data, folder / "log", {}, lambda: Server(str(folder)).ask(f"SELECT {is_done}") == "t")
+
+
+def definition(socket: str, database: str) -> str:
+    """Return the SQL that creates a staging database with the owner, locale, grants and settings of `database`."""
+    return Server(socket).ask(DEFINITION.format(staging=literal(STAGING)), database)
+
+
+def extensions(socket: str, database: str) -> dict[str, str]:
+    """Return the schema of each extension that a superuser installed in a database."""
+    return dict(json.loads(Server(socket).ask(SUPERUSER_EXTENSIONS, database)))
+
+
+if __name__ == "__main__":
+    sys.exit(run_subcommand(backups, newest, prepare, renew, advance, serve, definition, extensions, dump))

@@ -1,0 +1,187 @@
+"""Describes and checksums the tables of a PostgreSQL server, live or restored, for `govcloud restore`."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from playbooks.host.backup.restore_locks import lock_out_writers, retry_locking
+from playbooks.host.backup.restore_objects import ALL_OBJECTS, CATALOG, REFERENCES, select_objects, select_references
+from playbooks.host.backup.restore_process import Failed, Stalled, measure_backends, run_while_progressing
+
+LIVE = "/var/run/postgresql"
+KEPT = "govcloud_kept"
+STAGING = "govcloud_restoring"
+SESSION = """
+SET search_path = pg_catalog; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
+SET client_encoding = UTF8; SET standard_conforming_strings = on; SET client_min_messages = error; SET role = none;
+SET default_transaction_read_only = off;
+"""
+DATABASES = """
+SELECT coalesce(json_agg(datname ORDER BY datname), '[]') FROM pg_database
+WHERE datallowconn AND NOT datistemplate AND datname !~ '^govcloud_(kept_|restoring$)'
+"""
+# The tables in which the agents of a managed application keep leases and job runs. They are never restored. The record
+# of migrations describes the data, so it goes back in time with it.
+IS_COORDINATION_TABLE = "(nspname = 'govcloud' AND relname <> 'migrations')"
+# If a table is replaced by a view after it was listed, reading it would run its owner's functions as a superuser.
+REFUSE_VIEWS = """DO $$BEGIN PERFORM set_config(name, 'view, foreign-table', false) FROM pg_settings
+WHERE name = 'restrict_nonsystem_relation_kind'; END$$"""
+TABLES = f"""
+SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
+    'partitioned', relkind = 'p',
+    'bytes', pg_total_relation_size(c.oid),
+    'references', {REFERENCES},
+    'columns', (SELECT json_agg(format('%I %s', attname, format_type(atttypid, atttypmod)) ORDER BY attnum)
+                FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
+) ORDER BY nspname, relname), '{{}}')
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname !~ '^(pg_|information_schema$|govcloud_kept$)'
+AND NOT {IS_COORDINATION_TABLE}
+AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
+"""
+OBJECT_BYTES = f"SELECT pg_total_relation_size('{CATALOG}') WHERE EXISTS ({ALL_OBJECTS})"
+CHECKSUM = """
+SELECT jsonb_build_object('rows', count(*) FILTER (WHERE is_row), 'object_bytes', sum(size), 'checksum', md5(concat(
+    sum(('x' || left(hash, 16))::bit(64)::bigint), ' ', sum(('x' || right(hash, 16))::bit(64)::bigint))))
+FROM ({}) AS hashes (hash, is_row, size)
+"""
+
+
+def checksum_query(name: str, table: Mapping[str, Any]) -> str:
+    """Return the query for a table's row count and checksum, which covers the large objects of its `references`."""
+    if name == CATALOG:
+        return CHECKSUM.format(f"SELECT hash, true, 0 FROM ({select_objects([ALL_OBJECTS])}) AS objects")
+    hashes = f"(SELECT md5(ROW(t.*)::text), true, 0 FROM ONLY {name} AS t OFFSET 0)"
+    if references := select_references(name, table.get("references") or ()):
+        hashes += f" UNION ALL SELECT hash, false, size FROM ({select_objects(references)}) AS objects"
+    return CHECKSUM.format(hashes)
+
+
+def literal(text: str) -> str:
+    return "'" + text.replace("'", "''") + "'"
+
+
+def identifier(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
+
+
+@dataclass(frozen=True)
+class Server:
+    """A PostgreSQL server on this host, identified by the directory of its socket."""
+
+    socket: str = LIVE
+
+    def address(self, database: str) -> list[str]:
+        """Return the command-line options that connect a PostgreSQL client program to `database`."""
+        name = database.replace("\\", "\\\\").replace("'", "\\'")
+        return ["-h", self.socket, "-d", f"dbname='{name}' application_name=govcloud-restore"]
+
+    def psql(self, database: str) -> list[str]:
+        return ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *self.address(database)]
+
+    def ask(self, text: str, database: str = "postgres") -> str:
+        """Run the SQL in `text` with psql, and return its output."""
+        return run_while_progressing(self.psql(database), self.measure_work, SESSION + text).strip()
+
+    def measure_work(self) -> dict[str, int]:
+        return measure_backends(self.psql("postgres"))
+
+    def databases(self) -> list[str]:
+        return list(json.loads(self.ask(DATABASES)))
+
+    def tables(
+        self, database: str, table: str = "", *, mark: bool = False, snapshot: str = ""
+    ) -> tuple[str, dict[str, Any]]:
+        """Checksum a database's tables in one snapshot. Return the server's time and the results by table name.
+
+        Each result has the table's columns, size, row count and checksum. `table` selects one table with its
+        partitions; the default is all tables. `snapshot` names an exported snapshot to read instead of a new one.
+
+        With `mark`, writes are blocked while the snapshot is taken. A point-in-time restore to the returned time must
+        then have exactly these checksums.
+        """
+        found = self.describe_tables(database, table)
+        script = [
+            REFUSE_VIEWS,
+            "BEGIN ISOLATION LEVEL REPEATABLE READ",
+            f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
+            lock_out_writers(found) if mark and found else "SAVEPOINT held",
+            "SELECT to_json(clock_timestamp()); ROLLBACK TO held",
+            *(checksum_query(name, details) for name, details in found.items()),
+        ]
+        at, *sums = map(json.loads, self.ask(";\n".join(script), database).splitlines())
+        return at, {name: found[name] | details for name, details in zip(found, sums, strict=True)}
+
+    def describe_tables(self, database: str, table: str = "") -> dict[str, Any]:
+        """Describe `table` and its partitions or, if none is given, all tables plus one entry for all large objects."""
+        if table:
+            oid = self.ask(f"SET search_path = public; SELECT to_regclass({literal(table)})::oid", database) or "0"
+            query = f"{TABLES} AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
+            return dict(json.loads(self.ask(query, database)))
+        found = {
+            name: details | {"references": None} for name, details in json.loads(self.ask(TABLES, database)).items()
+        }
+        if size := self.ask(OBJECT_BYTES, database):
+            found[CATALOG] = {"partitioned": False, "bytes": int(size), "references": None, "columns": []}
+        return found
+
+
+def survey(socket: str, database: str, table: str) -> dict[str, Any]:
+    """Return table descriptions and checksums by database. An empty `database` or `table` selects all of them."""
+    server = Server(socket or LIVE)
+    return {name: server.tables(name, table)[1] for name in server.databases() if database in {"", name}}
+
+
+def mark(database: str) -> tuple[str, dict[str, Any]]:
+    """Return a timestamp and the database's table checksums as of that moment, for verifying a point-in-time restore.
+
+    Retries while long transactions hold conflicting locks.
+    """
+    server = Server()
+    return retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
+
+
+def progress(socket: str) -> str:
+    """Return how much data the running checksum queries have read, as text such as `120 MB`."""
+    return f"{Server(socket or LIVE).measure_work()['read'] >> 20} MB"
+
+
+def flush() -> dict[str, Any]:
+    """Commit an empty transaction and switch WAL segments; return the finished segment and the timeline history.
+
+    Point-in-time recovery stops at its target time only if the archived WAL contains a later commit.
+    """
+    script = "SET synchronous_commit = local; SELECT txid_current(); SELECT pg_walfile_name(pg_switch_wal())"
+    _, segment = Server().ask(script).splitlines()
+    history = Server().ask(f"SELECT pg_read_file('pg_wal/{segment[:8]}.history', 0, 10000000, true)")
+    return {"segment": segment, "forks": parse_forks(history)}
+
+
+def parse_forks(history: str) -> dict[str, str]:
+    """Parse a PostgreSQL timeline history file and return the LSN at which each timeline ended."""
+    return dict(line.split()[:2] for line in history.splitlines() if line[:1].isdigit())
+
+
+def is_primary() -> bool:
+    return Server().ask("SELECT pg_is_in_recovery()") == "f"
+
+
+def run_subcommand(*verbs: Callable[..., Any]) -> int:
+    """Call the function that the command line names and print its result as JSON."""
+    os.chdir("/")
+    try:
+        print(json.dumps({verb.__name__: verb for verb in verbs}[sys.argv[1]](*sys.argv[2:])))
+    except (Failed, OSError) as failed:
+        print(failed, file=sys.stderr)
+        # A stalled change may have been waiting for its commit to be replicated, so its outcome is unknown.
+        return 3 if isinstance(failed, Stalled) else 2
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(run_subcommand(survey, mark, progress, flush, is_primary, Server().databases))

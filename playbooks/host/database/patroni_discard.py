@@ -1,0 +1,162 @@
+"""Saves the commits that a rewind would discard if they may have been acknowledged, and reports on that as metrics."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import shutil
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from playbooks.host.database.patroni_diverged import MANIFEST, SaveError, StoppedServer, answer_request
+from playbooks.host.database.patroni_rest import DATA, PROGRAMS, PatroniNode, Refused, is_healthy, systemctl
+from playbooks.host.database.patroni_wal import (
+    ALONE_FOLDER,
+    LOSSLESS_FOLDER,
+    SAVED_MARKER,
+    WalHistory,
+    are_writes_saved,
+    parse_forks,
+)
+
+FOLDER = SAVED_MARKER.parent
+REFUSED_MARKER = FOLDER / ".refused"
+REFUSED_FALLBACK = Path("/run/patroni/rewind-refused")
+"""Takes the place of REFUSED_MARKER when the volume is too full to hold it."""
+METRICS = Path("/var/lib/prometheus/node-exporter/govcloud_diverged.prom")
+RETRY_SECONDS = 600
+Query = Callable[[str], str]
+"""Runs SQL on the server that this one will follow. Raises Refused."""
+
+
+def query_source(conninfo: str, text: str) -> str:
+    argv = [str(PROGRAMS / "psql"), "-qAtXw", "-d", conninfo, "-c", text]
+    try:
+        return subprocess.run(argv, capture_output=True, text=True, timeout=60, check=True).stdout.strip()
+    except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
+        raise Refused(f"cannot read the new primary's timeline history: {error.stderr or 'timeout'!s}") from None
+
+
+def read_source_history(query: Query) -> WalHistory:
+    """Return the source's history as pg_rewind will see it, without its end."""
+    control = "SELECT system_identifier, timeline_id FROM pg_control_system(), pg_control_checkpoint()"
+    system, timeline = query(control).split("|")
+    read = f"SELECT encode(pg_read_binary_file('pg_wal/{int(timeline):08X}.history'), 'escape')"
+    return WalHistory(system, int(timeline), 0, parse_forks(query(read)) if timeline != "1" else {})
+
+
+def is_tail_unacknowledged(local: WalHistory, source: WalHistory, query: Query) -> bool:
+    """Return whether it is certain that no commit that this server has beyond the fork was acknowledged.
+
+    That is so if the timeline ended with the promotion of a synchronous standby, which never confirmed those commits.
+    """
+    own, theirs = local.list_timelines(), source.list_timelines()
+    if local.system != source.system or len(theirs) <= len(own) or theirs[: len(own)] != own:
+        return False
+    # The standby may have been promoted on an outdated sync key, after etcd was rebuilt from a single member.
+    if (DATA.parent / ALONE_FOLDER / str(local.timeline)).exists():
+        return False
+    return str(theirs[len(own)][0]) in query(f"SELECT pg_ls_dir('{LOSSLESS_FOLDER}', true, false)").split()
+
+
+def save_before_rewind(query: Query) -> None:
+    """Return once this stopped server can be rewound without destroying an acknowledged write. Raises Refused."""
+    source = read_source_history(query)
+    clear_refusal()
+    try:
+        FOLDER.mkdir(mode=0o700, exist_ok=True)
+        with (FOLDER / ".lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            server = StoppedServer(PROGRAMS, DATA, lock.fileno())
+            local = _read_stopped_history(server)
+            if not (is_tail_unacknowledged(local, source, query) or are_writes_saved(local, source)):
+                _save_commits(server, source, query)
+    except (SaveError, OSError) as error:
+        facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
+        record_refusal(facts)
+        raise Refused(f"not rewound, because the commits that the primary lacks cannot be saved: {facts}") from error
+
+
+def _read_stopped_history(server: StoppedServer) -> WalHistory:
+    control = server.read_control()
+    timelines, starts = zip(*server.read_history(control), strict=True)
+    forks = dict(zip(timelines, starts[1:], strict=False))
+    return WalHistory(control["Database system identifier"], timelines[-1], server.get_applied_lsn(control), forks)
+
+
+def _has_same_wal(tail: dict[str, Any], query: Query) -> bool:
+    """Return whether the source has this end of WAL, as when a standby caught up after Patroni chose to rewind it.
+
+    Equal histories do not prove that, because two servers can be promoted at the same position.
+    """
+    read = f"pg_read_binary_file('pg_wal/{tail['file']}', 0, {tail['length']}, true)"
+    return bool(query(f"SELECT encode(sha256({read}), 'hex')") == tail["sha256"])
+
+
+def _save_commits(server: StoppedServer, source: WalHistory, query: Query) -> None:
+    reference = [(timeline, start) for timeline, start in source.list_timelines()]
+    counted = answer_request(server, "count", reference, FOLDER)
+    if list(map(tuple, counted["history"])) == reference and counted["tail"] and _has_same_wal(counted["tail"], query):
+        return
+    if counted["transactions"] or not counted["exact"]:
+        path = Path(answer_request(server, "save", reference, FOLDER)["path"])
+        (path / "automatic").touch()
+        print(f"saved {counted['transactions']} transactions that the primary lacks in {path}")
+    if counted["tail"]:  # This permits a re-seed if the rewind fails.
+        SAVED_MARKER.write_text(json.dumps({"reference": reference, "tails": [counted["tail"]]}))
+
+
+def record_refusal(facts: dict[str, Any]) -> None:
+    clear_refusal()
+    for marker in (REFUSED_FALLBACK, REFUSED_MARKER):
+        with suppress(OSError), marker.open("x") as file:
+            json.dump(facts, file)
+
+
+def clear_refusal() -> None:
+    for marker in (REFUSED_FALLBACK, REFUSED_MARKER):
+        with suppress(OSError):
+            marker.unlink()
+
+
+def read_refusal() -> dict[str, Any]:
+    """Return why this server's data may not be replaced, with the refusal's `age` in seconds; {} if they may."""
+    for marker in (REFUSED_FALLBACK, REFUSED_MARKER):
+        with suppress(OSError, ValueError):
+            return {**json.loads(marker.read_text()), "age": time.time() - marker.stat().st_mtime}
+    return {}
+
+
+def retry_refused_rewind(node: PatroniNode, *, is_waiting: bool) -> None:
+    """Restart Patroni, which tries a rewind only once, if a refused one may succeed now. Raises Refused if it did.
+
+    `is_waiting` says whether this host is a standby that does not stream.
+    """
+    refusal = read_refusal()
+    has_space = "needed" in refusal and shutil.disk_usage(FOLDER).free >= refusal["needed"]
+    if not is_waiting:
+        if is_healthy(node.status()):
+            clear_refusal()
+    elif has_space or refusal.get("age", 0) > RETRY_SECONDS:
+        clear_refusal()
+        systemctl("try-restart", "patroni")
+        raise Refused("the refused rewind is being tried again")
+
+
+def list_metrics() -> Iterator[str]:
+    for copy in sorted(marker.parent for marker in FOLDER.glob("timeline-*/automatic")):
+        if not (copy / "reviewed").exists():
+            count = int(json.loads((copy / MANIFEST).read_text())["transactions"])
+            yield f"govcloud_diverged_transactions{{path={json.dumps(str(copy))}}} {count}\n"
+    if refusal := read_refusal():
+        yield f'govcloud_rewind_refused{{reason="{"no-space" if "needed" in refusal else "save-failed"}"}} 1\n'
+
+
+def publish_metrics() -> None:
+    with suppress(OSError):  # The previous metrics stay if the volume cannot be read.
+        METRICS.with_suffix(".new").write_text("".join(list_metrics()))
+        METRICS.with_suffix(".new").replace(METRICS)

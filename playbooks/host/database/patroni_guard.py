@@ -1,0 +1,120 @@
+"""Runs Patroni with the rules of patroni_leadership.py, and leaves the evidence that patroni_discard.py needs.
+
+Patroni has no hook for taking the leader key: `pre_promote` does not run on a primary that resumes after a hang. This
+program therefore wraps its etcd requests. tests/playbooks/test_patroni_guard.py checks that with the locked version.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import logging
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from playbooks.host.database.patroni_leadership import LeaderCandidate, Message, Promotion, get_written_key
+from playbooks.host.database.patroni_wal import ALONE_FOLDER, LOSSLESS_FOLDER
+
+SKIPPED_TIMELINE = "# Another server may have used this timeline.\n"
+logger = logging.getLogger("patroni.guard")
+
+
+class LeaderGuard:
+    """Wraps the etcd client and the promotion of `ha`, which is Patroni's high-availability loop."""
+
+    def __init__(self, ha: Any) -> None:
+        self._ha, self._client, self._prefix = ha, ha.dcs._client, ha.dcs.client_path("")  # noqa: SLF001 - no public access
+        self._data = Path(ha.state_handler.data_dir)
+        self._may_have_skipped_timelines = True
+        self._call_rpc, self._client.call_rpc = self._client.call_rpc, self.call_rpc
+        self._run_cycle, ha.run_cycle = ha.run_cycle, self.run_cycle
+        self._prepare_promotion = ha.process_sync_replication_prepromote
+        ha.process_sync_replication_prepromote = self.prepare_promotion
+
+    def call_rpc(self, method: str, fields: Message, retry: Any = None) -> Any:
+        """Send an etcd request. A write to a key that decides who leads is sent as a guarded transaction."""
+        transaction = {"/kv/txn": fields, "/kv/put": {"compare": [], "success": [{"request_put": fields}]}}.get(method)
+        key = transaction and get_written_key(transaction, self._prefix)
+        if not transaction or key not in {"leader", "sync", "promotion", "history"}:
+            return self._call_rpc(method, fields, retry)
+        guarded, refusal = self._read_candidate().guard_transaction(transaction)
+        response = self._call_rpc("/kv/txn", guarded, retry)
+        if not response.get("succeeded"):
+            if refusal:
+                logger.warning("This node may not be the primary: %s. Run `govcloud recover`.", refusal)
+            return response if method == "/kv/txn" else {}
+        if key == "sync" and self._ha.state_handler.role == "primary":
+            put = transaction["success"][0].get("request_put")
+            has_standby = put and json.loads(base64.b64decode(put["value"])).get("sync_standby")
+            _set_marker(self._data.parent / ALONE_FOLDER / str(self._find_newest_timeline()), exists=not has_standby)
+        return response
+
+    def prepare_promotion(self) -> bool:
+        """Record the promotion in etcd and in the data directory; return whether Patroni may promote now."""
+        promotion = self._ha.dcs.handle_etcd_exceptions(lambda dcs: dcs.retry(self._record_promotion))
+        if not (promotion and self._prepare_promotion()):
+            return False
+        _set_marker(self._data / LOSSLESS_FOLDER / str(promotion.timeline), exists=promotion.lossless)
+        # PostgreSQL takes the first number that has no history file.
+        for timeline in range(self._find_newest_timeline() + 1, promotion.timeline):
+            self._may_have_skipped_timelines = True
+            (self._data / f"pg_wal/{timeline:08X}.history").write_text(SKIPPED_TIMELINE)
+        return True
+
+    def run_cycle(self) -> Any:
+        """Run one cycle of Patroni, after removing the history files of a promotion that did not complete.
+
+        A standby would take the last of them for the timeline to follow, and refuse to start.
+        """
+        if self._may_have_skipped_timelines and not (self._ha.is_leader() and self._ha.state_handler.is_running()):
+            with suppress(OSError):  # Patroni handles a data directory that cannot be read.
+                newest = self._find_newest_timeline()
+                for file in self._data.glob("pg_wal/*.history"):
+                    if int(file.stem, 16) > newest:
+                        file.unlink()
+                self._may_have_skipped_timelines = False
+        return self._run_cycle()
+
+    def _record_promotion(self, retry: Any) -> Promotion | None:
+        promotion = self._read_candidate().plan_promotion(self._find_newest_timeline())
+        is_written = self._client.put(f"{self._prefix}promotion", json.dumps(vars(promotion)), retry=retry)
+        return promotion if is_written else None
+
+    def _read_candidate(self) -> LeaderCandidate:
+        rows, postgresql = self._client.get_cluster(self._prefix), self._ha.state_handler
+        keys = {row["key"].removeprefix(self._prefix): (row["value"], int(row["mod_revision"])) for row in rows}
+        return LeaderCandidate(postgresql.name, self._prefix, keys, postgresql.role, postgresql.get_replica_timeline)
+
+    def _find_newest_timeline(self) -> int:
+        files = sorted(self._data.glob("pg_wal/*.history"), reverse=True)
+        return next((int(file.stem, 16) for file in files if file.read_text() not in {SKIPPED_TIMELINE, ""}), 1)
+
+
+def _set_marker(path: Path, *, exists: bool) -> None:
+    try:
+        if exists:
+            path.parent.mkdir(exist_ok=True)
+            path.touch()
+        else:
+            path.unlink(missing_ok=True)
+    except OSError as error:  # A full volume must not prevent a failover.
+        logger.warning("Cannot update %s: %s", path, error)
+
+
+def main() -> None:
+    # Patroni imports this file again whenever it starts PostgreSQL, and this import would delay that.
+    from patroni import __main__ as patroni_main  # noqa: PLC0415 - see above
+
+    initialize = patroni_main.Patroni.__init__
+
+    def initialize_with_guard(daemon: Any, *arguments: Any) -> None:
+        initialize(daemon, *arguments)
+        LeaderGuard(daemon.ha)
+
+    patroni_main.Patroni.__init__ = initialize_with_guard
+    patroni_main.main()
+
+
+if __name__ == "__main__":
+    main()

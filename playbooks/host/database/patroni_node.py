@@ -1,0 +1,334 @@
+"""Inspects, configures, restarts, stops or starts this host's Patroni node while the cluster stays available."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from playbooks.host.database.patroni_dynamic import build_config_patch
+from playbooks.host.database.patroni_progress import (
+    measure_checkpoint,
+    measure_node,
+    measure_peer_lag,
+    wait_with_progress,
+)
+from playbooks.host.database.patroni_rest import (
+    DATA,
+    SETTINGS,
+    PatroniNode,
+    Refused,
+    create_tls_context,
+    fetch_json,
+    get_role,
+    is_healthy,
+    systemctl,
+)
+from playbooks.host.database.patroni_sizing import HostSize, measure_memory_mb, size_parameters
+
+REST_PORT = 8008
+VENV = Path("/opt/govcloud/patroni")
+YAML = Path("/etc/patroni/patroni.yml")
+CERTIFICATE = Path("/etc/govcloud/tls/host.crt")
+UNIT = Path("/etc/systemd/system/patroni.service")
+GUARD_FILES = tuple(Path(__file__).with_name(name) for name in ("patroni_guard.py", "patroni_leadership.py"))
+# The other units that write to the data volume. A cloud without backups has no archive sender.
+VOLUME_UNITS = ("govcloud-archive", "govcloud-stall-watch")
+ARCHIVER = Path("/usr/local/lib/govcloud/pgbackrest-archive")
+# Touched each time the running Patroni reloads its configuration.
+RELOAD_MARKER = Path("/run/govcloud-patroni-loaded")
+# How long PostgreSQL may take to start again before another node may take over.
+RESTART_SECONDS = 50
+LEADER_ROLES = ("primary", "standby_leader")
+RUNNING = ("running", "streaming")
+
+
+def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connections: int) -> dict[str, Any]:
+    """Return the installed versions, PostgreSQL parameters sized for this host, and any cluster that took over.
+
+    `leads` says whether this node is the leader of its cluster. `debian` is None if that package is not installed.
+    """
+    version = _read_output([str(VENV / "bin" / "patroni"), "--version"])
+    debian = _read_output(["dpkg-query", "-W", "-f", "${Status} ${Version}", "patroni"])
+    actual = HostSize(measure_memory_mb(), shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
+    return {
+        "promoted": None if (DATA / "PG_VERSION").exists() else find_promoted_cluster(scope, peers),
+        "patroni": version.split()[-1] if version else "0",
+        "debian": debian.split()[-1] if debian.startswith("install ok installed") else None,
+        "archiver": ARCHIVER.exists(),
+        "flows": Path("/etc/patroni/flows.json").exists(),
+        "leads": SETTINGS.exists() and get_role(PatroniNode.read().status()) in LEADER_ROLES,
+        "sizing": size_parameters(declared.cap(actual), max_connections),
+    }
+
+
+def find_promoted_cluster(scope: str, peers: list[str]) -> str | None:
+    """Return the name of another Patroni cluster that is primary while no node of the cluster `scope` runs.
+
+    Returns None if there is no such cluster, in which case starting a new node is safe.
+    """
+    primary_scope = None
+    for status in [fetch_json(f"https://{peer}:{REST_PORT}/patroni", create_tls_context()) for peer in peers]:
+        peer_scope = status.get("patroni", {}).get("scope")
+        if peer_scope == scope and status.get("state") in {"running", "streaming"}:
+            return None
+        if peer_scope and peer_scope != scope and get_role(status) == "primary":
+            primary_scope = str(peer_scope)
+    return primary_scope
+
+
+def converge_node(node: PatroniNode, wanted: dict[str, Any], standbys: int, timeout: float) -> list[str]:
+    """Wait until the node is healthy; on the leader, then apply the declared configuration. Return the changes.
+
+    Args:
+        node: this host's node.
+        wanted: {dynamic, standby, databases, passwords} as the play declares them.
+        standbys: how many other nodes of the cluster the play reached; one of them must become synchronous.
+        timeout: seconds that each wait may last without progress.
+    """
+    changes: list[str] = []
+    if not is_healthy(node.status()) or lacks_replication_rules():
+        # This node or a new replica may be waiting for settings that Patroni has not loaded yet.
+        changes += reload_if_changed(read_start_time())
+    seeded = (DATA / "PG_VERSION").exists() or any(m.get("state") in RUNNING for m in node.members())
+    hint = "" if seeded else "; if no node has data any more, run: govcloud restore --rebuild"
+    failure = f"{node.name} is not healthy: see 'journalctl -u patroni'{hint}"
+    wait_with_progress(failure, lambda: is_healthy(node.status()), timeout, lambda: measure_node(node))
+    if get_role(node.status()) not in LEADER_ROLES:
+        return changes
+    # A leader may run briefly before the dynamic configuration is in etcd; Patroni refuses changes until then.
+    wait_with_progress(
+        f"{node.scope} has no configuration in etcd: see /config", lambda: bool(node.get("/config")), timeout
+    )
+    patch = build_config_patch(node.get("/config"), wanted["dynamic"], wanted["standby"])
+    if patch:
+        changes += reload_if_changed(read_start_time())  # the REST password may be new
+        node.act("PATCH", "/config", patch)
+        # Nodes report pending restarts only after their next Patroni loop.
+        time.sleep(wanted["dynamic"]["loop_wait"] + 1)
+        changes.append(f"settings {', '.join(sorted(patch))}")
+    if standbys:
+        failure = f"{node.scope} has no synchronous standby: check /cluster on its leader {node.name}, and the replicas"
+        wait_with_progress(failure, lambda: bool(list_sync_standbys(node)), timeout, lambda: measure_peer_lag(node))
+    if get_role(node.status()) == "primary":
+        changes += create_databases(wanted, timeout)
+    return changes
+
+
+def lacks_replication_rules() -> bool:
+    """Return whether pg_hba.conf still lacks the replication rule of a declared node."""
+    rules = DATA / "pg_hba.conf"
+    if not rules.exists() or not YAML.exists():
+        return False
+    declared = re.findall(r"hostssl replication .*", YAML.read_text(encoding="utf-8"))
+    return not set(declared) <= set(rules.read_text(encoding="utf-8").splitlines())
+
+
+def create_databases(wanted: dict[str, Any], timeout: float) -> list[str]:
+    """Create the declared databases and owner roles as the user postgres, for as long as that makes progress."""
+    argv = [str(VENV / "bin" / "python"), str(Path(__file__).with_name("patroni_databases.py"))]
+    request = json.dumps({key: wanted.get(key, []) for key in ("databases", "passwords", "connections", "parameters")})
+    with tempfile.NamedTemporaryFile("w") as output, tempfile.TemporaryFile("w+") as declaration:
+        print(request, file=declaration)
+        declaration.seek(0)
+        process = subprocess.Popen(
+            argv, stdin=declaration, stdout=output, stderr=subprocess.STDOUT, user="postgres", cwd="/"
+        )
+
+        def read_lines() -> list[str]:
+            return Path(output.name).read_text(encoding="utf-8").splitlines()
+
+        def has_ended() -> bool:
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(min(2.0, timeout))
+            return process.returncode is not None
+
+        try:
+            wait_with_progress(
+                "cannot create the databases: check the data volume, and that commits find a synchronous standby",
+                has_ended,
+                timeout,
+                lambda: {**measure_checkpoint(), "{:,} changes to databases and roles": len(read_lines())},
+            )
+        finally:
+            process.kill()
+            process.wait()
+        if process.returncode:
+            raise Refused(f"cannot create the databases: {''.join(read_lines()[-1:])}")
+        return read_lines()
+
+
+def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: float) -> list[str]:
+    """Reload or restart this node for new settings, if it has `wanted_role`. Return the changes.
+
+    A primary switches over before Patroni restarts. No node stops until `standbys` other nodes are running, so if one
+    fails to come back, the rest stay up.
+    """
+    if (get_role(node.status()) in LEADER_ROLES) != (wanted_role == "leader"):
+        return []
+    changes: list[str] = []
+    since = read_start_time()
+    if read_newest_mtime(UNIT, *GUARD_FILES, VENV / "requirements.sha256") > since:
+        wait_for_other_nodes(node, standbys, timeout)
+        changes += reload_if_changed(since) + switch_over(node, timeout)
+        systemctl("restart", "patroni")
+        changes.append("restarted Patroni")
+    else:
+        changes += reload_if_changed(since)
+    wait_until_healthy(node, timeout)
+    if node.status().get("pending_restart"):
+        wait_for_other_nodes(node, standbys, timeout)
+        checkpoint(timeout)
+        # No switchover here: replicas accept a lower limit only after the primary has started with it.
+        node.act("POST", "/restart", {"restart_pending": True, "timeout": RESTART_SECONDS})
+        changes.append("restarted PostgreSQL")
+        wait_until_healthy(node, timeout)
+    return changes
+
+
+def stop_node(node: PatroniNode, timeout: float) -> list[str]:
+    """Stop Patroni and PostgreSQL on this host; a primary switches over first."""
+    changes = switch_over(node, timeout)
+    systemctl("stop", "patroni")
+    _read_output(["systemctl", "stop", *VOLUME_UNITS])
+    if (DATA / "postmaster.pid").exists():
+        raise Refused(f"{node.name}: PostgreSQL did not stop: see 'journalctl -u patroni'")
+    return [*changes, "stopped"]
+
+
+def start_node(node: PatroniNode, timeout: float) -> list[str]:
+    """Start this node and wait until it is healthy."""
+    systemctl("start", "patroni")
+    _read_output(["systemctl", "start", *VOLUME_UNITS])
+    wait_until_healthy(node, timeout)
+    return ["started"]
+
+
+def checkpoint(timeout: float) -> None:
+    """Run a PostgreSQL checkpoint before a shutdown, so that the shutdown is short even for a large database."""
+    argv = ["psql", "-XqAtc", "CHECKPOINT"]
+    with subprocess.Popen(argv, user="postgres", cwd="/", stdout=subprocess.DEVNULL) as process:
+        try:
+            failure = "a checkpoint does not finish: check the data volume"
+            wait_with_progress(failure, lambda: process.poll() is not None, timeout, measure_checkpoint)
+        finally:
+            process.kill()
+
+
+def wait_until_healthy(node: PatroniNode, timeout: float) -> None:
+    failure = f"{node.name} did not come back: see 'journalctl -u patroni'"
+    wait_with_progress(failure, lambda: is_healthy(node.status()), timeout, lambda: measure_node(node))
+
+
+def wait_for_other_nodes(node: PatroniNode, count: int, timeout: float) -> None:
+    """Wait until `count` other nodes of the cluster are running. Raises Refused with the state of each member."""
+
+    def running() -> int:
+        return sum(m["name"] != node.name and m.get("state") in RUNNING for m in node.members())
+
+    states = ", ".join(f"{m['name']} {m.get('state')}" for m in node.members())
+    wait_with_progress(
+        f"{node.name} was not restarted, because other nodes of {node.scope} are not running ({states}). Its new"
+        " settings are pending: start those nodes (see 'journalctl -u patroni' there), then deploy again",
+        lambda: running() >= count,
+        timeout,
+        lambda: measure_peer_lag(node),
+    )
+
+
+def read_start_time() -> int:
+    """Return when the running Patroni was started, in seconds since the epoch."""
+    return int(systemctl("show", "patroni", "--property=ExecMainStartTimestamp", "--value", "--timestamp=unix")[1:])
+
+
+def reload_if_changed(since: int) -> list[str]:
+    """Reload Patroni if its configuration or certificate changed after its start (`since`) and its last reload."""
+    if read_newest_mtime(YAML, CERTIFICATE) <= max(since, read_newest_mtime(RELOAD_MARKER)):
+        return []
+    systemctl("reload", "patroni")
+    RELOAD_MARKER.touch()
+    time.sleep(2.0)
+    return ["reloaded"]
+
+
+def switch_over(node: PatroniNode, timeout: float) -> list[str]:
+    """Switch over to the synchronous standby. Do nothing unless this node is the primary and has one."""
+    candidates = list_sync_standbys(node) if get_role(node.status()) == "primary" else []
+    if not candidates:
+        return []
+    checkpoint(timeout)
+    node.act("POST", "/switchover", {"leader": node.name, "candidate": candidates[0]})
+    failure = (
+        f"{node.name} switched over to {candidates[0]} but does not replicate from it: see 'journalctl -u patroni'"
+    )
+    wait_with_progress(
+        failure,
+        lambda: get_role(node.status()) == "replica" and is_healthy(node.status()),
+        timeout,
+        lambda: measure_node(node),
+    )
+    return [f"handed over to {candidates[0]}"]
+
+
+def list_sync_standbys(node: PatroniNode) -> list[str]:
+    """Return the names of the synchronous standbys as Patroni knows them."""
+    return [m["name"] for m in node.members() if m.get("role") in {"sync_standby", "quorum_standby"}]
+
+
+def read_newest_mtime(*paths: Path) -> int:
+    """Return the latest modification time of the files in whole seconds since the epoch, or 0 if none exists."""
+    return max((int(p.stat().st_mtime) for p in paths if p.exists()), default=0)
+
+
+def _read_output(command: list[str]) -> str:
+    try:
+        return subprocess.run(command, capture_output=True, text=True, timeout=30, check=False).stdout.strip()
+    except FileNotFoundError:
+        return ""
+
+
+def main(argv: list[str] | None = None) -> int:
+    """Run the subcommand on the command line and print 'changed: ...' if it changed anything.
+
+    Returns the exit code: 0, or 2 if the operation was refused.
+    """
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("verb", choices=("look", "settle", "turn", "stop", "start"))
+    parser.add_argument("--role", choices=("replica", "leader"), default="replica")
+    parser.add_argument("--scope", default="")
+    parser.add_argument("--peers", default="", help="comma-separated addresses of the other nodes")
+    parser.add_argument("--size", default="1024,10240,1", help="declared memory and disk in MiB, and processors")
+    parser.add_argument("--connections", type=int, default=200)
+    parser.add_argument("--standbys", type=int, default=0)
+    parser.add_argument("--wait", type=float, default=120.0, metavar="SECONDS", help="timeout without progress")
+    args = parser.parse_args(argv)
+    if args.verb == "look":
+        declared = HostSize(*map(int, args.size.split(",")))
+        print(json.dumps(inspect_host(args.scope, args.peers.split(","), declared, args.connections)))
+        return 0
+    node, timeout = PatroniNode.read(), args.wait
+    try:
+        if args.verb == "settle":
+            changes = converge_node(node, json.loads(SETTINGS.read_text(encoding="utf-8")), args.standbys, timeout)
+        elif args.verb == "turn":
+            changes = apply_settings(node, args.role, args.standbys, timeout)
+        else:
+            changes = {"stop": stop_node, "start": start_node}[args.verb](node, timeout)
+    except Refused as why:
+        print(why, file=sys.stderr)
+        return 2
+    print(f"changed: {'; '.join(changes)}" if changes else "as declared")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

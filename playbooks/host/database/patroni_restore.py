@@ -1,0 +1,237 @@
+"""Rebuilds a Patroni cluster from a backup when none of its nodes is usable, for `govcloud restore --rebuild`.
+
+It does not need the role `backup`, which a new host gets only once its database runs: the role `patroni` installs the
+two modules that they share. Every subcommand is idempotent.
+"""
+
+from __future__ import annotations
+
+import base64
+import fcntl
+import json
+import os
+import shlex
+import shutil
+import sys
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from playbooks.host.backup.restore_process import RESTORE_PROCESSES, Failed, count_bytes, run_while_progressing
+from playbooks.host.backup.restore_replay import AS_POSTGRES, find_replayed_segment, replay_wal
+from playbooks.host.database.patroni_catchup import RESERVE, find_recovery_segment, run, sql
+from playbooks.host.database.patroni_rest import (
+    DATA,
+    TLS,
+    PatroniNode,
+    Refused,
+    create_tls_context,
+    fetch_json,
+    is_healthy,
+    systemctl,
+)
+from playbooks.host.database.patroni_rewind import REWIND_MARKER
+from playbooks.host.database.patroni_wal import SEGMENT_BYTES, parse_lsn, parse_segment
+
+FOLDER = DATA.with_name("restore")
+COPY, RESULT, LOG = FOLDER / "data", FOLDER / "result.json", FOLDER / "log"
+TABLESPACES = FOLDER / "tablespaces"
+"""A link to the folder that holds the tablespaces of the restored copy."""
+QUEUE = Path("/var/lib/postgresql/archive-queue")
+BACKUP_PORT, ETCD_PORT = 8432, 2379
+LOCK = Path("/run/govcloud-restore.lock")
+
+
+def look() -> dict[str, Any]:
+    """Return whether this host has data and is healthy, its server's system identifier, and the free disk space."""
+    running = ""
+    with suppress(Refused):
+        running = sql("SELECT system_identifier FROM pg_control_system()")
+    return {
+        "has_data": any(DATA.glob("*")),
+        "running": running,
+        "in_order": is_healthy(PatroniNode.read().status()),
+        "free": shutil.disk_usage(DATA.parent).free,
+    }
+
+
+def progress() -> str:
+    """Return the progress of the restore on this host, or else of the replica that Patroni is creating."""
+    if COPY.exists():
+        return find_replayed_segment(LOG) or f"{count_bytes(COPY, TABLESPACES) >> 20} MB"
+    size = f"{count_bytes(DATA, *DATA.parent.glob('tablespaces-*')) >> 20} MB"
+    return (
+        size
+        if (segment := find_recovery_segment()) is None
+        else f"{size}, WAL {segment >> 8:X}/{segment & 255:02X}000000"
+    )
+
+
+def unpack(text: str) -> dict[str, Any]:
+    """Restore a backup and replay its WAL in a directory next to the data directory, unless already done.
+
+    `text` is the request as JSON. The result includes the time of the last replayed transaction.
+    """
+    request = json.loads(text)
+    with LOCK.open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # an earlier run continues even if its controller was killed
+        with suppress(FileNotFoundError, ValueError):
+            if (result := json.loads(RESULT.read_text()))["order"] == request and COPY.exists():
+                return dict(result)
+        discard_copy()
+        try:
+            restore(request)
+            result = {"order": request, "last_transaction": replay(request)}
+        except (Refused, Failed):
+            discard_copy()
+            raise
+        RESULT.write_text(json.dumps(result))
+        return result
+
+
+def discard_copy() -> None:
+    with suppress(Refused):
+        run("pg_ctl", "-D", COPY, "-m", "immediate", "stop")
+    if COPY.exists() and TABLESPACES.is_symlink():  # once the copy is installed, its tablespaces are live data
+        shutil.rmtree(TABLESPACES.resolve(), ignore_errors=True)
+    shutil.rmtree(FOLDER, ignore_errors=True)
+
+
+def pgbackrest(repository: str, stanza: str) -> list[str]:
+    files = {"ca": "ca.crt", "cert": "host.crt", "key": "host.key"}
+    return [
+        *("pgbackrest", "--no-config", "--log-level-file=off", f"--lock-path={FOLDER}", f"--pg1-path={COPY}"),
+        *(f"--stanza={stanza}", f"--repo1-host={repository}", "--repo1-host-type=tls"),
+        f"--repo1-host-port={BACKUP_PORT}",
+        *(f"--repo1-host-{option}-file={TLS / name}" for option, name in files.items()),
+    ]
+
+
+def restore(request: dict[str, Any]) -> None:
+    need, free = request["size"] * 6 // 5 + RESERVE, shutil.disk_usage(DATA.parent).free
+    if free < need:
+        raise Refused(f"{DATA.parent} has {free >> 20} MB free and {need >> 20} MB are needed: raise volume_gb")
+    # The original locations hold the data that are kept, or are gone with the host. Replicas use the same new path.
+    tablespaces = DATA.with_name(f"tablespaces-{time.time_ns()}")
+    run("mkdir", "-m", "700", FOLDER, COPY)
+    TABLESPACES.symlink_to(tablespaces)
+    options = f"--set={request['label']}", f"--tablespace-map-all={tablespaces}", f"--process-max={RESTORE_PROCESSES}"
+    argv = [*AS_POSTGRES, *pgbackrest(request["repository"], request["stanza"]), *options, "restore"]
+    run_while_progressing(argv, lambda: count_bytes(COPY, tablespaces))
+
+
+def replay(request: dict[str, Any]) -> str:
+    """Replay WAL on the restored copy, promote it and stop it; the server listens only on a private socket.
+
+    Raises Refused if the replay ends before the end of the archive.
+    """
+    server = f"host={FOLDER} dbname=postgres"
+    fetch = (
+        f"{shlex.join(pgbackrest(request['repository'], stanza))} archive-get %f %p" for stanza in request["stanzas"]
+    )
+    settings = {
+        "listen_addresses": "",
+        "unix_socket_directories": str(FOLDER),
+        "log_line_prefix": "",
+        "timezone": "UTC",
+        "max_logical_replication_workers": "0",
+        # With no archive_command, the new timeline's history file stays queued until Patroni's server archives it.
+        "archive_mode": "on",
+        "restore_command": " || ".join(fetch),
+        "recovery_target_time": request["at"],
+        "recovery_target_timeline": request["target_timeline"],
+        "recovery_target_action": "promote",
+    }
+    (FOLDER / "postgresql.conf").write_text("".join(f"{name} = '{value}'\n" for name, value in settings.items()))
+    (COPY / "postgresql.auto.conf").write_text("")
+    # Patroni must use the declared configuration; the restored one may be that of a standby cluster.
+    (COPY / "patroni.dynamic.json").unlink(missing_ok=True)
+
+    def is_promoted() -> bool:
+        with suppress(Refused):
+            return sql("SELECT pg_is_in_recovery()", server) == "f"
+        return False
+
+    replay_wal(COPY, LOG, {"config_file": FOLDER / "postgresql.conf"}, is_promoted)
+    end, _, last = sql("SELECT pg_last_wal_replay_lsn(), pg_last_xact_replay_timestamp()", server).partition("|")
+    # PostgreSQL treats a segment that it cannot fetch as the end of the archive.
+    if not request["at"] and parse_lsn(end) <= parse_segment(request["segment"]) * SEGMENT_BYTES:
+        raise Refused(
+            f"the replay ended at {end}, before segment {request['segment']}; its last transaction is of {last or '-'}."
+            " Repeat it, name the other repository with --from, or an earlier time with --at"
+        )
+    run("pg_ctl", "-D", COPY, "-t", "3600", "stop", seconds=3700)
+    return last
+
+
+def set_aside(stamp: str) -> list[str]:
+    """Move the data of a stopped server, and its unsent WAL, to a `kept-<stamp>` directory."""
+    kept = DATA.with_name(f"kept-{stamp}")
+    kept.mkdir(mode=0o700, exist_ok=True)
+    shutil.chown(kept, "postgres", "postgres")
+    # The queued WAL may have the same timeline number as the restored cluster.
+    for file in QUEUE.glob("*/*"):
+        (kept / file.parent.name).mkdir(exist_ok=True)
+        with suppress(FileNotFoundError):
+            file.rename(kept / file.parent.name / file.name)
+    if any(DATA.glob("*")):
+        DATA.rename(kept / DATA.name)
+    REWIND_MARKER.unlink(missing_ok=True)
+    run("sync", DATA.parent, kept)
+    if any(kept.iterdir()):
+        return [str(kept)]
+    kept.rmdir()
+    return []
+
+
+def reset_store(system: str, *members: str) -> None:
+    """Delete the Patroni cluster's keys in etcd.
+
+    If the system identifier `system` is given, the cluster stays marked as initialized, so that no empty node
+    bootstraps a new cluster.
+    """
+    prefix = f"/service/{PatroniNode.read().scope}/"
+    initialize_key, end = f"{prefix}initialize", f"{prefix[:-1]}0"
+    spans = [(prefix, initialize_key), (f"{initialize_key}\0", end)] if system else [(prefix, end)]
+    requests: list[dict[str, Any]] = [
+        {"request_delete_range": {"key": encode_base64(first), "range_end": encode_base64(last)}}
+        for first, last in spans
+    ]
+    if system:
+        requests.append({"request_put": {"key": encode_base64(initialize_key), "value": encode_base64(system)}})
+    answers = (
+        fetch_json(f"https://{member}:{ETCD_PORT}/v3/kv/txn", create_tls_context(), {"success": requests})
+        for member in members
+    )
+    if not any(answer.get("succeeded") for answer in answers):
+        raise Refused("the cluster's etcd accepts no writes: see `govcloud status`")
+
+
+def encode_base64(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+def install() -> None:
+    """Make the restored copy the data directory; the old data were set aside before."""
+    if systemctl("show", "--value", "--property=MainPID", "patroni") != "0":
+        raise Refused("Patroni was started meanwhile")
+    COPY.rename(DATA)
+    run("sync", DATA.parent)
+    shutil.rmtree(FOLDER)
+
+
+def main(verb: str, *argv: str) -> int:
+    os.chdir("/")
+    verbs: tuple[Callable[..., Any], ...] = (look, progress, unpack, set_aside, reset_store, install)
+    try:
+        print(json.dumps({function.__name__: function for function in verbs}[verb](*argv)))
+    except (Refused, Failed, OSError) as why:
+        print(why, file=sys.stderr)
+        return 2
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

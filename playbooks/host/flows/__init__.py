@@ -1,0 +1,1 @@
+"""Replicates tables between databases, for data flows and online migrations."""

@@ -1,0 +1,215 @@
+"""Migrates one database of a wave (a group of databases that move together) by logical replication.
+
+Clients can connect to at most one of the old and the new database. That one is "open", and a data flow replicates it to
+the "closed" one. docs/migration.md explains why no row is lost.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, replace
+from math import inf
+from typing import Any
+
+import psycopg
+
+from playbooks.host.flows.gates import DatabaseGate
+from playbooks.host.flows.objects import (
+    copy_large_objects,
+    copy_schema,
+    copy_sequences,
+    refresh_views,
+    require_same_objects,
+)
+from playbooks.host.flows.records import commit_heartbeat, create_records, forget_heartbeat, hold_lock, read_record
+from playbooks.host.flows.replicator import FlowLayout, Replicator, open_replicator, prepare_target_session
+from playbooks.host.flows.rows import count_rows
+from playbooks.host.flows.settings import FlowProblem, FlowSpec, fetch_value
+from playbooks.host.flows.slots import FlowSlot
+from playbooks.host.flows.tables import check_source_tables, read_tables
+
+
+@dataclass(frozen=True)
+class MigrationSide:
+    """The old or the new database of a migration.
+
+    `gate` controls its clients' access. While it is open to them, `outflow` replicates it to the other database, and
+    the migration's status is reported as `phase`.
+    """
+
+    phase: str
+    gate: DatabaseGate
+    outflow: Replicator
+
+
+@dataclass(frozen=True)
+class Migration:
+    """The migration of one database: its first copy, continuous replication, cut-over and roll-back.
+
+    Its only state is the record in each database of whether that database is closed to clients (see DatabaseGate).
+    These records are read and changed while an advisory lock is held in both databases.
+    """
+
+    old: MigrationSide
+    new: MigrationSide
+
+    def start_copy(self) -> dict[str, Any]:
+        """Close the new database to clients, copy the schema and rows into it, and return the row counts.
+
+        Raises FlowProblem if the new database is already in use.
+        """
+        forward = self.old.outflow
+        with self._lock_both():
+            forward.slot.check_server()
+            check_source_tables(forward.flow, read_tables(forward.source, forward.flow))
+            tables = read_tables(forward.target, forward.flow)
+            if self.old.gate.read_closure():
+                raise FlowProblem("target-in-use")
+            if not self.new.gate.read_closure():
+                for name, table in tables.items():
+                    if fetch_value(forward.target, f"SELECT true FROM {table.quoted_name} LIMIT 1"):
+                        raise FlowProblem("target-in-use", name)
+                self.new.gate.close_database(turn=1)
+            if not tables:
+                copy_schema(forward.flow.source, forward.flow.target)
+            return count_rows(forward.compare_tables())
+
+    def catch_up(self) -> str:
+        """Replicate from the database that clients use to the other one, and return the migration's phase."""
+        with self.hold_open_side() as side:
+            self._get_other(side).outflow.stop_publishing()
+            side.outflow.catch_up()
+            return side.phase
+
+    @contextmanager
+    def hold_open_side(self) -> Iterator[MigrationSide]:
+        """Yield the database that is open to clients, and block any cut-over or roll-back meanwhile.
+
+        If an interrupted cut-over or roll-back left both databases closed, it is undone first.
+        """
+        with self._lock_both():
+            side = self._find_last_writer()
+            if closure := side.gate.read_closure():
+                if closure["is_final"]:
+                    raise FlowProblem("both-closed")
+                self._reopen(side)
+            elif not self._get_other(side).gate.read_closure().get("is_final"):
+                self._get_other(side).gate.finalise_closure()
+            yield side
+
+    def switch_to(self, wanted: MigrationSide, window_s: float = inf) -> dict[str, Any]:
+        """Cut over or roll back: close the other database to clients, copy its last commits, and open `wanted`.
+
+        Returns the row counts and the downtime, or {} if `wanted` was already the database in use. Raises FlowProblem
+        if the downtime cannot begin within `window_s` seconds.
+        """
+        deadline = time.monotonic() + window_s
+        with self._lock_both():
+            current = self._find_last_writer()
+            if current is wanted:
+                if wanted.gate.read_closure():
+                    self._reopen(wanted)
+                return {}
+            rows, layout = _prepare_switch(current, wanted)
+            if (began := time.monotonic()) > deadline:
+                raise FlowProblem("window-closed")
+            try:
+                current.gate.close_database(turn=wanted.gate.read_closure()["turn"] + 1)
+                _finish_copy(current.outflow, wanted.outflow, layout, began)
+            except Exception:
+                with suppress(psycopg.Error):  # the agent reopens it when it is reachable again
+                    current.gate.open_database()
+                raise
+            # If this fails, it may have committed all the same, so the other database must stay closed.
+            wanted.gate.open_database()
+            downtime_s = round(time.monotonic() - began, 2)
+            with suppress(psycopg.Error):  # the agent does this too
+                current.gate.finalise_closure()
+            return rows | {"downtime_s": downtime_s}
+
+    @contextmanager
+    def _lock_both(self) -> Iterator[None]:
+        with hold_lock(self.new.gate.session, "gate"), hold_lock(self.old.gate.session, "gate"):
+            yield
+
+    def _find_last_writer(self) -> MigrationSide:
+        """Return the database that is open to clients or, if neither is, the one that was closed last.
+
+        Raises FlowProblem if both are open.
+        """
+        old, new = (side.gate.read_closure().get("turn", inf) for side in (self.old, self.new))
+        if old == new:
+            for side in (self.old, self.new):  # either one may now get rows that a resynchronisation must not remove
+                forget_heartbeat(side.outflow.source, side.outflow.flow.slot)
+            raise FlowProblem("both-open")
+        return self.old if old > new else self.new
+
+    def _get_other(self, side: MigrationSide) -> MigrationSide:
+        return self.new if side is self.old else self.old
+
+    def _reopen(self, side: MigrationSide) -> None:
+        # Write to the other database first. A former primary could wrongly report that database as closed, but this
+        # commit would then block, waiting for a synchronous standby.
+        self._get_other(side).gate.finalise_closure()
+        side.gate.open_database()
+
+
+def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[dict[str, Any], FlowLayout]:
+    """Do the parts of a cut-over or roll-back that need no downtime, such as comparing all rows.
+
+    Returns the row counts, and the table definitions for the data flow that will run in the reverse direction.
+    """
+    flow, reverse = current.outflow, wanted.outflow
+    require_same_objects(flow.source, flow.target)
+    rows = count_rows(flow.compare_tables())
+    copy_large_objects(flow.source, flow.target)
+    refresh_views(flow.source, flow.target)
+    layout = reverse.reset_publication()
+    with reverse.slot.open_snapshot(reverse.source, temporary=False):
+        pass
+    for _ in range(2):  # the second pass applies what was written during the first, which can be long
+        flow.catch_up()
+    current.gate.check_clients()
+    return rows, layout
+
+
+def _finish_copy(flow: Replicator, reverse: Replicator, layout: FlowLayout, closed_at: float) -> None:
+    """Copy the last changes while both databases are closed, and record the LSN at which the reverse flow starts.
+
+    Raises FlowProblem if the downtime since `closed_at` exceeds the wave's `max_downtime`.
+    """
+    require_same_objects(flow.source, flow.target)
+    with flow.take_turn():
+        flow.apply_changes()
+    copy_sequences(flow.source, flow.target)
+    copy_large_objects(flow.source, flow.target)
+    reverse.record_start(layout, commit_heartbeat(reverse.source, reverse.flow.slot)[1])
+    if (seconds := time.monotonic() - closed_at) > (flow.flow.max_downtime_s or 0):
+        raise FlowProblem("downtime-exceeded", f"{seconds:.1f} s")
+
+
+@contextmanager
+def open_migration(flow: FlowSpec, *, is_starting: bool = False) -> Iterator[Migration]:
+    """Connect to the old and the new database, and yield their migration.
+
+    Before `govcloud wave start`, which sets `is_starting`, this raises FlowProblem without contacting the old server.
+    """
+    with closing(flow.target.connect()) as target:
+        create_records(target)
+        if not is_starting and read_record(target, "gate") is None:
+            raise FlowProblem("not-started")
+    back = replace(flow, slot=f"{flow.slot}_back", source=flow.target, target=flow.source)
+    with open_replicator(flow) as forward, closing(back.source.connect(privileged=True)) as privileged:
+        privileged.execute("SET log_min_messages = fatal")  # as for the forward flow
+        prepare_target_session(forward.source)
+        reverse = Replicator(back, forward.target, forward.source, FlowSlot(back.slot, back.source, privileged))
+        yield Migration(
+            MigrationSide(
+                "following",
+                DatabaseGate(forward.source, forward.slot.session, is_external=not flow.source.owner),
+                forward,
+            ),
+            MigrationSide("cut-over", DatabaseGate(reverse.source, privileged, is_external=False), reverse),
+        )

@@ -1,0 +1,1 @@
+"""Publishes the metrics that no exporter has."""

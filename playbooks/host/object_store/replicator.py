@@ -1,0 +1,111 @@
+"""Runs Swift's object replicator on demand and reports its state; also watches for peer failures and DR takeovers."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import time
+from collections.abc import Callable
+from typing import Any
+
+import eventlet
+import swift
+from eventlet import wsgi
+from eventlet.green.http import client
+from swift.obj.replicator import ObjectReplicator
+
+from playbooks.host.object_store.rings import write_rings_of
+from playbooks.host.object_store.schedule import Peers, Schedule
+from playbooks.host.object_store.settings import DEVICE, Server, load_settings
+from playbooks.host.object_store.takeover import is_takeover
+from playbooks.host.object_store.volume_watch import is_volume_writable
+
+POLL_SECONDS = 5
+PASS_SECONDS = 20
+
+
+class Replicator(ObjectReplicator):
+    """An object replicator that pushes only changed partitions; Swift's own loop compares all of them every 30 s."""
+
+    def run_forever(self, *_: Any, **__: Any) -> None:
+        self.settings, self.started = load_settings(), time.time()
+        self.others = [server for server in self.settings.servers if server != self.settings.own]
+        self.peers: Peers = dict.fromkeys(server.name for server in self.others)
+        self.takeover = False
+        self.schedule = Schedule(DEVICE / "objects", self._push)
+        listener = eventlet.listen((self.settings.own.loopback, self.settings.ports["status"]))
+        tasks = eventlet.spawn(wsgi.server, listener, self._status, log_output=False), eventlet.spawn(self._watch)
+        next_pass = 0.0
+        while not any(task.dead for task in tasks):
+            eventlet.sleep(1)
+            if self.peers != self.schedule.compared_with or time.monotonic() >= next_pass:
+                self.schedule.run(self.peers, time.monotonic())
+                next_pass = time.monotonic() + PASS_SECONDS
+
+    def _push(self, partitions: set[int]) -> bool:
+        self._zero_stats()
+        self.replicate(override_partitions=partitions)
+        return not self.total_stats.failure
+
+    def _watch(self) -> None:
+        while True:
+            self.peers = dict(
+                zip(self.peers, eventlet.GreenPool().imap(self._read_start_time, self.others), strict=True)
+            )
+            self._follow_takeover()
+            eventlet.sleep(1 if None in self.peers.values() else POLL_SECONDS)
+
+    def _follow_takeover(self) -> None:
+        """Switch the Swift proxy to rings with only this site's servers during a DR takeover, and back afterwards."""
+        unreachable = [name for name, started in self.peers.items() if started is None]
+        databases = self.settings.databases if unreachable else {}
+        promoted = dict(zip(databases, eventlet.GreenPool().imap(self._is_primary, databases.values()), strict=True))
+        takeover = is_takeover(self.settings, unreachable, promoted)
+        if takeover != self.takeover:
+            write_rings_of("proxy", self.settings, site_only=takeover or self.settings.alone)
+            self.takeover = takeover
+            self.logger.warning("DR takeover: single-copy writes are %s", "on" if takeover else "off")
+
+    def _is_primary(self, tunnel: str) -> bool:
+        """Return whether the database host behind `tunnel` is a primary, according to Patroni's /primary endpoint.
+
+        Patroni answers 200 only on a primary that holds the leader lease, never on the leader of a standby cluster.
+        """
+        connection = client.HTTPConnection(tunnel, timeout=POLL_SECONDS)
+        try:
+            connection.request("GET", "/primary")
+            return bool(connection.getresponse().status == client.OK)
+        except (OSError, client.HTTPException):
+            return False
+        finally:
+            connection.close()
+
+    def _read_start_time(self, server: Server) -> float | None:
+        connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=POLL_SECONDS)
+        try:
+            connection.request("GET", "/_status")
+            return float(json.load(connection.getresponse())["started"])
+        except (OSError, client.HTTPException, ValueError):
+            return None
+        finally:
+            connection.close()
+
+    def _status(self, request: dict[str, str], respond: Callable[..., object]) -> list[bytes]:
+        disk = shutil.disk_usage(DEVICE)
+        state = {
+            "version": swift.__version__,
+            "started": self.started,
+            "unreachable": [name for name, started in self.peers.items() if started is None],
+            "in_sync": self.schedule.in_sync(self.peers),
+            "free_bytes": max(0, disk.free - disk.total * self.settings.reserve_percent // 100),
+            "alone": self.settings.alone or self.takeover,
+            "takeover": self.takeover,
+            "writable": is_volume_writable(),
+        }
+        if request.get("QUERY_STRING") == "format=prometheus":
+            values = {name: state[name] for name in ("in_sync", "free_bytes", "alone", "takeover")}
+            values["unreachable_servers"] = list(self.peers.values()).count(None)
+            respond("200 OK", [("Content-Type", "text/plain; version=0.0.4")])
+            return [f"govcloud_objects_{name} {int(value)}\n".encode() for name, value in values.items()]
+        respond("200 OK", [("Content-Type", "application/json")])
+        return [json.dumps(state).encode()]

@@ -1,0 +1,1 @@
+"""Runs an etcd member: its membership, its access filter and the watch of its disk."""

@@ -1,0 +1,1 @@
+"""Prepares a host: its clock, packages, files, volume and this package itself."""

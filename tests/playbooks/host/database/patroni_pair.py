@@ -1,0 +1,116 @@
+"""Two real Patroni nodes on loopback, each with its own copy of the host programs of role patroni."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import uuid
+from contextlib import ExitStack, contextmanager, suppress
+
+import httpx
+import psutil
+import psycopg
+
+from govcloud.polling import wait_until
+from playbooks.host.database.patroni_leadership import encode
+from playbooks.host.database.patroni_rest import PROGRAMS
+from playbooks.host.database.patroni_wal import AS_POSTGRES
+from tests.playbooks.host.database.database_host import Instance, relocated_programs
+from tests.ports import free_port
+
+# The virtual environment may be in a folder that only root can enter.
+READ_ANYWHERE = ("--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search") if AS_POSTGRES else ()
+
+
+class PatroniProcess:
+    def __init__(self, name, root, cluster, *, is_guarded):
+        self.name, self.root, self.api_port = name, root, free_port()
+        self.server = Instance(root, root / PROGRAMS.parent.name / "main", free_port())
+        self._program = [root / "patroni_guard.py"] if is_guarded else ["-m", "patroni"]
+        self._etcd, self._scope = f"http://{cluster['etcd3']['host']}/v3", cluster["scope"]
+        (root / "patroni_rewind.py").chmod(0o755)
+        address, api = f"127.0.0.1:{self.server.port}", f"127.0.0.1:{self.api_port}"
+        users = {"superuser": "postgres", "replication": "replicator", "rewind": "rewinder"}
+        postgresql = {
+            "listen": address,
+            "connect_address": address,
+            "data_dir": str(self.server.data),
+            "bin_dir": str(PROGRAMS),
+            "bin_name": {"pg_rewind": str(root / "patroni_rewind.py")},
+            "pgpass": str(root / "pgpass"),
+            "authentication": {role: {"username": user, "password": "test"} for role, user in users.items()},
+            "parameters": {"unix_socket_directories": str(root), "fsync": "off", "shared_buffers": "8MB"},
+            "basebackup": ["no-sync", {"checkpoint": "fast"}],
+            "use_pg_rewind": True,
+        }
+        restapi = {"listen": api, "connect_address": api}
+        settings = {**cluster, "name": name, "restapi": restapi, "postgresql": postgresql, "watchdog": {"mode": "off"}}
+        (root / "patroni.yml").write_text(json.dumps(settings))
+
+    def start(self):
+        argv = [*AS_POSTGRES, *READ_ANYWHERE, sys.executable, *self._program, self.root / "patroni.yml"]
+        with (self.root / "log").open("a") as log:
+            environ = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8"}
+            self._process = subprocess.Popen(argv, cwd="/", env=environ, stdout=log, stderr=log)
+
+    def list_server_processes(self):
+        with suppress(OSError, psutil.Error):
+            postmaster = psutil.Process(int((self.server.data / "postmaster.pid").read_text().split()[0]))
+            return [postmaster, *postmaster.children()]
+        return []
+
+    def signal_server(self, number):
+        for process in self.list_server_processes():
+            with suppress(psutil.NoSuchProcess):
+                process.send_signal(number)
+
+    def kill(self):
+        self._process.kill()
+        self._process.wait()
+        self.signal_server(9)
+
+    def expire_lease(self):
+        """Revoke the node's lease, which is what etcd does 20 s after the last renewal."""
+        key = encode(f"/service/{self._scope}/members/{self.name}")
+        for row in httpx.post(f"{self._etcd}/kv/range", json={"key": key}).json().get("kvs", ()):
+            httpx.post(f"{self._etcd}/lease/revoke", json={"ID": row["lease"]})
+
+    def passes(self, check):
+        with suppress(httpx.TransportError):
+            return httpx.get(f"http://127.0.0.1:{self.api_port}/{check}", verify=False).is_success
+        return False
+
+    def holds(self, condition):
+        with suppress(psycopg.Error):
+            return self.server.query(f"SELECT {condition}")
+        return False
+
+    def wait_for(self, probe):
+        is_done = wait_until(lambda: self._process.poll() is not None or probe(), 90, 0.25)
+        assert is_done, self._read_log()
+        assert self._process.returncode is None, self._read_log()
+
+    def _read_log(self):
+        return (self.root / "log").read_text()[-6000:]
+
+
+@contextmanager
+def patroni_pair(etcd_port, *, is_guarded=True, is_synchronous=True):
+    """Yield a primary and its streaming standby."""
+    timings = {"ttl": 30, "loop_wait": 1, "retry_timeout": 10}
+    cluster = {
+        "scope": uuid.uuid4().hex,
+        "etcd3": {"host": f"127.0.0.1:{etcd_port}"},
+        "bootstrap": {"dcs": {**timings, "synchronous_mode": is_synchronous}, "initdb": ["no-sync"]},
+    }
+    with ExitStack() as stack:
+        nodes = []
+        for name, check in (("a", "primary"), ("b", "sync" if is_synchronous else "replica")):
+            node = PatroniProcess(name, stack.enter_context(relocated_programs()), cluster, is_guarded=is_guarded)
+            node.start()
+            stack.callback(node.kill)
+            node.wait_for(lambda node=node, check=check: node.passes(check))
+            nodes.append(node)
+        yield nodes

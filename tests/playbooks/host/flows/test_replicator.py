@@ -1,0 +1,198 @@
+"""Data flows between real PostgreSQL servers: every row arrives, or the flow says why not."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from threading import Event
+
+import psycopg
+import pytest
+
+from playbooks.host.flows.agent import drop_unused_slots
+from playbooks.host.flows.replicator import open_replicator
+from playbooks.host.flows.settings import FlowProblem
+from playbooks.host.flows.slots import FlowSlot
+from tests.playbooks.host.database.database_host import replicated_pair, wait_for
+from tests.playbooks.host.flows.conftest import LOGICAL, PEOPLE, build_flow, create_database
+
+pytestmark = pytest.mark.slow
+LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 500) n)"
+
+
+def catch_up(source, target, **keys):
+    with open_replicator(build_flow(source, target, **keys)) as replicator:
+        replicator.catch_up()
+
+
+def test_stream_carries_every_kind_of_change(server, monkeypatch):
+    """Large values, changed keys, identity columns and duplicate rows arrive in batches, without a resynchronisation."""
+    schema = f"""{PEOPLE}; CREATE TABLE "odd %s" ("a""b" json, at timestamptz, n float8[], raw bytea, code char(3));
+        ALTER TABLE "odd %s" REPLICA IDENTITY FULL;
+        CREATE TABLE cases (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, twice int GENERATED ALWAYS AS (id * 2) STORED,
+            person int REFERENCES people ON UPDATE CASCADE, note text)"""
+    source, target = create_database(server, schema), create_database(server, schema)
+    for module in ("flow_slots", "flow_replicator"):
+        monkeypatch.setattr(f"{module}.BATCH_MESSAGES", 5)
+    with open_replicator(build_flow(source, target)) as replicator:
+        replicator.catch_up()
+        for statement in (
+            f"INSERT INTO people VALUES (1, '晋江', {LARGE}), (2, NULL, ''), (3, E'\\\\\\n''', NULL)",
+            f"INSERT INTO cases (person, note) VALUES (1, {LARGE})",
+            "UPDATE people SET id = 9 WHERE id = 1; DELETE FROM people WHERE id = 2; UPDATE cases SET id = DEFAULT",
+            """INSERT INTO "odd %s" SELECT '{ }', now(), '{0.1,NaN}', '\\x00ff', 'a' FROM generate_series(1, 3)""",
+            """DELETE FROM "odd %s" WHERE ctid = '(0,1)'; UPDATE "odd %s" SET n = NULL WHERE ctid = '(0,2)'""",
+        ):
+            source.run(statement)
+        replicator.apply_changes()
+    assert f'decoding for slot "{replicator.slot.name}"' not in (server.root / f"{server.port}.log").read_text()
+    for table in ("people", "cases", '"odd %s"'):
+        assert target.read(table) == source.read(table) != []
+
+
+def test_filter_delivers_only_its_own_rows(source, target):
+    """Rows enter and leave the filter. A narrower filter deletes nothing by itself."""
+    where = {"county": ["a", "x') OR ('1'='1"]}
+    with pytest.raises(FlowProblem, match=r"filter-outside-key: public\.people"):
+        catch_up(source, target, where=where)
+    source.run("UPDATE people SET note = 'n'; ALTER TABLE people REPLICA IDENTITY FULL")
+    catch_up(source, target, where=where)
+    assert target.read() == [("(1,a,n)",)]
+    source.run("UPDATE people SET county = translate(county, 'ab', 'ba'); INSERT INTO people VALUES (3, 'c')")
+    catch_up(source, target, where=where)
+    assert target.read() == [("(2,a,n)",)]
+    with pytest.raises(FlowProblem, match="target-ahead"):
+        catch_up(source, target, where={"county": ["c"]})
+
+
+def test_gap_in_the_stream_is_repaired(source, target):
+    """After each of these events, reading on from the slot would leave the target wrong."""
+    slot = build_flow(source, target).slot
+    catch_up(source, target)
+    for event in (
+        f"SELECT pg_drop_replication_slot('{slot}'), pg_create_logical_replication_slot('{slot}', 'pgoutput')",
+        f"SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())",
+        f"ALTER PUBLICATION {slot} DROP TABLE people; DELETE FROM people WHERE id = 2; ALTER PUBLICATION {slot} ADD TABLE people",
+        "ALTER TABLE people ALTER note TYPE text USING upper(note)",
+        "TRUNCATE people; INSERT INTO people VALUES (7)",
+    ):
+        source.run("UPDATE people SET note = note || 'x'")
+        source.run(event, "postgres")
+        catch_up(source, target)
+        assert target.read() == source.read(), event
+
+
+def test_unsuitable_table_is_named_and_stays_writable(source, target):
+    """The flow continues by itself once the cause is removed."""
+    catch_up(source, target)
+    for change, problem, side, fix in (
+        ("ALTER TABLE people ADD age int DEFAULT 7", "columns-differ: public.people.age", target, "ALTER TABLE people ADD age int"),
+        ("ALTER TABLE people DROP CONSTRAINT people_pkey", "key-missing", source, "ALTER TABLE people ADD PRIMARY KEY (id)"),
+        ("CREATE UNLOGGED TABLE cache (id int PRIMARY KEY)", "table-unlogged: public.cache", source, "DROP TABLE cache"),
+    ):  # fmt: skip
+        source.run(change)
+        with pytest.raises(FlowProblem, match=problem):
+            catch_up(source, target)
+        source.run("UPDATE people SET note = note || 'x'")
+        side.run(fix)
+        catch_up(source, target)
+        assert target.read() == source.read()
+
+
+def test_write_at_the_target_stops_the_flow(source, target):
+    """A comparison finds it, and so does a change that no longer fits."""
+    with open_replicator(build_flow(source, target)) as replicator:
+        replicator.catch_up()
+        target.run("UPDATE people SET note = 'local' WHERE id = 1")
+        for action in (replicator.compare_tables, replicator.catch_up):
+            with pytest.raises(FlowProblem, match=r"rows-differ: public.people \(1\)"):
+                action()
+        found = replicator.resynchronise(overwrite=True)["public.people"]
+        assert (found.rows, found.missing, found.extra, target.read()) == (2, 1, 1, source.read())
+        target.run("DELETE FROM people WHERE id = 1")
+        source.run("UPDATE people SET note = 'new'")
+        with pytest.raises(FlowProblem, match="rows-differ"):
+            replicator.catch_up()
+
+
+def test_comparison_is_exact_under_writes(source, target, monkeypatch):
+    """The slot is never advanced here, as after a crash, so old transactions are offered again at each step."""
+    monkeypatch.setattr(FlowSlot, "advance_to", lambda *_: None)
+    stop = Event()
+
+    def write():
+        with source.connect() as connection:
+            while not stop.wait(0.002):
+                connection.execute("INSERT INTO people SELECT max(id) + 1 FROM people")
+
+    with ThreadPoolExecutor() as pool, open_replicator(build_flow(source, target)) as replicator:
+        pool.submit(write)
+        try:
+            counts = [replicator.compare_tables()["public.people"].rows for _ in range(4)]
+        finally:
+            stop.set()
+    assert counts[0] < counts[-1] == len(target.read())
+
+
+def test_trigger_at_the_target_is_no_superuser(source, target):
+    """Leaving the owner's role gains nothing either."""
+    target.run("""CREATE FUNCTION rights() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN SET LOCAL ROLE NONE;
+        NEW.note = (SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = current_user); RETURN NEW; END$$;
+        CREATE TRIGGER rights BEFORE INSERT ON people FOR EACH ROW EXECUTE FUNCTION rights();
+        ALTER TABLE people ENABLE ALWAYS TRIGGER rights""")
+    catch_up(source, target)
+    assert target.run("SELECT DISTINCT note FROM people") == [("false",)]
+
+
+def test_promotion_of_a_lagging_standby_loses_nothing_silently(server):
+    """One flow loses commits at its source, one at its target, and one is held back by its synchronous standby."""
+    with replicated_pair(LOGICAL) as (primary, standby), ThreadPoolExecutor() as pool:
+        lossy, held, behind = (create_database(primary) for _ in range(3))
+        ahead, waiting, upstream = (create_database(server) for _ in range(3))
+        for pair in ((lossy, ahead), (held, waiting), (upstream, behind)):
+            pair[0].run("INSERT INTO people VALUES (1)")
+            catch_up(*pair)
+        held.run("UPDATE people SET note = 'acknowledged'")
+        wait_for(standby, f"pg_last_wal_replay_lsn() >= '{primary.query('SELECT pg_current_wal_lsn()')}'")
+        standby.stop()
+        for database in (lossy, held, upstream):
+            database.run("INSERT INTO people VALUES (2)")
+        catch_up(lossy, ahead)
+        catch_up(upstream, behind)
+        primary.stop()
+        primary.configure("synchronous_standby_names = 'absent'")
+        primary.start()
+        step = pool.submit(catch_up, held, waiting)
+        try:
+            wait_for(primary, "SELECT bool_or(wait_event = 'SyncRep') FROM pg_stat_clear_snapshot(), pg_stat_activity")
+        finally:
+            primary.stop("immediate")
+        assert isinstance(step.exception(), psycopg.OperationalError)
+        standby.start()
+        standby.query("SELECT pg_promote()")
+        lossy, held, behind = (replace(one, server=standby) for one in (lossy, held, behind))
+
+        catch_up(held, waiting)
+        catch_up(upstream, behind)
+        for _ in range(2):
+            with pytest.raises(FlowProblem, match=r"target-ahead: public.people \(1\)"):
+                catch_up(lossy, ahead)
+        assert waiting.read() == [("(1,,acknowledged)",)]
+        assert ahead.read() == behind.read() == [("(1,,)",), ("(2,,)",)]
+
+
+def test_absent_target_retains_limited_wal(server, source, target):
+    """The slot is invalidated, the target still catches up, and a removed flow leaves nothing at its source."""
+    slot = f"SELECT wal_status FROM pg_replication_slots WHERE database = '{source.name}'"
+    server.query("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'", "SELECT pg_reload_conf()")
+    catch_up(source, target)
+    for _ in range(4):
+        source.run("UPDATE people SET note = note || 'x'")
+        server.query("SELECT pg_switch_wal()", "CHECKPOINT")
+    server.query("ALTER SYSTEM RESET max_slot_wal_keep_size", "SELECT pg_reload_conf()")
+    assert server.query(slot) == "lost"
+    catch_up(source, target)
+    assert target.read() == source.read()
+    with source.connect("postgres") as connection:
+        drop_unused_slots(connection, (), is_primary=True)
+    assert (server.query(slot), source.read("pg_publication")) == (None, [])
