@@ -62,7 +62,8 @@ year: install
 	$(BIN)/pytest -q -s -m year </dev/null
 
 bench: install
-	$(BIN)/pytest -q -s -m "not city" tests/bench tests/lab/test_600.py </dev/null
+	$(BIN)/pytest -q -s -m "not city" tests/bench </dev/null
+	$(BIN)/pytest -q -s -m bench tests/lab --ignore tests/lab/test_controller_death.py </dev/null
 
 rto: install
 	$(BIN)/pytest -q -s tests/bench/test_failover.py </dev/null

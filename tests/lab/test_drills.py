@@ -13,22 +13,14 @@ from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.timeout(1200)]
 
-FAST_S = 8.0
-SWITCHOVER_S = 5.0
-SLOWDOWN_FACTOR = 3.0
-"""A machine that runs three data centres and a test at once is this much slower than one at peace."""
-INCONCLUSIVE_EXIT_CODES = (4, 6)
-"""Exit codes of a drill that was not begun, or during which the clients themselves were held up."""
+SWITCHOVER_TARGET_S = 5.0
 
 
 def run_drill(hall: DeployedCity, name: str, *words: str, command: Govcloud | None = None) -> dict[str, Any]:
-    """Run a drill that must pass, once more where it proved nothing; its evidence is checked offline."""
+    """Wait until the cloud is healthy, and run a drill that must pass; its evidence is checked offline."""
     scenario = hall.write_short_scenario(name)
-    for _ in range(2):
-        ended = (command or hall.govcloud).start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
-        print(f"{name}: exit code {ended.code}")
-        if ended.code not in INCONCLUSIVE_EXIT_CODES:
-            break
+    hall.wait_until_healthy()
+    ended = (command or hall.govcloud).start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
     assert ended.code == 0, ended.text
     document: dict[str, Any] = ended.document
     hall.govcloud.run("report", "verify", document["folder"], "--head-from", "etcd")
@@ -56,20 +48,18 @@ def test_snapshot_comparison_detects_an_active_fault(stage: DeployedCity) -> Non
 
 
 @pytest.mark.city
-def test_switchover_and_back_is_fast_and_loses_nothing(stage: DeployedCity) -> None:
-    """The primary moves to the other site and back.
+def test_switchover_and_back_loses_nothing(stage: DeployedCity) -> None:
+    """The primary moves to the other site and back within the tier's RTO."""
+    before = snapshot_lab(stage.layout)
 
-    Other work on the machine can triple the outage, so a slow run is repeated once. Every run must meet the tier's RTO.
-    """
-    before, limit_s = snapshot_lab(stage.layout), SWITCHOVER_S * SLOWDOWN_FACTOR
-    for _ in range(2):
-        drill = run_drill(stage, "switchover-and-back")
-        assert drill["rows"]["lost"] == 0
-        if drill["whole"]["seconds"] < limit_s:
-            break
-
-    assert drill["whole"]["seconds"] < limit_s
+    assert run_drill(stage, "switchover-and-back")["rows"]["lost"] == 0
     assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
+
+
+@pytest.mark.bench
+def test_switchover_and_back_meets_its_target(stage: DeployedCity) -> None:
+    """The clients' longest outage, on a machine that does nothing else."""
+    assert run_drill(stage, "switchover-and-back")["whole"]["seconds"] < SWITCHOVER_TARGET_S
 
 
 def test_crashed_primary_recovers_automatically(stage: DeployedCity) -> None:

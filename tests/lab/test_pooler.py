@@ -117,6 +117,7 @@ def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None
     wait_for_roles(city, 180)
 
 
+@pytest.mark.bench
 def test_proxy_keeps_nine_tenths_of_direct_throughput(city: LabCity) -> None:
     """The TPC-B-like load through the proxy at the primary's site and directly, in alternating rounds."""
     primary, _ = find_primary(city, city.proxies[0])
