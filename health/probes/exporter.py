@@ -69,7 +69,8 @@ class SystemStatus:
     """A host's OS release, package versions, certificate lifetimes and time synchronization.
 
     `days_left` is keyed by certificate (`host` and `ca`). `time_source` is None if chrony is not running.
-    `time_declared` means that the topology names time servers for the host.
+    `time_declared` means that the topology names time servers for the host. `host_package` is the version of
+    govcloud's programs on the host; None if a release without a host package has configured it.
     """
 
     release: str = ""
@@ -78,6 +79,7 @@ class SystemStatus:
     days_left: Mapping[str, float] = field(default_factory=dict)
     time_source: bool | None = None
     time_declared: bool = False
+    host_package: str | None = None
 
 
 @dataclass(frozen=True)
@@ -214,6 +216,7 @@ def _parse_system_status(samples: list[Sample], clock: float) -> SystemStatus:
         },
         next((bool(value) for _, value in select("time_source")), None),
         any(labels["declared"] == "1" for labels, _ in select("time_source")),
+        next((labels.get("version") for labels, _ in select("host_package_info")), None),
     )
 
 

@@ -14,6 +14,7 @@ from health.status.view import HealthFinding, failed
 from inventories.components import Component
 from inventories.fleet import Fleet
 from playbooks.controller.bundle.versions import newest_by_name, outdated_packages, read_bundle_index
+from playbooks.controller.host_package import read_host_package_version
 
 MIN_CERTIFICATE_DAYS = 30
 
@@ -65,6 +66,10 @@ class HostMaintenanceView:
             yield Text(f"{hosts} hosts to patch{some}", f"{hosts} 台主机待更新{some}")
             if count := len({name for host in self.systems for name in self.not_in_bundle(host)}):
                 yield Text(f"{count} packages are not in the bundle", f"{count} 个软件包不在软件包目录中")
+        current = read_host_package_version()
+        yield Text(f"host package {current}", f"主机程序包 {current}")
+        if count := sum(system.host_package != current for system in self.systems.values()):
+            yield Text(f"{count} hosts run another version: deploy", f"{count} 台主机运行其他版本：请执行 deploy")
         if days := [left for system in self.systems.values() for left in system.days_left.values()]:
             yield Text(f"next certificate expires in {min(days):.0f} days", f"最早的证书 {min(days):.0f} 天后到期")
         if count := sum(system.time_source is False for system in self.systems.values()):
@@ -74,6 +79,7 @@ class HostMaintenanceView:
         return {
             host: {
                 "release": system.release,
+                "host_package": system.host_package,
                 "behind": self.outdated_packages(host) if self.bundle_versions[system.release] else None,
                 "not_in_bundle": self.not_in_bundle(host) if self.bundle_versions[system.release] else None,
                 "patch_unfinished": system.patch_unfinished,

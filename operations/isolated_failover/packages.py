@@ -127,7 +127,6 @@ def _list_other_files(
         return place([pinned, *sorted(folder.glob("wheels/*.whl"))], folder) | {
             "/etc/govcloud/repositories.json": json.dumps([f"file://{REPOSITORY}"]),
             "/etc/govcloud/requirements.sums": sha256(pinned.read_bytes()).hexdigest(),
-            "/usr/local/sbin/govcloud-venv": PLAYBOOKS_DIR / "roles" / "base" / "files" / "govcloud_venv.py",
         }
     programs = [one.spec.program for one in plan.applications if one.name == copy.service and one.spec.program]
     return place((bundle / "artifacts" / one.sha256 for program in programs for one in program.artifacts), bundle)

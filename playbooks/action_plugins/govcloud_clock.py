@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import sys
 import time
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,11 @@ from typing import Any
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 
-HOST_SCRIPT = Path(__file__).parent.parent / "files" / "govcloud_clock.py"
+# Ansible may be installed apart from govcloud.
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+from playbooks.controller.host_package import build_standalone_program
+
+HOST_PROGRAM = build_standalone_program("setup.clock")
 MAX_SAMPLES = 3
 ARGUMENTS = {
     "limit": {"type": "float", "required": True},
@@ -67,7 +72,7 @@ class ActionModule(ActionBase):
         return lowest if lowest > 0 else min(highest, 0.0)
 
     def _synchronise(self, servers: list[str]) -> dict[str, str]:
-        program = f"{HOST_SCRIPT.read_text(encoding='utf-8')}\nmain(json.loads({json.dumps(servers)!r}))\n"
+        program = f"{HOST_PROGRAM}module.main(json.loads({json.dumps(servers)!r}))\n"
         outcome: dict[str, str] = json.loads(self._run_on_host("/usr/bin/python3 -", program.encode(), as_root=True))
         return outcome
 

@@ -1,16 +1,29 @@
-"""The Ansible action `govcloud_host`: runs the script of the same name on a host to apply a desired state."""
+"""The Ansible action `govcloud_host`: sends `host/setup/desired_state.py` to a host to apply a desired state."""
 
 from __future__ import annotations
 
 import json
+import sys
+import zlib
+from base64 import b64encode
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
 from ansible import constants
 from ansible.plugins.action import ActionBase
+from ansible.plugins.loader import filter_loader, lookup_loader, test_loader
 
-HOST_SCRIPT = Path(__file__).parent.parent / "files" / "govcloud_host.py"
+# Ansible may be installed apart from govcloud.
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+from playbooks.controller.host_package import build_host_package, build_standalone_program
+
+HOST_PROGRAM = build_standalone_program("setup.desired_state")
+HOST_PACKAGE = b64encode(zlib.compress(json.dumps(build_host_package()).encode())).decode()
+# Ansible imports this module before it forks a worker for each task on each host, and each would load these again.
+filter_loader.get("to_json")
+test_loader.get("defined")
+lookup_loader.get("govcloud_template", class_only=True)
 ROLLOUT_STOPPED_MESSAGE = (
     "{} failed to recover from its update, so this host was not changed. Repair that host, then deploy again"
 )
@@ -24,6 +37,9 @@ class ActionModule(ActionBase):
     The result's `changes` lists what was changed. The desired state may contain secrets: it is sent through stdin and
     never appears in a result, so tasks do not need `no_log`, which would hide why they failed.
 
+    `host_package: true` first installs govcloud's own programs. A unit under `serve` restarts when a listed file
+    changes; a listed program stands for all the code that it imports.
+
     With `throttle: 1` the hosts of a service are updated one at a time; after one fails, the rest are left unchanged.
     """
 
@@ -32,6 +48,7 @@ class ActionModule(ActionBase):
         _, desired = self.validate_argument_spec(
             {
                 "release": {"type": "str", "default": ""},
+                "host_package": {"type": "bool", "default": False},
                 "packages": {"type": "list", "elements": "str", "default": []},
                 "folders": {"type": "list", "elements": "dict", "default": []},
                 "files": {"type": "list", "elements": "dict", "default": []},
@@ -58,8 +75,8 @@ class ActionModule(ActionBase):
         return result | outcome
 
     def _apply_state(self, desired: dict[str, Any], *, dry: bool) -> dict[str, Any]:
-        request = json.dumps({**desired, "dry": dry})
-        program = f"{HOST_SCRIPT.read_text(encoding='utf-8')}\nmain(json.loads({request!r}))\n"
+        request = json.dumps({**desired, "host_package": HOST_PACKAGE if desired["host_package"] else "", "dry": dry})
+        program = f"{HOST_PROGRAM}module.main(json.loads({request!r}))\n"
         process = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
         if process["rc"]:
             return {"failed": True, "msg": (process["stderr"] or process["stdout"]).strip()}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import sys
 import time
 from pathlib import Path
 from typing import Any
@@ -12,7 +13,11 @@ from typing import Any
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 
-JOB_TOOL = Path(__file__).parent.parent / "files" / "govcloud_job.py"
+# Ansible may be installed apart from govcloud.
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+from playbooks.controller.host_package import build_standalone_program
+
+JOB_PROGRAM = build_standalone_program("setup.background_job")
 JOBS = "/run/govcloud-jobs"
 STALL_SECONDS = 600
 REMINDER_SECONDS = 60
@@ -87,7 +92,7 @@ class ActionModule(ActionBase):
                 shown, shown_at = text, time.monotonic()
 
     def _poll_job(self, request: dict[str, Any]) -> dict[str, Any]:
-        program = f"{JOB_TOOL.read_text(encoding='utf-8')}\nmain(json.loads({json.dumps(request)!r}))\n"
+        program = f"{JOB_PROGRAM}module.main(json.loads({json.dumps(request)!r}))\n"
         process = self._low_level_execute_command("/usr/bin/python3 -", in_data=program.encode())
         if process["rc"]:
             raise AnsibleActionFail((process["stderr"] or process["stdout"]).strip())

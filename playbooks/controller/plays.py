@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from hashlib import sha256
 from pathlib import Path
@@ -14,8 +14,8 @@ from typing import Any
 import yaml
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
-SHARED_FILES_DIR = "files"
-"""The folder next to the playbooks that holds files used by several roles."""
+SHARED_FOLDERS = ("host", "locks")
+"""The folders next to the playbooks that every play depends on: the host package and the pinned Python packages."""
 _IMPORT = ("ansible.builtin.import_playbook", "import_playbook")
 _PLAIN = re.compile(r"^[a-z0-9_]+$")
 _OUTSIDE_PATH = re.compile(r"role_path ~ '/(\.\./[^']+)'")
@@ -26,7 +26,8 @@ _OUTSIDE_PATH = re.compile(r"role_path ~ '/(\.\./[^']+)'")
 class Play:
     """One Ansible play. `groups` are its target groups; `digest` is the hash of its text and its roles' files.
 
-    `inline` holds the play as JSON if it is defined directly in site.yml.
+    `inline` holds the play as JSON if it is defined directly in site.yml. `words` are all words in its sources, and so
+    include the names of the variables that it uses. site.yml explains `stage` and `track`.
     """
 
     name: str
@@ -34,6 +35,9 @@ class Play:
     groups: tuple[str, ...]
     digest: str
     inline: str = ""
+    words: frozenset[str] = frozenset()
+    stage: str = ""
+    track: str = ""
 
     @property
     def source(self) -> Path | str:
@@ -46,7 +50,12 @@ class Play:
 
 def read_plays(site: Path = PLAYBOOKS_DIR / "site.yml") -> tuple[Play, ...]:
     """Return every play that `site.yml` contains or imports, in order. Missing imported files are skipped."""
-    return tuple(play for entry in _load(site) for play in _read_site_entry(site, entry))
+    return tuple(
+        replace(play, stage=place.get("govcloud_stage", ""), track=place.get("govcloud_track", ""))
+        for entry in _load(site)
+        for place in [entry.get("vars") or {}]
+        for play in _read_site_entry(site, entry)
+    )
 
 
 def groups_by_host(groups: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
@@ -70,9 +79,12 @@ def _parse_play(file: Path, entry: Mapping[str, Any], inline: str = "") -> Play:
     roles = [_role_name(role) for role in entry.get("roles") or ()]
     folders = [file.parent / "roles" / role for role in _with_dependencies(file.parent / "roles", roles)]
     outside = [path for folder in folders for path in _list_outside_paths(folder)]
-    parts = (_folder_digest(path) for path in (file.parent / SHARED_FILES_DIR, *folders, *outside))
-    content = sha256((inline.encode() or file.read_bytes()) + b"".join(parts)).hexdigest()
-    return Play(str(entry.get("name") or file.stem), file, _pattern_groups(entry["hosts"]), content, inline)
+    parts = (_folder_digest(path) for path in (*(file.parent / name for name in SHARED_FOLDERS), *folders, *outside))
+    text = inline.encode() or file.read_bytes()
+    content = sha256(text + b"".join(parts)).hexdigest()
+    sources = [text, *(path.read_bytes() for folder in folders for path in folder.rglob("*") if path.is_file())]
+    words = frozenset(re.findall(r"\w+", b" ".join(sources).decode(errors="replace")))
+    return Play(str(entry.get("name") or file.stem), file, _pattern_groups(entry["hosts"]), content, inline, words)
 
 
 def _list_outside_paths(role: Path) -> list[Path]:

@@ -1,18 +1,21 @@
-"""The failover agent's client for the JSON gateway of etcd, with short timeouts and fallback between members."""
+"""Requests to the JSON gateway of etcd: to one member, or with short timeouts and fallback between members."""
 
 from __future__ import annotations
 
 import base64
 import http.client
 import json
-import ssl
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing, suppress
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
-TLS = Path("/etc/govcloud/tls")
+from playbooks.host.tls import create_tls_context
+
 PORT = 2379
+TIMEOUT_S = 3.0
+QUORUM_READ = ("kv/range", {"key": "AA=="})
+"""A linearizable read. A member answers it only if it has a quorum and is up to date."""
 Connect = Callable[[str], http.client.HTTPConnection]
 
 
@@ -41,11 +44,35 @@ class Transaction:
     puts: tuple[tuple[str, str, str], ...] = ()
 
 
-def connect_with_host_certificate(address: str) -> http.client.HTTPConnection:
-    """Return a mutual-TLS connection to an etcd member. Certificates are reread each time, so renewals take effect."""
-    context = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
-    context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
-    return http.client.HTTPSConnection(address, PORT, context=context)
+def connect_with_host_certificate(address: str, timeout: float = TIMEOUT_S) -> http.client.HTTPConnection:
+    """Return a mutual-TLS connection to an etcd member. Raises EtcdUnavailable while the certificate is being renewed.
+
+    Certificates are reread each time, so renewals take effect.
+    """
+    try:
+        return http.client.HTTPSConnection(address, PORT, timeout=timeout, context=create_tls_context())
+    except OSError as error:
+        raise EtcdUnavailable(f"cannot load the host's certificate: {error}") from error
+
+
+def send_request(connection: http.client.HTTPConnection, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
+    """Send one request, such as `kv/range`, and return the answer. Raises EtcdUnavailable."""
+    try:
+        connection.request("POST", f"/v3/{method}", json.dumps(body), {"Content-Type": "application/json"})
+        response = connection.getresponse()
+        text = response.read()
+        if response.status == http.client.OK:
+            return dict(json.loads(text))
+    except (OSError, http.client.HTTPException, ValueError) as error:
+        raise EtcdUnavailable(str(error)) from error
+    raise EtcdUnavailable(text[:200].decode(errors="replace").strip())
+
+
+def query_member(address: str, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
+    """Send one request over a new connection, and return the answer, or {} if the member gives none."""
+    with suppress(EtcdUnavailable), closing(connect_with_host_certificate(address)) as connection:
+        return send_request(connection, method, body)
+    return {}
 
 
 class EtcdClient:
@@ -74,12 +101,12 @@ class EtcdClient:
     def commit(self, transaction: Transaction) -> bool:
         """Send a transaction to etcd; return whether its revision checks passed and it was applied."""
         compare = [
-            {"target": "MOD", "result": "EQUAL", "key": _encode(key), "mod_revision": str(revision)}
+            {"target": "MOD", "result": "EQUAL", "key": encode_base64(key), "mod_revision": str(revision)}
             for key, revision in transaction.expected.items()
         ]
-        deletes = [{"requestDeleteRange": {"key": _encode(key)}} for key in transaction.deletes]
+        deletes = [{"requestDeleteRange": {"key": encode_base64(key)}} for key in transaction.deletes]
         puts = [
-            {"requestPut": {"key": _encode(key), "value": _encode(value), "lease": lease or "0"}}
+            {"requestPut": {"key": encode_base64(key), "value": encode_base64(value), "lease": lease or "0"}}
             for key, value, lease in transaction.puts
         ]
         return bool(self._call("kv/txn", {"compare": compare, "success": [*deletes, *puts]}).get("succeeded"))
@@ -102,7 +129,7 @@ class EtcdClient:
             self._member = members[0]
         try:
             answer = self._send(method, body)
-        except (OSError, http.client.HTTPException, ValueError) as error:
+        except EtcdUnavailable as error:
             failed, self._member = self._member, members[(members.index(self._member) + 1) % len(members)]
             self._failures += 1
             self.close()
@@ -119,29 +146,25 @@ class EtcdClient:
         connection.timeout = self._timeout if self._failures < 6 else 5 * self._timeout
         if connection.sock is not None:
             connection.sock.settimeout(connection.timeout)
-        connection.request("POST", f"/v3/{method}", json.dumps(body), {"Content-Type": "application/json"})
-        response = connection.getresponse()
-        text = response.read()
-        if response.status != http.client.OK:
-            raise ValueError(text[:200].decode(errors="replace"))
-        answer: dict[str, Any] = json.loads(text)
-        return answer
+        return send_request(connection, method, body)
 
 
-def _encode(text: str) -> str:
+def encode_base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-def _decode(text: str) -> str:
+def decode_base64(text: str) -> str:
     return base64.b64decode(text).decode(errors="replace")
 
 
 def _build_range(prefix: str) -> dict[str, str]:
-    return {"key": _encode(prefix), "range_end": _encode(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
+    return {"key": encode_base64(prefix), "range_end": encode_base64(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
 
 
 def _parse(answer: Mapping[str, Any]) -> dict[str, Entry]:
     return {
-        _decode(row["key"]): Entry(_decode(row.get("value", "")), int(row["mod_revision"]), int(row["create_revision"]))
+        decode_base64(row["key"]): Entry(
+            decode_base64(row.get("value", "")), int(row["mod_revision"]), int(row["create_revision"])
+        )
         for row in answer.get("kvs") or ()
     }

@@ -14,7 +14,9 @@ TABLE_ROW = re.compile(r"^\| `([a-z0-9-]+)` \| ([\d, ]+) \|", re.MULTILINE)
 
 
 def list_product_modules() -> list[Source]:
-    return [source for source in modules() if not source.path.startswith("tests/") and "/files/" not in source.path]
+    """Return the controller's modules. The programs on the hosts have exceptions of their own."""
+    others = ("tests/", "playbooks/host/", "examples/")
+    return [source for source in modules() if not source.path.startswith(others)]
 
 
 @functools.cache

@@ -110,8 +110,8 @@ def failing_rewind(stage: DeployedCity) -> Iterator[None]:
     """Give pg_rewind at the active sites an unknown option, so that it fails before it changes anything."""
 
     def replace_option(old: str, new: str) -> None:
-        wrapper = "/usr/local/lib/govcloud/patroni_rewind.py"
-        script = f"sed -i s/{old}/{new}/ {wrapper} && sync {wrapper}"
+        module = "/usr/local/lib/govcloud/playbooks/host/database/patroni_rewind.py"
+        script = f"sed -i s/{old}/{new}/ {module} && sync {module}"
         for host in (NORTH, SOUTH):
             stage.govcloud.run("lab", "shell", stage.path, host, "--", "sh", "-c", script)
 

@@ -13,7 +13,8 @@ import yaml
 
 from dr_drills.failover.hosts.fences import FENCE_DIRECTORY
 from inventories.settings.backup import ARCHIVE_COMMAND
-from playbooks.host.database.patroni_node import ARCHIVER
+from playbooks.controller.host_package import build_host_package
+from playbooks.host.database.patroni_node import ARCHIVE_TARGETS
 from tests.playbooks.role_rendering import VARIABLES, read_role, render_template, render_text
 
 DATABASE, REPOSITORY = "citizen-db-east-1", "files-far-1"
@@ -71,7 +72,8 @@ def test_archive_command_is_installed_before_patroni_first_starts() -> None:
 
     assert install < start
     assert render_text("patroni", condition, DATABASE, patroni_look={"archiver": False}) == "True"
-    assert ARCHIVE_COMMAND.split()[0] == str(ARCHIVER)
+    assert str(ARCHIVE_TARGETS) in build_host_package()[Path(ARCHIVE_COMMAND.split()[0]).name]
+    assert find_file(read_role("backup", "vars")["backup_client_files"], str(ARCHIVE_TARGETS))
 
 
 @pytest.mark.parametrize(("host", "feedback"), [(DATABASE, "on"), ("citizen-db-far-1", "off")])

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import playbooks
 
-ROLE_SCRIPTS = {"diverged": Path(playbooks.__file__).parent / "roles/patroni/files/patroni_diverged.py"}
+ROLE_SCRIPTS = {"diverged": Path(playbooks.__file__).parent / "host/database/patroni_diverged.py"}
 POSTGRESQL_PATHS_SCRIPT = (
     "version=$(ls -d /usr/lib/postgresql/*/bin/postgres | head -1 | cut -d/ -f5); "
     "bin=/usr/lib/postgresql/$version/bin; data=/var/lib/postgresql/$version/main; "

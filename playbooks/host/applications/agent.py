@@ -15,7 +15,7 @@ from pathlib import Path
 
 from playbooks.host.applications.checks import BackgroundCheck, DatabaseWatch, find_missing_need, find_readiness_problem
 from playbooks.host.applications.coordinator import Coordinator, LeaseView
-from playbooks.host.applications.fence import notify_systemd, take_agent_lock
+from playbooks.host.applications.fence import take_agent_lock
 from playbooks.host.applications.health import Health, HealthServer
 from playbooks.host.applications.kill_timer import KillTimer, read_boot_clock
 from playbooks.host.applications.lease import LeasePolicy
@@ -24,6 +24,7 @@ from playbooks.host.applications.proxy import ProxyControl
 from playbooks.host.applications.records import PostgresRecords, build_conninfo
 from playbooks.host.applications.settings import HostPaths, Settings
 from playbooks.host.applications.supervisor import Hold, Phase, SupervisedHost, Supervisor
+from playbooks.host.systemd import notify_ready, notify_watchdog
 
 STEADY_STEP_S, CHANGING_STEP_S = 1.0, 0.4
 RELEASE_TIMEOUT_S = 4
@@ -49,13 +50,13 @@ def run_agent(settings: Settings, paths: HostPaths) -> None:
 
     _start_thread(HealthServer(settings.instance.address, settings.instance.health_port, describe).serve_forever)
     coordination = _start_thread(partial(coordinator.run, stop)) if coordinator else None
-    notify_systemd("READY=1")
+    notify_ready()
     while not signals or (settings.is_single_instance and supervisor.phase is not Phase.STOPPED):
         before = supervisor.health
         supervisor.step(Hold.EXITING if signals else read_hold(paths))
         if (supervisor.health.state, supervisor.health.reason) != (before.state, before.reason):
             print(": ".join(filter(None, (supervisor.health.state, supervisor.health.reason))), flush=True)
-        notify_systemd("WATCHDOG=1")
+        notify_watchdog()
         is_steady = supervisor.health.is_healthy or supervisor.health.is_held
         pause, remaining = (
             STEADY_STEP_S if is_steady else CHANGING_STEP_S,

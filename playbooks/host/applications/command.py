@@ -108,3 +108,7 @@ def main() -> int:
 
         return 0 if await_mount(arguments.path) else 1
     return run_deployment_step(paths, arguments.command, arguments.deployment)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import fcntl
 import os
-import socket
 
 from playbooks.host.applications.program_units import ProgramUnits
 from playbooks.host.applications.settings import HostPaths, Settings
+from playbooks.host.systemd import notify_ready
 
 
 def take_agent_lock(paths: HostPaths) -> None:
@@ -25,12 +25,6 @@ def take_agent_lock(paths: HostPaths) -> None:
 def run_fence(settings: Settings, paths: HostPaths) -> None:
     """Block until the application agent exits and so releases its lock, then kill the application's program."""
     units = ProgramUnits(settings, paths)
-    notify_systemd("READY=1")
+    notify_ready()
     take_agent_lock(paths)
     units.kill()
-
-
-def notify_systemd(message: str) -> None:
-    if address := os.environ.get("NOTIFY_SOCKET"):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as connection:
-            connection.sendto(message.encode(), address.replace("@", "\0", 1) if address[0] == "@" else address)

@@ -9,7 +9,6 @@ from contextlib import closing
 from dataclasses import asdict
 from functools import cached_property, partial
 from hashlib import sha256
-from pathlib import Path
 
 from playbooks.host.applications import folders
 from playbooks.host.applications.artifacts import ArtifactInstaller, flush_file_system
@@ -23,7 +22,7 @@ from playbooks.host.applications.files import (
     write_file,
 )
 from playbooks.host.applications.migration import Migration, is_migrated
-from playbooks.host.applications.packages import ensure_user, install_packages, list_missing_packages
+from playbooks.host.applications.packages import ensure_user, install_packages
 from playbooks.host.applications.processes import run_confined, run_tool, stop_scope
 from playbooks.host.applications.proxy import apply_proxy
 from playbooks.host.applications.records import MIGRATIONS_TABLE, DatabaseUnavailable, PostgresRecords, build_conninfo
@@ -34,8 +33,17 @@ from playbooks.host.applications.reporting import (
     summarize_output,
     wait_with_progress,
 )
-from playbooks.host.applications.settings import AGENT_UNIT, DATA_FOLDER, HostPaths, Need, Settings, compute_digest
+from playbooks.host.applications.settings import (
+    AGENT_UNIT,
+    COMMAND,
+    DATA_FOLDER,
+    HostPaths,
+    Need,
+    Settings,
+    compute_digest,
+)
 from playbooks.host.applications.unit_files import build_agent_units, build_program_units, job_timer_name
+from playbooks.host.packages import list_missing_packages
 
 LIVE_KEYS = ("upstreams", "peers", "repositories", "certificate", "needs_timeout")
 """The application settings that take effect without a restart of the program."""
@@ -64,7 +72,7 @@ class Installer:
     @cached_property
     def _digest(self) -> str:
         """A hash of the agent's code and of the settings that need a restart when they change."""
-        code = [sha256(path.read_bytes()).hexdigest() for path in sorted(Path(__file__).parent.glob("*.py"))]
+        code = self._paths.locate(COMMAND).read_text(encoding="utf-8")  # The launcher holds a digest of the code.
         settings = {key: value for key, value in self.settings.document.items() if key not in LIVE_KEYS}
         return compute_digest(code, settings, [(upstream.name, upstream.port) for upstream in self.settings.upstreams])
 

@@ -9,22 +9,13 @@ from pathlib import Path
 from playbooks.host.applications.processes import ENVIRONMENT, CommandResult, run_limited, run_tool
 from playbooks.host.applications.reporting import InstallFailed, redact_secrets, report_progress, summarize_output
 from playbooks.host.applications.settings import DATA_FOLDER, Settings
+from playbooks.host.packages import INSTALL, INSTALL_ENVIRONMENT, REPAIR_STEPS, list_missing_packages
 
-APT = ("apt-get", "-y", "-q", "-o", "DPkg::Lock::Timeout=120")
-INSTALL = (*APT, "-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold", "install")
 # A program must not displace the platform's packages.
-OPTIONS = ("--no-install-recommends", "--no-remove")
+OPTIONS = ("--no-remove",)
 APT_TIMEOUT_S = 4 * 3600
 """The hard time limit for apt. The controller stops it much sooner if it prints no new line for some minutes."""
-# SYSTEMD_OFFLINE avoids a daemon-reload for each package.
-APT_ENVIRONMENT = ENVIRONMENT | {"DEBIAN_FRONTEND": "noninteractive", "SYSTEMD_OFFLINE": "1", "HOME": "/root"}
-
-
-def list_missing_packages(packages: list[str]) -> list[str]:
-    if not packages:
-        return []
-    statuses = run_tool("dpkg-query", "-W", "-f=${Package} ${db:Status-Status}\n", *packages, check=False).splitlines()
-    return [name for name in packages if f"{name} installed" not in statuses]
+APT_ENVIRONMENT = ENVIRONMENT | INSTALL_ENVIRONMENT | {"HOME": "/root"}
 
 
 def install_packages(settings: Settings, *, download_only: bool = False) -> None:
@@ -40,8 +31,8 @@ def install_packages(settings: Settings, *, download_only: bool = False) -> None
         Path(f"/usr/share/man/man{section}").mkdir(parents=True, exist_ok=True)
     argv = (*INSTALL, *OPTIONS, *(["--download-only"] if download_only else []), *missing)
     if _run_package_tool(argv, settings).code:
-        _run_package_tool(("dpkg", "--configure", "-a", "--force-confdef", "--force-confold"), settings)
-        _run_package_tool((*APT, "update"), settings)
+        for step in REPAIR_STEPS:
+            _run_package_tool(step, settings)
         if (result := _run_package_tool(argv, settings)).code:
             output = summarize_output(result.output, settings.secrets.values())
             raise InstallFailed("package", f"The packages {', '.join(missing)[:200]} cannot be installed. {output}")

@@ -9,7 +9,9 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-CA_FILE = "/etc/govcloud/tls/ca.crt"
+from playbooks.host.paths import TLS
+
+CA_FILE = str(TLS / "ca.crt")
 COMMAND = "/usr/local/sbin/govcloud-application"
 DATA_FOLDER = "/var/lib/application"
 LOOPBACK = "127.0.0.1"

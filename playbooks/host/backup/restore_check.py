@@ -16,7 +16,6 @@ from typing import Any
 from playbooks.host.backup.restore_locks import lock_out_writers, retry_locking
 from playbooks.host.backup.restore_process import (
     ENCRYPTION_CONFIG_DIR,
-    PROGRAMS,
     RESTORE_PROCESSES,
     Failed,
     count_bytes,
@@ -26,6 +25,7 @@ from playbooks.host.backup.restore_process import (
 )
 from playbooks.host.backup.restore_replay import replay_wal
 from playbooks.host.backup.restore_tables import REFUSE_VIEWS, checksum_query, literal
+from playbooks.host.paths import PROGRAMS
 
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 # Materialized views are left out: they cannot be locked, and their content is derived from the tables.

@@ -14,8 +14,9 @@ from playbooks.host.backup.restore_objects import (
     select_objects,
     select_references,
 )
-from playbooks.host.backup.restore_process import PROGRAMS, Failed, run, start
+from playbooks.host.backup.restore_process import Failed, run, start
 from playbooks.host.backup.restore_tables import SESSION, TABLES, Server
+from playbooks.host.paths import PROGRAMS
 
 SAMPLE_ROWS = 100
 HEARTBEAT_SECONDS = 10

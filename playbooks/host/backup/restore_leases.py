@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from playbooks.host.backup.restore_process import PROGRAMS, Failed, run, start
+from playbooks.host.backup.restore_process import Failed, run, start
 from playbooks.host.backup.restore_tables import IS_COORDINATION_TABLE, SESSION, Server
+from playbooks.host.paths import PROGRAMS
 
 COORDINATION_TABLES = f"""
 SELECT c.oid::regclass FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace

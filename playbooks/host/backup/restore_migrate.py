@@ -8,9 +8,9 @@ import subprocess
 import sys
 
 from playbooks.host.backup.restore_access import APPLICATION_COMMENT, find_application_owner
-from playbooks.host.backup.restore_process import PROGRAMS
 from playbooks.host.backup.restore_scratch import definition, extensions
 from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server, identifier, literal, run_subcommand
+from playbooks.host.paths import PROGRAMS
 
 REHEARSAL = "'govcloud rehearsal'"
 STATE = """

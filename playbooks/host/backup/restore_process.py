@@ -11,7 +11,6 @@ from pathlib import Path
 from threading import Event, Thread
 from typing import Any
 
-PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
 ENCRYPTION_CONFIG_DIR = Path("/etc/pgbackrest/conf.d")
 # The text form of a row must not depend on the settings of either server.
 SESSION_SETTINGS = (

@@ -18,7 +18,6 @@ from playbooks.host.backup.backup_archive import find_last_segment_before_gap, l
 from playbooks.host.backup.restore_dump import dump
 from playbooks.host.backup.restore_process import (
     ENCRYPTION_CONFIG_DIR,
-    PROGRAMS,
     RESTORE_PROCESSES,
     STALL_SECONDS,
     Failed,
@@ -28,6 +27,7 @@ from playbooks.host.backup.restore_process import (
 )
 from playbooks.host.backup.restore_replay import find_replayed_segment, replay_wal
 from playbooks.host.backup.restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
+from playbooks.host.paths import PROGRAMS
 
 ROOT = Path("/var/lib/pgbackrest/scratch")
 SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")

@@ -6,7 +6,6 @@ A former primary that started beside the new one would acknowledge writes that a
 from __future__ import annotations
 
 import argparse
-import base64
 import json
 import math
 import os
@@ -19,9 +18,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.database.patroni_rest import DATA, READ_TIMEOUT_S, create_tls_context, fetch_json
+from playbooks.host.database.patroni_rest import READ_TIMEOUT_S, fetch_json
+from playbooks.host.etcd import decode_base64, encode_base64, query_member
+from playbooks.host.paths import DATA
+from playbooks.host.tls import create_tls_context
 
-REST_PORT, ETCD_PORT = 8008, 2379
+REST_PORT = 8008
 STARTED_MARKER = Path("/run/patroni/started")
 """If this file exists, Patroni starts without checking whether another cluster took over.
 
@@ -49,7 +51,7 @@ def find_start_blocker(cluster: ClusterAddresses) -> str:
     if any(query_patroni(peer, "patroni").get("state") in RUNNING for peer in cluster.peers):
         return ""
     member = next(
-        (member for member in cluster.store if query_etcd(member, "cluster/member/list", {}).get("members")), None
+        (member for member in cluster.store if query_member(member, "cluster/member/list", {}).get("members")), None
     )
     if member is None:
         return "etcd does not answer"
@@ -67,17 +69,17 @@ def find_start_blocker(cluster: ClusterAddresses) -> str:
 
 def is_standby_cluster(cluster: ClusterAddresses, member: str) -> bool:
     """Return whether this cluster is configured as a standby cluster."""
-    key = base64.b64encode(f"/service/{cluster.scope}/config".encode()).decode()
-    response, saved = query_etcd(member, "kv/range", {"key": key}), DATA / "patroni.dynamic.json"
+    key = encode_base64(f"/service/{cluster.scope}/config")
+    response, saved = query_member(member, "kv/range", {"key": key}), DATA / "patroni.dynamic.json"
     if entries := response.get("kvs"):
-        return "standby_cluster" in json.loads(base64.b64decode(entries[0]["value"]))
+        return "standby_cluster" in json.loads(decode_base64(entries[0]["value"]))
     # etcd is empty if it was lost with the root disk; Patroni then refills it from its copy in the data directory.
     return "header" in response and saved.exists() and "standby_cluster" in json.loads(saved.read_bytes())
 
 
 def is_etcd_forced(cluster: ClusterAddresses, member: str) -> bool:
     """Return whether etcd has fewer members than declared, which means that a takeover forced a new cluster here."""
-    return len(query_etcd(member, "cluster/member/list", {}).get("members", cluster.store)) < len(cluster.store)
+    return len(query_member(member, "cluster/member/list", {}).get("members", cluster.store)) < len(cluster.store)
 
 
 def is_reachable(peer: str) -> bool:
@@ -102,10 +104,6 @@ def has_run_since_last_write(other: str) -> bool:
 
 def query_patroni(node: str, path: str) -> dict[str, Any]:
     return fetch_json(f"https://{node}:{REST_PORT}/{path}", create_tls_context())
-
-
-def query_etcd(member: str, path: str, payload: dict[str, Any]) -> dict[str, Any]:
-    return fetch_json(f"https://{member}:{ETCD_PORT}/v3/{path}", create_tls_context(), payload)
 
 
 def wait_until_safe(find_blocker: Callable[[], str], no_answer_timeout: float) -> None:

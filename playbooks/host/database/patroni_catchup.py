@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import ctypes
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -16,7 +14,7 @@ from pathlib import Path
 
 from playbooks.host.database import patroni_discard
 from playbooks.host.database.patroni_progress import PROC, find_recovery, is_replaying, measure_io, wait_with_progress
-from playbooks.host.database.patroni_rest import DATA, PROGRAMS, SETTINGS, PatroniNode, Refused, is_healthy, systemctl
+from playbooks.host.database.patroni_rest import SETTINGS, PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_rewind import FAILED_MARKER, FETCH_PROGRAM, REWIND_MARKER, WEEK, was_interrupted
 from playbooks.host.database.patroni_tablespaces import LOCATIONS_QUERY, list_tablespace_leftovers, map_tablespaces
 from playbooks.host.database.patroni_wal import (
@@ -29,18 +27,20 @@ from playbooks.host.database.patroni_wal import (
     parse_lsn,
     parse_segment,
 )
+from playbooks.host.files import exchange_paths
+from playbooks.host.paths import DATA, PROGRAMS, locate_program
+from playbooks.host.systemd import systemctl
 
 SPARE_DIR = DATA.with_name("catchup")
 """The directory for the new base backup when a standby is re-created; after the swap it holds the old data."""
 STOPPED_MARKER = Path("/run/govcloud-catchup-stopped")
-BASEBACKUP = Path(__file__).with_name("patroni_basebackup")
-FEEDBACK = ("/opt/govcloud/patroni/bin/python", Path(__file__).with_name("patroni_feedback.py"))
+BASEBACKUP = locate_program("patroni_basebackup")
+FEEDBACK = (locate_program("patroni_feedback.py"),)
 MIN_KEEP_MB = 512
 BATCH = 64
 STUCK_SECONDS = 30
 STALL_SECONDS = 900
 RESERVE = 1 << 30
-AT_FDCWD, RENAME_EXCHANGE = -100, 2
 
 
 def run(*argv: str | Path, seconds: float = 60, password: str = "") -> str:
@@ -286,8 +286,10 @@ def rebuild(upstream: Upstream, node: PatroniNode) -> None:
     settings = [entry for entry in (*DATA.glob("*.conf"), *DATA.glob("patroni.dynamic.json")) if entry.stat().st_size]
     run("cp", "-p", *settings, DATA / "standby.signal", SPARE_DIR)
     run("sync", "-f", SPARE_DIR, seconds=WEEK)
-    if ctypes.CDLL(None, use_errno=True).renameat2(AT_FDCWD, bytes(SPARE_DIR), AT_FDCWD, bytes(DATA), RENAME_EXCHANGE):
-        raise Refused(f"{SPARE_DIR} could not take the place of {DATA}: {os.strerror(ctypes.get_errno())}")
+    try:
+        exchange_paths(SPARE_DIR, DATA)
+    except OSError as error:
+        raise Refused(f"{SPARE_DIR} could not take the place of {DATA}: {error.strerror}") from error
     REWIND_MARKER.unlink(missing_ok=True)
     FAILED_MARKER.unlink(missing_ok=True)
     run("sync", DATA.parent)

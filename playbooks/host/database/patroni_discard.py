@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from playbooks.host.database.patroni_diverged import MANIFEST, SaveError, StoppedServer, answer_request
-from playbooks.host.database.patroni_rest import DATA, PROGRAMS, PatroniNode, Refused, is_healthy, systemctl
+from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_wal import (
     ALONE_FOLDER,
     LOSSLESS_FOLDER,
@@ -22,12 +22,14 @@ from playbooks.host.database.patroni_wal import (
     are_writes_saved,
     parse_forks,
 )
+from playbooks.host.paths import DATA, METRICS_FOLDER, PROGRAMS
+from playbooks.host.systemd import systemctl
 
 FOLDER = SAVED_MARKER.parent
 REFUSED_MARKER = FOLDER / ".refused"
 REFUSED_FALLBACK = Path("/run/patroni/rewind-refused")
 """Takes the place of REFUSED_MARKER when the volume is too full to hold it."""
-METRICS = Path("/var/lib/prometheus/node-exporter/govcloud_diverged.prom")
+METRICS = METRICS_FOLDER / "govcloud_diverged.prom"
 RETRY_SECONDS = 600
 Query = Callable[[str], str]
 """Runs SQL on the server that this one will follow. Raises Refused."""

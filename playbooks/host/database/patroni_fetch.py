@@ -14,7 +14,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from playbooks.host.database.patroni_rest import DATA
+from playbooks.host.paths import DATA
 
 QUEUE = Path("/var/lib/postgresql/archive-queue")
 ARCHIVES = Path("/etc/patroni/archives.json")

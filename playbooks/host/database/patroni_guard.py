@@ -1,7 +1,7 @@
 """Runs Patroni with the rules of patroni_leadership.py, and leaves the evidence that patroni_discard.py needs.
 
 Patroni has no hook for taking the leader key: `pre_promote` does not run on a primary that resumes after a hang. This
-program therefore wraps its etcd requests. tests/playbooks/test_patroni_guard.py checks that with the locked version.
+program therefore wraps its etcd requests. test_patroni_guard.py checks that with the locked version.
 """
 
 from __future__ import annotations
@@ -12,6 +12,8 @@ import logging
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+
+from patroni import __main__ as patroni_main
 
 from playbooks.host.database.patroni_leadership import LeaderCandidate, Message, Promotion, get_written_key
 from playbooks.host.database.patroni_wal import ALONE_FOLDER, LOSSLESS_FOLDER
@@ -103,9 +105,6 @@ def _set_marker(path: Path, *, exists: bool) -> None:
 
 
 def main() -> None:
-    # Patroni imports this file again whenever it starts PostgreSQL, and this import would delay that.
-    from patroni import __main__ as patroni_main  # noqa: PLC0415 - see above
-
     initialize = patroni_main.Patroni.__init__
 
     def initialize_with_guard(daemon: Any, *arguments: Any) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import pwd
-import sys
+import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -19,8 +19,12 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
+from playbooks.host.paths import METRICS_FOLDER
+from playbooks.host.systemd import notify_watchdog
+
 Connection = psycopg.Connection[Any]
-METRICS = Path("/var/lib/prometheus/node-exporter/govcloud_databases.prom")
+METRICS = METRICS_FOLDER / "govcloud_databases.prom"
+CHECK_SECONDS = 15
 CONNINFO = "user=postgres dbname=postgres host=/var/run/postgresql connect_timeout=10"
 # Limits must also take effect while commits wait for a missing standby.
 OPTIONS = "-c statement_timeout=60s -c lock_timeout=2s -c synchronous_commit=local"
@@ -258,7 +262,7 @@ def act_as_postgres() -> Iterator[None]:
         os.seteuid(0)
 
 
-def main(conninfo: str = CONNINFO, metrics_file: Path = METRICS, horizon_file: Path = HORIZON_FILE) -> int:
+def check_once(conninfo: str, metrics_file: Path, horizon_file: Path) -> None:
     """Check the databases once and replace the metrics file. Old metrics never outlive a failed check."""
     try:
         with act_as_postgres(), psycopg.connect(conninfo, autocommit=True, options=OPTIONS) as connection:
@@ -271,8 +275,14 @@ def main(conninfo: str = CONNINFO, metrics_file: Path = METRICS, horizon_file: P
     draft.write_text(metrics, encoding="utf-8")
     draft.chmod(0o644)
     draft.replace(metrics_file)
-    return 0
+
+
+def main() -> None:
+    while True:
+        check_once(CONNINFO, METRICS, HORIZON_FILE)
+        notify_watchdog()
+        time.sleep(CHECK_SECONDS)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -22,28 +22,23 @@ from playbooks.host.database.patroni_progress import (
     measure_peer_lag,
     wait_with_progress,
 )
-from playbooks.host.database.patroni_rest import (
-    DATA,
-    SETTINGS,
-    PatroniNode,
-    Refused,
-    create_tls_context,
-    fetch_json,
-    get_role,
-    is_healthy,
-    systemctl,
-)
+from playbooks.host.database.patroni_rest import SETTINGS, PatroniNode, Refused, fetch_json, get_role, is_healthy
 from playbooks.host.database.patroni_sizing import HostSize, measure_memory_mb, size_parameters
+from playbooks.host.packages import read_installed_versions
+from playbooks.host.paths import DATA, PATRONI_VENV, TLS, locate_program
+from playbooks.host.systemd import systemctl
+from playbooks.host.tls import create_tls_context
 
 REST_PORT = 8008
-VENV = Path("/opt/govcloud/patroni")
 YAML = Path("/etc/patroni/patroni.yml")
-CERTIFICATE = Path("/etc/govcloud/tls/host.crt")
+CERTIFICATE = TLS / "host.crt"
 UNIT = Path("/etc/systemd/system/patroni.service")
-GUARD_FILES = tuple(Path(__file__).with_name(name) for name in ("patroni_guard.py", "patroni_leadership.py"))
+GUARD = locate_program("patroni_guard.py")
+"""Its modification time is when any of its code last changed on this host."""
 # The other units that write to the data volume. A cloud without backups has no archive sender.
 VOLUME_UNITS = ("govcloud-archive", "govcloud-stall-watch")
-ARCHIVER = Path("/usr/local/lib/govcloud/pgbackrest-archive")
+# The archive command fails until the role `backup` has written this.
+ARCHIVE_TARGETS = Path("/etc/pgbackrest/repositories")
 # Touched each time the running Patroni reloads its configuration.
 RELOAD_MARKER = Path("/run/govcloud-patroni-loaded")
 # How long PostgreSQL may take to start again before another node may take over.
@@ -57,14 +52,13 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
 
     `leads` says whether this node is the leader of its cluster. `debian` is None if that package is not installed.
     """
-    version = _read_output([str(VENV / "bin" / "patroni"), "--version"])
-    debian = _read_output(["dpkg-query", "-W", "-f", "${Status} ${Version}", "patroni"])
+    installed = next(PATRONI_VENV.glob("lib/python*/site-packages/patroni-*.dist-info"), None)
     actual = HostSize(measure_memory_mb(), shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
     return {
         "promoted": None if (DATA / "PG_VERSION").exists() else find_promoted_cluster(scope, peers),
-        "patroni": version.split()[-1] if version else "0",
-        "debian": debian.split()[-1] if debian.startswith("install ok installed") else None,
-        "archiver": ARCHIVER.exists(),
+        "patroni": installed.stem.removeprefix("patroni-") if installed else "0",
+        "debian": read_installed_versions(["patroni"]).get("patroni"),
+        "archiver": ARCHIVE_TARGETS.exists(),
         "flows": Path("/etc/patroni/flows.json").exists(),
         "leads": SETTINGS.exists() and get_role(PatroniNode.read().status()) in LEADER_ROLES,
         "sizing": size_parameters(declared.cap(actual), max_connections),
@@ -135,7 +129,7 @@ def lacks_replication_rules() -> bool:
 
 def create_databases(wanted: dict[str, Any], timeout: float) -> list[str]:
     """Create the declared databases and owner roles as the user postgres, for as long as that makes progress."""
-    argv = [str(VENV / "bin" / "python"), str(Path(__file__).with_name("patroni_databases.py"))]
+    argv = [locate_program("patroni_databases.py")]
     request = json.dumps({key: wanted.get(key, []) for key in ("databases", "passwords", "connections", "parameters")})
     with tempfile.NamedTemporaryFile("w") as output, tempfile.TemporaryFile("w+") as declaration:
         print(request, file=declaration)
@@ -177,7 +171,7 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         return []
     changes: list[str] = []
     since = read_start_time()
-    if read_newest_mtime(UNIT, *GUARD_FILES, VENV / "requirements.sha256") > since:
+    if read_newest_mtime(UNIT, GUARD, PATRONI_VENV / "requirements.sha256") > since:
         wait_for_other_nodes(node, standbys, timeout)
         changes += reload_if_changed(since) + switch_over(node, timeout)
         systemctl("restart", "patroni")
@@ -199,7 +193,8 @@ def stop_node(node: PatroniNode, timeout: float) -> list[str]:
     """Stop Patroni and PostgreSQL on this host; a primary switches over first."""
     changes = switch_over(node, timeout)
     systemctl("stop", "patroni")
-    _read_output(["systemctl", "stop", *VOLUME_UNITS])
+    with suppress(subprocess.CalledProcessError):
+        systemctl("stop", *VOLUME_UNITS)
     if (DATA / "postmaster.pid").exists():
         raise Refused(f"{node.name}: PostgreSQL did not stop: see 'journalctl -u patroni'")
     return [*changes, "stopped"]
@@ -208,7 +203,8 @@ def stop_node(node: PatroniNode, timeout: float) -> list[str]:
 def start_node(node: PatroniNode, timeout: float) -> list[str]:
     """Start this node and wait until it is healthy."""
     systemctl("start", "patroni")
-    _read_output(["systemctl", "start", *VOLUME_UNITS])
+    with suppress(subprocess.CalledProcessError):
+        systemctl("start", *VOLUME_UNITS)
     wait_until_healthy(node, timeout)
     return ["started"]
 
@@ -287,13 +283,6 @@ def list_sync_standbys(node: PatroniNode) -> list[str]:
 def read_newest_mtime(*paths: Path) -> int:
     """Return the latest modification time of the files in whole seconds since the epoch, or 0 if none exists."""
     return max((int(p.stat().st_mtime) for p in paths if p.exists()), default=0)
-
-
-def _read_output(command: list[str]) -> str:
-    try:
-        return subprocess.run(command, capture_output=True, text=True, timeout=30, check=False).stdout.strip()
-    except FileNotFoundError:
-        return ""
 
 
 def main(argv: list[str] | None = None) -> int:

@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from playbooks.host.database.patroni_rest import DATA, PatroniNode, Refused
+from playbooks.host.database.patroni_rest import PatroniNode, Refused
+from playbooks.host.paths import DATA
 
 PROC = Path("/proc")
 DISKS = Path("/sys/dev/block")

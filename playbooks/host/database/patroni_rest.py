@@ -1,11 +1,10 @@
-"""Access to Patroni's REST API and to systemd for the tools on a database host."""
+"""Access to Patroni's REST API for the tools on a database host."""
 
 from __future__ import annotations
 
 import base64
 import json
 import ssl
-import subprocess
 import time
 import urllib.error
 import urllib.request
@@ -14,10 +13,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.tls import create_tls_context
+
 SETTINGS = Path("/etc/govcloud/patroni.json")
-PROGRAMS = min(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=Path()).parent
-DATA = Path("/var/lib/postgresql", PROGRAMS.parent.name, "main")
-TLS = Path("/etc/govcloud/tls")
 READ_TIMEOUT_S = 3.0
 # Patroni answers a switchover or a restart when it is done.
 WRITE_TIMEOUT_S = 60.0
@@ -70,13 +68,6 @@ class PatroniNode:
         return list(self.get("/cluster").get("members", []))
 
 
-def create_tls_context() -> ssl.SSLContext:
-    """Return a TLS context with the cloud's CA and this host's certificate."""
-    context = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
-    context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
-    return context
-
-
 def fetch_json(url: str, context: ssl.SSLContext | None, payload: dict[str, Any] | None = None) -> dict[str, Any]:
     """Return the JSON response of a URL, whatever its HTTP status, or {} if there is none. A payload is POSTed."""
     body = None if payload is None else json.dumps(payload).encode()
@@ -116,8 +107,3 @@ def wait_until(what: str, done: Callable[[], bool], deadline: float) -> None:
         if time.time() > deadline:
             raise Refused(what)
         time.sleep(0.5)
-
-
-def systemctl(*argv: str) -> str:
-    """Run systemctl and return its output."""
-    return subprocess.run(["systemctl", *argv], check=True, timeout=150, capture_output=True, text=True).stdout.strip()

@@ -1,12 +1,10 @@
 """Rebuilds a Patroni cluster from a backup when none of its nodes is usable, for `govcloud restore --rebuild`.
 
-It does not need the role `backup`, which a new host gets only once its database runs: the role `patroni` installs the
-two modules that they share. Every subcommand is idempotent.
+It does not need the role `backup`, which a new host gets only once its database runs. Every subcommand is idempotent.
 """
 
 from __future__ import annotations
 
-import base64
 import fcntl
 import json
 import os
@@ -22,25 +20,19 @@ from typing import Any
 from playbooks.host.backup.restore_process import RESTORE_PROCESSES, Failed, count_bytes, run_while_progressing
 from playbooks.host.backup.restore_replay import AS_POSTGRES, find_replayed_segment, replay_wal
 from playbooks.host.database.patroni_catchup import RESERVE, find_recovery_segment, run, sql
-from playbooks.host.database.patroni_rest import (
-    DATA,
-    TLS,
-    PatroniNode,
-    Refused,
-    create_tls_context,
-    fetch_json,
-    is_healthy,
-    systemctl,
-)
+from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_rewind import REWIND_MARKER
 from playbooks.host.database.patroni_wal import SEGMENT_BYTES, parse_lsn, parse_segment
+from playbooks.host.etcd import encode_base64, query_member
+from playbooks.host.paths import DATA, TLS
+from playbooks.host.systemd import systemctl
 
 FOLDER = DATA.with_name("restore")
 COPY, RESULT, LOG = FOLDER / "data", FOLDER / "result.json", FOLDER / "log"
 TABLESPACES = FOLDER / "tablespaces"
 """A link to the folder that holds the tablespaces of the restored copy."""
 QUEUE = Path("/var/lib/postgresql/archive-queue")
-BACKUP_PORT, ETCD_PORT = 8432, 2379
+BACKUP_PORT = 8432
 LOCK = Path("/run/govcloud-restore.lock")
 
 
@@ -201,16 +193,8 @@ def reset_store(system: str, *members: str) -> None:
     ]
     if system:
         requests.append({"request_put": {"key": encode_base64(initialize_key), "value": encode_base64(system)}})
-    answers = (
-        fetch_json(f"https://{member}:{ETCD_PORT}/v3/kv/txn", create_tls_context(), {"success": requests})
-        for member in members
-    )
-    if not any(answer.get("succeeded") for answer in answers):
+    if not any(query_member(member, "kv/txn", {"success": requests}).get("succeeded") for member in members):
         raise Refused("the cluster's etcd accepts no writes: see `govcloud status`")
-
-
-def encode_base64(text: str) -> str:
-    return base64.b64encode(text.encode()).decode()
 
 
 def install() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import fcntl
-import os
 import re
 import subprocess
 import sys
@@ -12,13 +11,15 @@ from functools import partial
 from pathlib import Path
 
 from playbooks.host.database.patroni_discard import query_source, save_before_rewind
-from playbooks.host.database.patroni_rest import DATA, PROGRAMS, Refused
+from playbooks.host.database.patroni_rest import Refused
+from playbooks.host.files import flush_path
+from playbooks.host.paths import DATA, PROGRAMS, locate_program
 
 REWIND_MARKER = DATA.with_name("rewinding")
 """A marker file that is locked while pg_rewind runs. It remains if pg_rewind may have left the data half changed."""
 FAILED_MARKER = DATA.with_name("rewind-failed")
 """A marker file that shows that pg_rewind cannot run, or failed before it changed any data."""
-FETCH_PROGRAM = Path(__file__).with_name("patroni_fetch.py")
+FETCH_PROGRAM = locate_program("patroni_fetch.py")
 COPYING = b"need to copy"
 """The text that pg_rewind prints just before it starts to change data. Patroni runs it in the C locale."""
 WEEK = 7 * 86400
@@ -31,12 +32,6 @@ def was_interrupted() -> bool:
             return REWIND_MARKER.exists()
     except (FileNotFoundError, BlockingIOError):
         return False
-
-
-def _sync_folder() -> None:
-    folder = os.open(REWIND_MARKER.parent, os.O_RDONLY)
-    os.fsync(folder)
-    os.close(folder)
 
 
 def run_rewind(argv: list[str]) -> subprocess.CompletedProcess[bytes]:
@@ -96,7 +91,7 @@ def main(argv: list[str]) -> int:
     with draft.open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)
         draft.rename(REWIND_MARKER)
-        _sync_folder()
+        flush_path(REWIND_MARKER.parent)
         result = run_rewind(argv)
         if not result.returncode:
             remove_diverged_wal(result.stderr)
@@ -105,7 +100,7 @@ def main(argv: list[str]) -> int:
             FAILED_MARKER.touch()
         if not result.returncode or COPYING not in result.stderr:
             REWIND_MARKER.unlink()
-            _sync_folder()
+            flush_path(REWIND_MARKER.parent)
     sys.stderr.buffer.write(result.stderr)
     return 1 if result.returncode else 0
 

@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from playbooks.host.database.patroni_rest import DATA, PROGRAMS
+from playbooks.host.paths import DATA, PROGRAMS
 
 NEW_TABLESPACES = DATA.with_name("catchup-tablespaces")
 """A link to the new tablespaces' folder. An interrupted base backup has no links of its own to find them by."""

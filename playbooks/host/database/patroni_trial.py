@@ -14,7 +14,8 @@ import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from playbooks.host.database.patroni_rest import PROGRAMS, Refused
+from playbooks.host.database.patroni_rest import Refused
+from playbooks.host.paths import PROGRAMS
 
 TIMEOUT_S = 240
 MAX_SHARED_MEMORY = 0.75

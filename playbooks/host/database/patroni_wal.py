@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from playbooks.host.database.patroni_rest import DATA, PROGRAMS
+from playbooks.host.paths import DATA, PROGRAMS
 
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups") if not os.geteuid() else ()
 SEGMENT_BYTES = 16 << 20

@@ -17,6 +17,7 @@ from pathlib import Path
 import psycopg
 
 from playbooks.host.database.patroni_limits import ADVISORY_LOCK, Connection
+from playbooks.host.paths import POSTGRESQL_VERSIONS
 
 PROC = Path("/proc")
 LOCK_HEADROOM = 200
@@ -142,7 +143,7 @@ def measure_temporary_files(data: Path) -> Counter[int]:
 def sample_wal(connection: Connection, data: Path) -> Counter[int]:
     """Return the bytes of the latest WAL by database. PostgreSQL before 18 has no such statistics for a session."""
     [(start, end, timeline)] = connection.execute(WAL_SAMPLE, [WAL_SAMPLE_BYTES]).fetchall()
-    program = f"/usr/lib/postgresql/{connection.info.server_version // 10000}/bin/pg_waldump"
+    program = f"{POSTGRESQL_VERSIONS}/{connection.info.server_version // 10000}/bin/pg_waldump"
     argv = [program, "-p", str(data / "pg_wal"), "-t", str(int(timeline, 16)), "-s", start, "-e", end]
     try:
         # It reports an error if the last record is not yet complete.

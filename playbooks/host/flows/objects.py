@@ -9,9 +9,9 @@ from tempfile import TemporaryDirectory
 from psycopg import sql
 
 from playbooks.host.database.patroni_limits import Connection
-from playbooks.host.database.patroni_rest import PROGRAMS
 from playbooks.host.flows.settings import FlowEndpoint, FlowProblem, fetch_value
 from playbooks.host.flows.tables import USER_SCHEMA
+from playbooks.host.paths import PROGRAMS
 
 SCHEMA_TIMEOUT_S = 3600
 RELATIONS = f"""

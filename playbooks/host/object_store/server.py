@@ -21,10 +21,10 @@ from swift.container.updater import ContainerUpdater
 from swift.obj.auditor import ObjectAuditor
 from swift.obj.updater import ObjectUpdater
 
-from playbooks.host.object_store.buckets import create_buckets
+from playbooks.host.object_store.accounts import keep_creating_buckets
 from playbooks.host.object_store.replicator import Replicator
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
-from playbooks.host.object_store.settings import CONFIGURATION, Settings, load_settings
+from playbooks.host.object_store.settings import CONFIGURATION, load_settings
 
 DAEMONS = {
     "account": {"replicator": AccountReplicator, "auditor": AccountAuditor},
@@ -34,19 +34,18 @@ DAEMONS = {
     "site-proxy": {},
 }
 RSYNC = ["rsync", "--daemon", "--no-detach", f"--config={CONFIGURATION}/rsyncd.conf"]
-BUCKETS = "buckets"
 SETTLE_SECONDS = 0.5
 """Seconds for the other servers to notice that this server is back, before a rolling restart stops the next one."""
 
 
-def list_processes(settings: Settings) -> Iterator[tuple[str, Callable[[], object]]]:
+def list_processes() -> Iterator[tuple[str, Callable[[], object]]]:
     for server, daemons in DAEMONS.items():
         path = str(CONFIGURATION / f"{server}.conf")
         yield server, partial(run_wsgi, path, f"{server.removeprefix('site-')}-server")
         for job, daemon in daemons.items():
             yield f"{server}-{job}", partial(run_daemon, daemon, path, f"{server}-{job}")
     yield "rsync", partial(os.execv, "/usr/bin/rsync", RSYNC)
-    yield BUCKETS, partial(create_buckets, settings.buckets, settings.quotas)
+    yield "buckets", keep_creating_buckets
 
 
 def start(run: Callable[[], object]) -> int:
@@ -63,9 +62,9 @@ def is_listening(address: str, port: int) -> bool:
 
 
 def reap(children: dict[int, str], options: int = 0) -> None:
-    """Exit if a child has failed or a long-running one has ended; systemd then restarts all of them."""
+    """Exit if a child has ended; systemd then restarts all of them."""
     pid, status = os.waitpid(-1, options)
-    if pid and (status or children[pid] != BUCKETS):
+    if pid:
         sys.exit(f"{children[pid]} ended with status {os.waitstatus_to_exitcode(status)}")
 
 
@@ -76,7 +75,7 @@ def main() -> None:
     shorten_ring_reload()
     monkey_patch()
     gc.freeze()
-    children = {start(run): name for name, run in list_processes(settings)}
+    children = {start(run): name for name, run in list_processes()}
     for port in settings.ports.values():
         while not is_listening(settings.own.loopback, port):  # bounded by the unit's TimeoutStartSec
             reap(children, os.WNOHANG)
@@ -87,4 +86,5 @@ def main() -> None:
         reap(children)
 
 
-main()
+if __name__ == "__main__":
+    main()

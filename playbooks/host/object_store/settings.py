@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
 
@@ -29,20 +29,17 @@ class Server:
 
 @dataclass(frozen=True)
 class Settings:
-    """The object store's settings on this server. `name` is this server; `buckets` maps accounts to buckets.
+    """The object store's settings on this server. `name` is this server.
 
     `databases` maps the database hosts whose promotion marks a takeover to their tunnels; empty outside a DR site.
-    `quotas` maps the applications' accounts to their limits in bytes; 0 means no limit.
     """
 
     name: str
     servers: tuple[Server, ...]
     ports: Mapping[str, int]
-    buckets: Mapping[str, str]
     reserve_percent: int
     databases: Mapping[str, str]
     alone: bool
-    quotas: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def own(self) -> Server:

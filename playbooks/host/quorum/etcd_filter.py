@@ -10,7 +10,6 @@ import argparse
 import asyncio
 import contextlib
 import json
-import os
 import re
 import socket
 import ssl
@@ -19,7 +18,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from playbooks.host.paths import TLS
 from playbooks.host.quorum.etcd_permissions import Account, Forbidden, authorize_request
+from playbooks.host.systemd import notify_ready, notify_watchdog
 
 LOOPBACK = "127.0.0.1"
 RELOAD_SECONDS = 1.0
@@ -127,7 +128,7 @@ class AccessFilter:
         address = (self._settings.address, self._settings.port)
         with socket.create_server(address, backlog=socket.SOMAXCONN) as listener:
             listener.setblocking(False)
-            notify_systemd(b"READY=1")
+            notify_ready()
             await asyncio.gather(self._accept_clients(listener), self._keep_reloading())
 
     async def _accept_clients(self, listener: socket.socket) -> None:
@@ -145,8 +146,7 @@ class AccessFilter:
     async def _keep_reloading(self) -> None:
         while True:
             await asyncio.sleep(RELOAD_SECONDS)
-            with contextlib.suppress(OSError):  # Clients must not wait for a busy systemd.
-                notify_systemd(b"WATCHDOG=1", socket.MSG_DONTWAIT)
+            notify_watchdog()
             # A renewal writes the certificate before its key. Until the two match, the previous settings stay in use.
             with contextlib.suppress(OSError, ValueError):
                 if (changed_at := self._read_change_times()) != self._loaded_at:
@@ -209,17 +209,11 @@ class AccessFilter:
             to_client.write(format_message("HTTP/1.1 403 Forbidden", body, is_last=True))
 
 
-def notify_systemd(message: bytes, flags: int = 0) -> None:
-    if path := os.environ.get("NOTIFY_SOCKET"):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
-            channel.sendto(message, flags, "\0" + path[1:] if path.startswith("@") else path)
-
-
 def main() -> None:
     """Run the filter with the settings file on the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("settings", type=Path)
-    parser.add_argument("--tls", type=Path, default=Path("/etc/govcloud/tls"), help="the folder of the certificates")
+    parser.add_argument("--tls", type=Path, default=TLS, help="the folder of the certificates")
     args = parser.parse_args()
     asyncio.run(AccessFilter(args.settings, args.tls).serve())
 

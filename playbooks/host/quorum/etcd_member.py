@@ -4,21 +4,25 @@ from __future__ import annotations
 
 import argparse
 import hashlib
+import http.client
 import json
 import ssl
-import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
+
+from playbooks.host.etcd import QUORUM_READ, EtcdUnavailable, send_request
+from playbooks.host.paths import TLS
+from playbooks.host.systemd import systemctl
+from playbooks.host.tls import create_tls_context
 
 SETTINGS = Path("/etc/govcloud/etcd.json")
 # The environment for a start without data. It exists until the member has served a read.
 FIRST_START = Path("/var/lib/govcloud/etcd-first-start")
-TLS = Path("/etc/govcloud/tls")
 # The files that etcd reads at start. Their digest is recorded after each start, as a play may die before the restart.
 CONFIG_FILES = (
     SETTINGS,
@@ -35,10 +39,6 @@ PAUSE_SECONDS = 1.0
 
 class Refused(Exception):
     """The member must not start or restart now; the message says why and what to do."""
-
-
-class NoResponse(Exception):
-    """An etcd member did not answer a request, or answered with an error."""
 
 
 @dataclass(frozen=True)
@@ -104,31 +104,18 @@ class Gateway:
         self.context = context
 
     def call(self, url: str, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        """POST `body` and return the response. Raises NoResponse on an error or after CALL_SECONDS."""
-        address = f"{url}/v3/{path}"
-        request = urllib.request.Request(address, json.dumps(body).encode(), method="POST")  # noqa: S310 (Settings makes https)
-        try:
-            with urllib.request.urlopen(request, timeout=CALL_SECONDS, context=self.context) as response:  # noqa: S310 (as above)
-                return dict(json.load(response))
-        except urllib.error.HTTPError as error:
-            raise NoResponse(error.read().decode(errors="replace").strip()) from error
-        except (OSError, ValueError) as error:
-            raise NoResponse(str(error)) from error
+        """POST `body` and return the response. Raises EtcdUnavailable on an error or after CALL_SECONDS."""
+        member = urlsplit(url).netloc
+        with closing(http.client.HTTPSConnection(member, timeout=CALL_SECONDS, context=self.context)) as connection:
+            return send_request(connection, path, body)
 
     def serves(self, url: str) -> bool:
         """Return whether the member at `url` answers a linearizable read, which shows that it has quorum."""
         try:
-            self.call(url, "kv/range", {"key": "AA=="})
-        except NoResponse:
+            self.call(url, *QUORUM_READ)
+        except EtcdUnavailable:
             return False
         return True
-
-
-def context() -> ssl.SSLContext:
-    """Return a TLS context with the cloud's CA and this host's certificate."""
-    made = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
-    made.load_cert_chain(TLS / "host.crt", TLS / "host.key")
-    return made
 
 
 def find_healthy_member(settings: Settings, gateway: Gateway) -> str | None:
@@ -177,7 +164,7 @@ def rejoin(settings: Settings, gateway: Gateway, url: str, deadline: float) -> s
             if not old or old[0].get("name"):
                 gateway.call(url, "cluster/member/add", {"peerURLs": [peer_url]})
             known = gateway.call(url, "cluster/member/list", {})["members"]
-        except NoResponse as error:
+        except EtcdUnavailable as error:
             if time.time() > deadline:
                 raise Refused(f"{settings.name} could not be added to {settings.cluster} again: {error}") from error
             time.sleep(PAUSE_SECONDS)
@@ -201,7 +188,7 @@ def remove_undeclared(settings: Settings, gateway: Gateway, deadline: float) -> 
             for member in old:
                 gateway.call(url, "cluster/member/remove", {"ID": member["ID"]})
                 removed.append(member.get("name") or member["ID"])
-        except NoResponse as error:
+        except EtcdUnavailable as error:
             if time.time() > deadline:
                 raise Refused(f"cannot list or remove members of {settings.cluster}: {error}") from error
             time.sleep(PAUSE_SECONDS)
@@ -255,11 +242,6 @@ def wait_until_serving(settings: Settings, gateway: Gateway, deadline: float) ->
     return f"{settings.name} serves"
 
 
-def systemctl(*argv: str) -> None:
-    """Run systemctl with these arguments; raise an exception if it fails or takes more than 60 s."""
-    subprocess.run(["systemctl", *argv], check=True, timeout=60)
-
-
 def compute_config_digest() -> str:
     """Return a digest of the files that etcd reads when it starts."""
     hasher = hashlib.sha256()
@@ -294,7 +276,7 @@ def main(argv: list[str] | None = None) -> int:
     if args.verb == "look":
         print(describe_member(settings))
         return 0
-    gateway = Gateway(context())
+    gateway = Gateway(create_tls_context(TLS))
     try:
         if args.verb == "admit":
             message = admit_member(settings, gateway, set(args.empty.split(",")) - {""}, deadline)

@@ -13,7 +13,6 @@ import http.client
 import json
 import os
 import signal
-import ssl
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
@@ -21,10 +20,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
+from playbooks.host.etcd import QUORUM_READ, EtcdUnavailable, send_request
 from playbooks.host.stall import Stall, Volume, watch_probes
+from playbooks.host.tls import create_tls_context
 
 SETTINGS = Path("/etc/govcloud/etcd.json")
-TLS = Path("/etc/govcloud/tls")
 PROCESSES = Path("/sys/fs/cgroup/system.slice/etcd.service/cgroup.procs")
 READ_SECONDS = 1.5
 Connect = Callable[[], http.client.HTTPConnection]
@@ -32,12 +32,10 @@ Connect = Callable[[], http.client.HTTPConnection]
 
 def is_serving(connect: Connect) -> bool:
     """Return whether a member answers a linearizable read, which needs a quorum and an up-to-date member."""
-    try:
-        with closing(connect()) as connection:
-            connection.request("POST", "/v3/kv/range", json.dumps({"key": "AA=="}))
-            return connection.getresponse().status == http.client.OK
-    except (OSError, http.client.HTTPException):
-        return False
+    with suppress(EtcdUnavailable), closing(connect()) as connection:
+        send_request(connection, *QUORUM_READ)
+        return True
+    return False
 
 
 @dataclass
@@ -65,8 +63,7 @@ class MemberWatch:
 
 def main() -> int:
     settings = json.loads(SETTINGS.read_bytes())
-    tls = ssl.create_default_context(cafile=TLS / "ca.crt")
-    tls.load_cert_chain(TLS / "host.crt", TLS / "host.key")
+    tls = create_tls_context()
     connect = partial(http.client.HTTPSConnection, port=settings["client_port"], timeout=READ_SECONDS, context=tls)
     members = {member["name"]: partial(connect, member["address"]) for member in settings["members"]}
     watch = MemberWatch(members.pop(settings["name"]), list(members.values()), PROCESSES)

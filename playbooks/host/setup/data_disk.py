@@ -15,12 +15,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.setup.disk_copy import CopyFailed, copy_final, copy_live, remove_tree, report_progress
 
 DISKS = Path("/dev/disk/by-id")
 UNITS = Path("/etc/systemd/system")
 STAGING = Path("/run/govcloud/disk")
-METRICS = Path("/var/lib/prometheus/node-exporter/govcloud-disk.prom")
+METRICS = METRICS_FOLDER / "govcloud-disk.prom"
 # A disk's serial number holds only this many characters of the volume id.
 SERIAL_LENGTH = 20
 APPEAR_SECONDS = 60

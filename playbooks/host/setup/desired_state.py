@@ -9,20 +9,28 @@ import platform
 import shutil
 import subprocess
 import sys
+import zlib
+from base64 import b64decode
 from pathlib import Path
 from typing import Any
+
+from playbooks.host.packages import (
+    FINISH_INTERRUPTED,
+    INSTALL,
+    INSTALL_ENVIRONMENT,
+    REPAIR_STEPS,
+    list_missing_packages,
+)
+from playbooks.host.setup.install import install_host_package
 
 # An emulated or overloaded host can need minutes for a command that normally takes a second.
 COMMAND_TIMEOUT_S = 600
 INSTALL_SECONDS = 900
-LOCK_SECONDS = 120
 # Handlers are recorded here until they have run, so the next run completes them if this one is killed.
 PENDING = Path("/var/lib/govcloud/pending.json")
 RUNS_WITH = Path("/var/lib/govcloud/runs-with")
 UNITS = Path("/etc/systemd/system")
 RELOAD = ["systemctl", "daemon-reload"]
-APT = ["apt-get", "-y", "-q", "-o", f"DPkg::Lock::Timeout={LOCK_SECONDS}"]
-KEEP_SETTINGS = ["-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold"]
 
 
 def install_packages(packages: list[str], *, dry: bool) -> list[str]:
@@ -30,16 +38,10 @@ def install_packages(packages: list[str], *, dry: bool) -> list[str]:
 
     If the installation fails, finish any interrupted dpkg run, update the package lists and try once more.
     """
-    if not packages:
-        return []
-    statuses = run_command(["dpkg-query", "-W", "-f=${Package} ${db:Status-Status}\n", *packages]).stdout.splitlines()
-    missing = [name for name in packages if f"{name} installed" not in statuses]
-    if missing and not dry:
-        argv = [*APT, *KEEP_SETTINGS, "install", "--no-install-recommends", *missing]
-        if run_command(argv).returncode:
-            run_checked(["dpkg", "--configure", "-a", "--force-confdef", "--force-confold"])
-            run_checked([*APT, "update"])
-            run_checked(argv)
+    missing = list_missing_packages(packages)
+    if missing and not dry and run_command([*INSTALL, *missing]).returncode:
+        for argv in (*REPAIR_STEPS, (*INSTALL, *missing)):
+            run_checked(list(argv))
     return missing
 
 
@@ -231,10 +233,8 @@ def run_checked(argv: list[str], path: Path | None = None) -> None:
 
 def run_command(argv: list[str]) -> subprocess.CompletedProcess[str]:
     environ, seconds = {**os.environ, "LC_ALL": "C.UTF-8"}, COMMAND_TIMEOUT_S
-    if argv[0] in {"apt-get", "dpkg"}:
-        # SYSTEMD_OFFLINE avoids a daemon-reload per package; `ensure_units` reloads when needed.
-        environ |= {"DEBIAN_FRONTEND": "noninteractive", "SYSTEMD_OFFLINE": "1"}
-        seconds = INSTALL_SECONDS
+    if argv[0] in {INSTALL[0], FINISH_INTERRUPTED[0]}:
+        environ, seconds = environ | INSTALL_ENVIRONMENT, INSTALL_SECONDS
     return subprocess.run(argv, capture_output=True, text=True, timeout=seconds, check=False, env=environ)
 
 
@@ -249,7 +249,9 @@ def main(request: dict[str, Any]) -> None:
     files, dry = request["files"], request["dry"]
     require_release(request.get("release", ""))
     try:
-        changed = (
+        package = request.get("host_package")
+        changed = install_host_package(json.loads(zlib.decompress(b64decode(package))), dry=dry) if package else []
+        changed += (
             install_packages(request["packages"], dry=dry)
             + ensure_directories(request["folders"], dry=dry)
             + ensure_files(files, dry=dry)

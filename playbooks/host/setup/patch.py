@@ -17,15 +17,16 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.packages import APT, FINISH_INTERRUPTED
+
+APPLICATION_SETTINGS = Path("/etc/govcloud/application")
 # Records the previous versions and the start time. It exists until the host is known to be healthy.
-APPLICATION_AGENT = Path("/usr/local/sbin/govcloud-application")
 JOURNAL = Path("/var/lib/govcloud/patch.json")
 LOCK = Path("/run/govcloud-patch.lock")
 REBOOT = Path("/run/reboot-required")
-SERVICES = (Path("/opt/govcloud"), Path("/usr/local/lib/govcloud"))
+SERVICES = tuple(map(Path, ("/opt/govcloud", "/etc/govcloud/etcd.json", "/etc/haproxy", "/etc/prometheus/rules")))
+"""A host that runs any replicated service has one of these."""
 TIMEOUT_S = 1800
-KEEP = ("--force-confdef", "--force-confold")
-APT = ("apt-get", "-y", "-q", "-o", "DPkg::Lock::Timeout=120", *(f"-oDpkg::Options::={option}" for option in KEEP))
 UPGRADE = (*APT, "upgrade", "--with-new-pkgs")
 # Sessions and the message bus do not survive a restart; they get new code at the next boot.
 LEFT_RUNNING = re.compile(r"@|getty|^dbus")
@@ -80,7 +81,7 @@ def restart_stale_units(journal: dict[str, Any]) -> None:
     if journal["units"]:
         run("systemctl", "reset-failed", *journal["units"])
         # An application's agent may have stopped a single-instance program meanwhile, and only the agent may start it.
-        run("systemctl", "try-restart" if APPLICATION_AGENT.exists() else "restart", *journal["units"])
+        run("systemctl", "try-restart" if APPLICATION_SETTINGS.exists() else "restart", *journal["units"])
 
 
 def write_journal(journal: dict[str, Any]) -> None:
@@ -112,7 +113,7 @@ def apply() -> None:
     if JOURNAL.exists():
         journal = json.loads(JOURNAL.read_text())
         with suppress(Failed):
-            run("dpkg", "--configure", "-a", *KEEP)
+            run(*FINISH_INTERRUPTED)
         run(*APT, "install", "--fix-broken", "--no-remove")
     old = list_upgradable()
     if not (old or JOURNAL.exists() or REBOOT.exists()):

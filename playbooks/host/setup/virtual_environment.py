@@ -11,9 +11,11 @@ import sys
 import urllib.request
 from pathlib import Path
 
+from playbooks.host.paths import TLS
+
 SETTINGS = Path("/etc/govcloud/repositories.json")
 SUMS = Path("/etc/govcloud/requirements.sums")
-CA = "/etc/govcloud/tls/ca.crt"
+CA = str(TLS / "ca.crt")
 SECONDS = 5
 WHEELS = Path("/usr/share/python-wheels")
 """Where python3-venv keeps the pip wheel. Running pip from there avoids installing it, which would double the time."""

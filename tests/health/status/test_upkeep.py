@@ -6,6 +6,7 @@ import pytest
 
 from health.probes.exporter import parse_host_metrics
 from health.status.upkeep import UPKEEP_RULES, HostMaintenanceView
+from playbooks.controller.host_package import read_host_package_version
 
 PAGE = """node_time_seconds 0
 govcloud_release_info{release="bookworm"} 1
@@ -41,3 +42,14 @@ def test_outdated_or_partly_patched_host_needs_patching():
         == ["a"]
     )
     assert view().document()["a"]["behind"] is None
+
+
+@pytest.mark.parametrize("version", [None, "0123456789ab"])
+def test_host_with_another_host_package_is_shown(version):
+    """A host that a release without a host package configured reports none."""
+    metric = 'govcloud_host_package_info{{version="{}"}} 1'.format
+    other, current = view(metric(version) if version else ""), view(metric(read_host_package_version()))
+
+    assert other.document()["a"]["host_package"] == version
+    assert read_host_package_version() in current.summary().en
+    assert other.summary() != current.summary()

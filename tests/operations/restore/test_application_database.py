@@ -187,10 +187,10 @@ def test_migrated_database_is_closed_and_then_adopted(cluster: SharedCluster) ->
         def build_command(_: str, tool: str, *argv: str) -> list[str]:
             file, live = {"load": restore_load, "migrate": restore_migrate}[tool].__file__, str(at.server.folder)
             script = (
-                f"import runpy, restore_tables as t; t.LIVE = {live!r}; t.Server.__init__.__defaults__ = (t.LIVE,);"
+                f"import runpy; from playbooks.host.backup import restore_tables as t; t.LIVE = {live!r}; t.Server.__init__.__defaults__ = (t.LIVE,);"
                 f" runpy.run_path({file!r}, run_name='__main__')"
             )
-            environment = [f"PGPORT={at.server.port}", f"PYTHONPATH={os.path.dirname(str(file))}"]  # noqa: PTH120 - a string
+            environment = [f"PGPORT={at.server.port}"]
             return ["env", *environment, sys.executable, "-c", script, *argv]
 
         service = SimpleNamespace(build_tool_command=build_command, run_tool=lambda *_, **__: "absent", note=print)

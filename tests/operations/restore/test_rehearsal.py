@@ -15,6 +15,7 @@ from govcloud.errors import AnswerNo
 from operations.restore import run
 from operations.restore.plan import BaseBackup
 from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
+from tests.playbooks.host.programs import write_programs
 
 pytestmark = pytest.mark.slow
 DATABASES = ("one", "three", "two")
@@ -71,11 +72,7 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[LocalService]:
             "/etc/pgbackrest/pgbackrest.conf": site.settings,
             "/etc/pgbackrest/conf.d": site.folder / "seals",
         }
-        for program in (site.folder / "bin").glob("restore_*.py"):
-            text = program.read_text().replace("RESERVE_PERCENT = 6", "RESERVE_PERCENT = 0")
-            for path, local in moved.items():
-                text = text.replace(path, str(local))
-            program.write_text(text)
+        write_programs(site.folder / "bin", {"RESERVE_PERCENT = 6": "RESERVE_PERCENT = 0", **moved})
         site.run("mkdir", site.folder / "scratch")
         site.pgbackrest("backup")
         for database in DATABASES:

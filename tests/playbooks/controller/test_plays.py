@@ -83,8 +83,8 @@ def test_digest_changes_with_the_files_of_the_roles_of_that_play(books: Path, ch
 def test_digest_changes_with_what_all_roles_share(books: Path) -> None:
     """Files beside the plays belong to every play."""
     before = digests(books)
-    (books / "files").mkdir()
-    (books / "files" / "put.py").write_text("new")
+    (books / "host").mkdir()
+    (books / "host" / "put.py").write_text("new")
 
     assert not set(before.items()) & set(digests(books).items())
 

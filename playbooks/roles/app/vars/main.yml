@@ -25,9 +25,9 @@ app_written_files:
   - path: /etc/govcloud/app/settings.json
     group: govcloud-app
     mode: "0640"
-    content: "{{ lookup('ansible.builtin.template', 'settings.json.j2') }}"
+    content: "{{ lookup('govcloud_template', 'settings.json.j2') }}"
   - path: /etc/systemd/system/govcloud-app.service
-    content: "{{ lookup('ansible.builtin.template', 'govcloud-app.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'govcloud-app.service.j2') }}"
 app_settings:
   host: "{{ app_host }}"
   site: "{{ app_site }}"

@@ -1,15 +1,8 @@
 ---
-application_code: /usr/local/lib/govcloud/application/application_runtime
 application_command: /usr/local/sbin/govcloud-application
 application_packages: >-
   {{ ['haproxy', 'python3-jinja2', 'python3-psycopg', 'tzdata']
      + (['e2fsprogs', 's3fs'] if application_needs | selectattr('kind', 'equalto', 'folder') | list else []) }}
-application_code_files: >-
-  {% set files = [] -%}
-  {% for source in query('ansible.builtin.fileglob', 'application_runtime/*.py') | sort -%}
-  {% set _ = files.append({'path': application_code ~ '/' ~ (source | basename), 'content': lookup('ansible.builtin.file', source, rstrip=false)}) -%}
-  {% endfor -%}
-  {{ files }}
 application_desired:
   name: "{{ application_name }}"
   single_instance: "{{ application_single_instance }}"
@@ -25,16 +18,6 @@ application_desired:
   secrets: "{{ application_secrets[application_name] | default({}) }}"
   certificate: "{{ application_certificates[application_name] | default('') }}"
 application_written_files:
-  - path: "{{ application_command }}"
-    mode: "0755"
-    content: |
-      #!/usr/bin/python3 -IB
-      import sys
-
-      sys.path.insert(0, "{{ application_code | dirname }}")
-      from application_runtime.command import main
-
-      sys.exit(main())
   - {path: /etc/govcloud/application/desired.json, mode: "0600", content: "{{ application_desired | to_json }}\n"}
 # The hosts of this application in this run, including those on which a task has failed.
 application_hosts: "{{ ([inventory_hostname] + application_peers | map(attribute='name')) | select('in', ansible_play_hosts_all) }}"

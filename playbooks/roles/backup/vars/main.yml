@@ -24,76 +24,36 @@ backup_seal_files:
     group: postgres
     mode: "0640"
     content: "[global]\nrepo1-cipher-type=aes-256-cbc\nrepo1-cipher-pass={{ backup_passphrase }}\n"
-backup_modules:
-  - backup_archive.py
-  - backup_budget.py
-  - backup_run.py
-  - backup_state.py
-  - restore_access.py
-  - restore_dump.py
-  - restore_leases.py
-  - restore_load.py
-  - restore_locks.py
-  - restore_objects.py
-  - restore_process.py
-  - restore_replay.py
-backup_module_files: >-
-  {% set files = [] -%}
-  {% for name in backup_modules -%}
-  {% set _ = files.append({'path': '/usr/local/lib/govcloud/' ~ name, 'mode': '0755', 'content': lookup('ansible.builtin.file', name, rstrip=false)}) -%}
-  {% endfor -%}
-  {{ files }}
 backup_files:
   - {path: "{{ backup_account }}", content: "m postgres govcloud-tls\n", run: [systemd-sysusers]}
   # Debian's unit waits three seconds before it checks that the server is still running.
   - path: /etc/systemd/system/pgbackrest.service.d/govcloud.conf
     content: "[Service]\nExecStartPost=\nExecStartPost=/bin/sleep 0.3\nExecStartPost=/bin/sh -c '[ -n \"$MAINPID\" ]'\n"
-  - {path: "{{ backup_settings }}", content: "{{ lookup('ansible.builtin.template', 'pgbackrest.conf.j2') }}"}
-  - path: /usr/local/lib/govcloud/restore_check.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'restore_check.py', rstrip=false) }}"
-  - path: /usr/local/lib/govcloud/restore_tables.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'restore_tables.py', rstrip=false) }}"
-  - path: /usr/local/lib/govcloud/restore_scratch.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'restore_scratch.py', rstrip=false) }}"
+  - {path: "{{ backup_settings }}", content: "{{ lookup('govcloud_template', 'pgbackrest.conf.j2') }}"}
 backup_sender_reads:
   - /etc/pgbackrest/repositories
   - /etc/systemd/system/govcloud-archive.service
   - /usr/local/lib/govcloud/archive_sender.py
 backup_client_files:
-  - path: /usr/local/lib/govcloud/restore_migrate.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'restore_migrate.py', rstrip=false) }}"
   - {path: /etc/pgbackrest/repositories, content: "{{ backup_repositories | map(attribute='name') | join(' ') }}\n"}
-  - path: /usr/local/lib/govcloud/archive_sender.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'archive_sender.py', rstrip=false) }}"
   - path: /etc/systemd/system/govcloud-archive.service
-    content: "{{ lookup('ansible.builtin.template', 'sender.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'sender.service.j2') }}"
   - {path: /etc/pgbackrest/stanza, content: "{{ backup_stanza }}\n"}
-  - path: /usr/local/lib/govcloud/pgbackrest-archive
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'pgbackrest-archive', rstrip=false) }}"
 backup_server_files: "{{ backup_seal_files + backup_tool_files + backup_report_files + backup_unit_files + backup_following_files }}"
 backup_tool_files:
   - path: /etc/systemd/system/govcloud-backup-budget.service
-    content: "{{ lookup('ansible.builtin.template', 'budget.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'budget.service.j2') }}"
   - path: /etc/systemd/system/govcloud-backup-budget.timer
-    content: "{{ lookup('ansible.builtin.template', 'report.timer.j2') }}"
+    content: "{{ lookup('govcloud_template', 'report.timer.j2') }}"
   - path: /etc/systemd/system/govcloud-scratch@.service
-    content: "{{ lookup('ansible.builtin.template', 'scratch.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'scratch.service.j2') }}"
   # Removes scratch copies that a power cut left behind.
   - {path: /etc/tmpfiles.d/govcloud-scratch.conf, content: "R! /var/lib/pgbackrest/scratch/*\n"}
 backup_report_files:
-  - path: /usr/local/lib/govcloud/backup_report.py
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', 'backup_report.py', rstrip=false) }}"
   - path: /etc/systemd/system/govcloud-backup-report.service
-    content: "{{ lookup('ansible.builtin.template', 'report.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'report.service.j2') }}"
   - path: /etc/systemd/system/govcloud-backup-report.timer
-    content: "{{ lookup('ansible.builtin.template', 'report.timer.j2') }}"
+    content: "{{ lookup('govcloud_template', 'report.timer.j2') }}"
 backup_kinds:
   - {kind: full, type: full, schedule: "{{ backup_schedule_full }}"}
   - {kind: incremental, type: diff, schedule: "{{ backup_schedule_incremental }}"}
@@ -101,7 +61,7 @@ backup_unit_files: >-
   {% set files = [] -%}
   {% for kind in backup_kinds -%}
   {% for unit in ['service', 'timer'] -%}
-  {% set text = lookup('ansible.builtin.template', 'backup.' ~ unit ~ '.j2', template_vars={'backup_kind': kind}) -%}
+  {% set text = lookup('govcloud_template', 'backup.' ~ unit ~ '.j2', template_vars={'backup_kind': kind}) -%}
   {% set _ = files.append({'path': '/etc/systemd/system/govcloud-backup-' ~ kind.kind ~ '@.' ~ unit, 'content': text}) -%}
   {% endfor -%}
   {% endfor -%}

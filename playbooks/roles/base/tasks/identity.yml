@@ -4,7 +4,8 @@
   govcloud_clock:
     limit: "{{ base_clock_limit_seconds }}"
     servers: "{{ base_time_servers + base_initial_time_servers + base_time_relays }}"
-- name: Write the host names and TLS certificates
+- name: Install the host package, and write the host names and TLS certificates
   govcloud_host:
+    host_package: true
     release: "{{ base_release.suite }}"
     files: "{{ base_first_files }}"

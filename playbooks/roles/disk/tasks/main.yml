@@ -1,13 +1,8 @@
 ---
 - name: Install the data volume tools
   govcloud_host:
+    host_package: true
     packages: [rsync, xfsprogs]
-    files:
-      - path: /usr/local/lib/govcloud/disk_copy.py
-        content: "{{ lookup('ansible.builtin.file', 'disk_copy.py', rstrip=false) }}"
-      - path: /usr/local/lib/govcloud/data_disk.py
-        mode: "0755"
-        content: "{{ lookup('ansible.builtin.file', 'data_disk.py', rstrip=false) }}"
 - name: Mount the data volume
   govcloud_run:
     # Shares its job with the data moves, so a move left by an interrupted deployment ends before any service is touched.

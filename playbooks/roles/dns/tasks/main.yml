@@ -6,5 +6,5 @@
 - name: Write the settings and the zone, and run PowerDNS
   govcloud_host:
     files: "{{ dns_files }}"
-    serve: {pdns: "{{ dns_files | map(attribute='path') }}"}
+    serve: {pdns: [/etc/powerdns/pdns.conf, /etc/powerdns/named.conf, /etc/systemd/system/pdns.service.d]}
   throttle: 1

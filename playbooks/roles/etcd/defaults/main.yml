@@ -1,5 +1,5 @@
 ---
-# A member starts without data only if it is new or has lost them: see files/etcd_member.py.
+# A member starts without data only if it is new or has lost them: see host/quorum/etcd_member.py.
 etcd_data_dir: "/var/lib/etcd/{{ etcd_cluster }}"
 etcd_client_port: 2379
 etcd_peer_port: 2380

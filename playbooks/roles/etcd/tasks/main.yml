@@ -11,12 +11,17 @@
       and the election timeout ({{ etcd_election_ms }} ms) must be at least five heartbeats ({{ etcd_heartbeat_ms }} ms)
     quiet: true
 
-- name: Install etcd, its membership script, its disk watch and its settings
+- name: Install etcd, its disk watch and its settings
   govcloud_host:
+    host_package: true
     packages: [etcd-server, etcd-client]
-    files: "{{ etcd_files + etcd_watch_files }}"
+    files: "{{ etcd_files }}"
     serve:
-      govcloud-etcd-watch: "{{ etcd_watch_files | map(attribute='path') | list + ['/etc/govcloud/etcd.json', '/etc/govcloud/tls'] }}"
+      govcloud-etcd-watch:
+        - /usr/local/lib/govcloud/etcd_watch.py
+        - /etc/systemd/system/govcloud-etcd-watch.service
+        - /etc/govcloud/etcd.json
+        - /etc/govcloud/tls
 
 - name: Check whether the member has data
   govcloud_run:
@@ -44,8 +49,9 @@
 # A former member needs the peer port until it is removed, and a new member needs it before it is added.
 - name: Install and run the etcd access filter, one member at a time
   govcloud_host:
-    files: "{{ etcd_filter_program + etcd_filter_settings }}"
-    serve: {govcloud-etcd-filter: "{{ etcd_filter_program | map(attribute='path') | list }}"}
+    files: "{{ etcd_filter_files }}"
+    # The filter reads its accounts and certificates again by itself, and closes no connection for that.
+    serve: {govcloud-etcd-filter: [/usr/local/lib/govcloud/etcd_filter.py, /etc/systemd/system/govcloud-etcd-filter.service]}
   throttle: 1
 
 - name: Add the members that have no data

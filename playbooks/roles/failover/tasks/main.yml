@@ -1,18 +1,21 @@
 ---
 - name: Install and run the failover agent
   govcloud_host:
-    files: "{{ failover_files }}"
-    serve: {govcloud-failover: "{{ failover_files | map(attribute='path') | list }}"}
-  vars:
-    failover_files: "{{ failover_shared_files + failover_agent_files }}"
+    host_package: true
+    files: "{{ failover_agent_files }}"
+    serve:
+      govcloud-failover: [/usr/local/lib/govcloud/failover_agent.py, /etc/govcloud/failover.json, /etc/systemd/system/govcloud-failover.service]
   when: failover_clusters | length > 0
 
 - name: Install and run the stall watch
   govcloud_host:
-    files: "{{ failover_files }}"
-    serve: {govcloud-stall-watch: "{{ failover_files | map(attribute='path') | list }}"}
-  vars:
-    failover_files: "{{ failover_shared_files + failover_stall_files }}"
+    host_package: true
+    files: "{{ failover_stall_files }}"
+    serve:
+      govcloud-stall-watch:
+        - /usr/local/lib/govcloud/failover_stalls.py
+        - /etc/govcloud/stall-watch.json
+        - /etc/systemd/system/govcloud-stall-watch.service
   when: failover_stall_cluster is defined
 
 - name: Stop the failover agent if no tier needs it

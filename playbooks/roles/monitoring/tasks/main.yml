@@ -1,6 +1,7 @@
 ---
 - name: Install and configure Prometheus, Alertmanager and the log receiver
   govcloud_host:
+    host_package: true
     packages: [prometheus, prometheus-alertmanager, prometheus-blackbox-exporter, rsyslog-relp]
     folders:
       - {path: /var/lib/monitoring}

@@ -9,43 +9,40 @@ monitoring_files:
   - path: /etc/prometheus/alertmanager/cluster.yml
     content: "{{ {'tls_server_config': monitoring_tls_mutual, 'tls_client_config': monitoring_tls_client} | to_nice_yaml }}"
   - path: /etc/prometheus/rules/alerts.yml
-    content: "{{ lookup('ansible.builtin.template', 'alerts.yml.j2') }}"
+    content: "{{ lookup('govcloud_template', 'alerts.yml.j2') }}"
     check: [promtool, check, rules, "%s"]
   - path: /etc/prometheus/rules/links.yml
-    content: "{{ lookup('ansible.builtin.template', 'links.yml.j2') }}"
+    content: "{{ lookup('govcloud_template', 'links.yml.j2') }}"
     check: [promtool, check, rules, "%s"]
   - path: /etc/prometheus/prometheus.yml
-    content: "{{ lookup('ansible.builtin.template', 'prometheus.yml.j2') }}"
+    content: "{{ lookup('govcloud_template', 'prometheus.yml.j2') }}"
     check: [promtool, check, config, "%s"]
   - path: /etc/prometheus/alertmanager/alertmanager.yml
-    content: "{{ lookup('ansible.builtin.template', 'alertmanager.yml.j2') }}"
+    content: "{{ lookup('govcloud_template', 'alertmanager.yml.j2') }}"
     check: [amtool, check-config, "%s"]
   - path: /etc/prometheus/blackbox.yml
-    content: "{{ lookup('ansible.builtin.template', 'blackbox.yml.j2') }}"
+    content: "{{ lookup('govcloud_template', 'blackbox.yml.j2') }}"
     check: [prometheus-blackbox-exporter, --config.check, "--config.file=%s"]
   - {path: /etc/prometheus/amtool-http.yml, content: "{{ {'tls_config': monitoring_tls_client} | to_nice_yaml }}"}
   - {path: /etc/prometheus/amtool.yml, content: "alertmanager.url: https://{{ monitoring_address }}:9093\nhttp.config.file: /etc/prometheus/amtool-http.yml\n"}
   - path: /etc/govcloud/log-receiver.conf
-    content: "{{ lookup('ansible.builtin.template', 'log-receiver.conf.j2') }}"
+    content: "{{ lookup('govcloud_template', 'log-receiver.conf.j2') }}"
     check: [/usr/sbin/rsyslogd, -N1, -f, "%s"]
   - path: /usr/local/sbin/govcloud-log-upkeep
     content: "{{ lookup('ansible.builtin.file', 'log-upkeep', rstrip=false) }}"
     mode: "0755"
   - {path: /etc/govcloud/drill-schedules.json, content: "{{ monitoring_drills | to_nice_json }}"}
-  - path: /usr/local/lib/govcloud/drill_schedules.py
-    content: "{{ lookup('ansible.builtin.file', 'drill_schedules.py', rstrip=false) }}"
-    mode: "0755"
   - path: /etc/systemd/system/govcloud-drill-schedules.service
     content: "{{ lookup('ansible.builtin.file', 'drill-schedules.service', rstrip=false) }}"
   - path: /etc/systemd/system/prometheus.service.d/govcloud.conf
-    content: "{{ lookup('ansible.builtin.template', 'prometheus.conf.j2') }}"
+    content: "{{ lookup('govcloud_template', 'prometheus.conf.j2') }}"
   - path: /etc/systemd/system/prometheus-alertmanager.service.d/govcloud.conf
-    content: "{{ lookup('ansible.builtin.template', 'alertmanager.conf.j2') }}"
+    content: "{{ lookup('govcloud_template', 'alertmanager.conf.j2') }}"
   - path: /etc/systemd/system/prometheus-blackbox-exporter.service.d/govcloud.conf
-    content: "{{ lookup('ansible.builtin.template', 'blackbox.conf.j2') }}"
+    content: "{{ lookup('govcloud_template', 'blackbox.conf.j2') }}"
   - path: /etc/systemd/system/govcloud-log-receiver.service
     content: "{{ lookup('ansible.builtin.file', 'log-receiver.service', rstrip=false) }}"
   - path: /etc/systemd/system/govcloud-log-upkeep.service
-    content: "{{ lookup('ansible.builtin.template', 'log-upkeep.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'log-upkeep.service.j2') }}"
   - path: /etc/systemd/system/govcloud-log-upkeep.timer
     content: "{{ lookup('ansible.builtin.file', 'log-upkeep.timer', rstrip=false) }}"

@@ -1,9 +1,9 @@
 ---
 - name: Install the object store's program and settings
   govcloud_host:
+    host_package: true
     packages: [haproxy, python3-venv, rsync]
-    files: "{{ object_store_account_files + object_store_program_files + object_store_server_files + object_store_files }}"
-    exact: ["{{ object_store_program }}"]
+    files: "{{ object_store_account_files + object_store_server_files + object_store_files }}"
 - name: Install Swift
   govcloud_run:
     argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/object-store, object_store]
@@ -12,6 +12,7 @@
 - name: Start or restart the object store, one server at a time
   govcloud_host:
     folders: "{{ object_store_folders }}"
+    exact: [/opt/govcloud/object-store-program]  # Releases without a host package kept their code here.
     serve: "{{ object_store_units }}"
   throttle: 1
 # Objects and backups share the volume, so both stop for the last copy. The next play starts the backup timers again.

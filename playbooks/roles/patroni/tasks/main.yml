@@ -16,6 +16,7 @@
 
 - name: Install PostgreSQL and the tools, and grant access to the host's TLS key
   govcloud_host:
+    host_package: true
     packages: ["postgresql-{{ base_release.postgresql }}", iputils-ping, pgbackrest, python3-venv]
     folders:
       - {path: /etc/patroni}
@@ -93,17 +94,17 @@
 - name: Configure the connection pooler
   ansible.builtin.import_tasks: pooler.yml
 
-# The timer runs on every host, because any of them can become the primary.
+# It runs on every host, because any of them can become the primary.
 - name: Enforce the size limits of the applications' databases
   govcloud_host:
     files: "{{ patroni_limits_files }}"
-    serve: {govcloud-database-limits.timer: []}
+    serve: {govcloud-database-limits: ["{{ patroni_tools }}/patroni_limits.py", /etc/systemd/system/govcloud-database-limits.service]}
   when: patroni_databases | selectattr('limits', 'defined') | length > 0
 
 - name: Run the tenant watch
   govcloud_host:
     files: "{{ patroni_tenant_files }}"
-    serve: {govcloud-tenant-watch: "{{ patroni_tenant_files | map(attribute='path') }}"}
+    serve: {govcloud-tenant-watch: ["{{ patroni_tools }}/tenant_watch.py", /etc/systemd/system/govcloud-tenant-watch.service]}
 
 # Patroni chooses the synchronous standbys while the standby clusters start.
 - name: Wait for a synchronous standby
@@ -149,7 +150,7 @@
 - name: Run the data flow agent
   govcloud_host:
     files: "{{ patroni_flow_files }}"
-    serve: {govcloud-flows: "{{ patroni_flow_files | map(attribute='path') }}"}
+    serve: {govcloud-flows: ["{{ patroni_tools }}/flow_agent.py", /etc/patroni/flows.json, /etc/systemd/system/govcloud-flows.service]}
   when: patroni_flow_accounts | length > 0 or patroni_look.flows | default(false)
 
 - name: End the sessions that may have logged in with a retired password

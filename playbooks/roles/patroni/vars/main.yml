@@ -107,34 +107,11 @@ patroni_sysctl: |
   -net.ipv4.tcp_syn_retries = 2
   # The boot guard pings as postgres. Since Debian 13, ping has no capability of its own and depends on this range.
   -net.ipv4.ping_group_range = 0 65534
-# A stalled disk must not end the WAL stream of a base backup as quickly as that of a synchronous standby.
-patroni_basebackup: |
-  #!/bin/sh
-  PGOPTIONS='-c wal_sender_timeout=10min' exec /usr/lib/postgresql/{{ base_release.postgresql }}/bin/pg_basebackup "$@"
 patroni_first_files:
   - {path: /etc/sysctl.d/61-govcloud-postgresql.conf, content: "{{ patroni_sysctl }}", restart: systemd-sysctl}
-  - {path: "{{ patroni_tools }}/patroni_basebackup", mode: "0755", content: "{{ patroni_basebackup }}"}
   - {path: /etc/sysusers.d/govcloud-postgres.conf, content: "m postgres govcloud-tls\n", run: [systemd-sysusers]}
   - {path: /usr/local/sbin/patronictl, mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patronictl', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_rest.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rest.py', rstrip=false) }}"}
   - {path: /etc/patroni/archives.json, content: "{{ patroni_archives | to_json }}\n"}
-  - {path: "{{ patroni_tools }}/patroni_fetch.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_fetch.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_feedback.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_feedback.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_progress.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_progress.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_wal.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_wal.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_diverged.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_diverged.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_discard.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_discard.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_leadership.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_leadership.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_guard.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_guard.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_tablespaces.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_tablespaces.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_sizing.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_sizing.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_trial.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_trial.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_node.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_node.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_boot.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_boot.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_rewind.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_rewind.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_dynamic.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_dynamic.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_limits.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_limits.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_databases.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_databases.py', rstrip=false) }}"}
 # A drop-in that takes effect at the next start, so changing it restarts no database.
 patroni_boot: |
   [Service]
@@ -151,39 +128,30 @@ patroni_boot_asks:
   store: "{{ patroni_etcd }}"
   others: "{{ patroni_others }}"
 patroni_settings_files:
-  - {path: "{{ patroni_tools }}/patroni_catchup.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_catchup.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/patroni_restore.py", mode: "0755", content: "{{ lookup('ansible.builtin.file', 'patroni_restore.py', rstrip=false) }}"}
-  # patroni_restore.py imports these two, also on a new host that does not have the role `backup` yet.
-  - path: "{{ patroni_tools }}/restore_process.py"
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', role_path ~ '/../backup/files/restore_process.py', rstrip=false) }}"
-  - path: "{{ patroni_tools }}/restore_replay.py"
-    mode: "0755"
-    content: "{{ lookup('ansible.builtin.file', role_path ~ '/../backup/files/restore_replay.py', rstrip=false) }}"
   - {path: /etc/systemd/system/govcloud-catchup.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.service', rstrip=false) }}"}
   - {path: /etc/systemd/system/govcloud-catchup.timer, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.timer', rstrip=false) }}"}
   - path: /etc/patroni/patroni.yml
     owner: postgres
     group: postgres
     mode: "0600"
-    content: "{{ lookup('ansible.builtin.template', 'patroni.yml.j2') }}"
-  - {path: /etc/govcloud/patroni.json, mode: "0600", content: "{{ lookup('ansible.builtin.template', 'patroni.json.j2') }}"}
+    content: "{{ lookup('govcloud_template', 'patroni.yml.j2') }}"
+  - {path: /etc/govcloud/patroni.json, mode: "0600", content: "{{ lookup('govcloud_template', 'patroni.json.j2') }}"}
   - path: /etc/systemd/system/patroni.service
-    content: "{{ lookup('ansible.builtin.template', 'patroni.service.j2') }}"
+    content: "{{ lookup('govcloud_template', 'patroni.service.j2') }}"
     # The volume may come from a server on which postgres had a different uid.
     run: [find, /var/lib/postgresql, -maxdepth, "1", -exec, chown, -h, "postgres:", "{}", +]
   - {path: /etc/systemd/system/patroni.service.d/boot.conf, content: "{{ patroni_boot }}"}
 patroni_limits_files:
   - path: /etc/systemd/system/govcloud-database-limits.service
     content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.service', rstrip=false) }}"
-  - path: /etc/systemd/system/govcloud-database-limits.timer
-    content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.timer', rstrip=false) }}"
+    # Earlier releases started the program from a timer, as a unit of another type.
+    run:
+      - sh
+      - -c
+      - cd /etc/systemd/system && if [ -e "$0.timer" ]; then systemctl disable --now "$0.timer" && systemctl stop "$0" && rm "$0.timer"; fi
+      - govcloud-database-limits
 patroni_tenant_files:
-  - {path: "{{ patroni_tools }}/tenant_usage.py", content: "{{ lookup('ansible.builtin.file', 'tenant_usage.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/tenant_policy.py", content: "{{ lookup('ansible.builtin.file', 'tenant_policy.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/tenant_pooler.py", content: "{{ lookup('ansible.builtin.file', 'tenant_pooler.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/tenant_watch.py", content: "{{ lookup('ansible.builtin.file', 'tenant_watch.py', rstrip=false) }}"}
-  - {path: /etc/systemd/system/govcloud-tenant-watch.service, content: "{{ lookup('ansible.builtin.template', 'tenant-watch.service.j2') }}"}
+  - {path: /etc/systemd/system/govcloud-tenant-watch.service, content: "{{ lookup('govcloud_template', 'tenant-watch.service.j2') }}"}
 patroni_pooler_unit: |
   [Unit]
   StartLimitIntervalSec=0
@@ -215,24 +183,12 @@ patroni_pooler_files:
       {% endfor %}
     run: *reload_pooler
   - path: /etc/pgbouncer/pgbouncer.ini
-    content: "{{ lookup('ansible.builtin.template', 'pgbouncer.ini.j2') }}"
+    content: "{{ lookup('govcloud_template', 'pgbouncer.ini.j2') }}"
     run: *reload_pooler
 patroni_flow_settings:
   flows: "{{ patroni_flows }}"
   accounts: "{{ patroni_flow_accounts }}"
   passwords: "{{ flow_passwords[govcloud_service] if patroni_flow_accounts else {} }}"
 patroni_flow_files:
-  - {path: "{{ patroni_tools }}/flow_settings.py", content: "{{ lookup('ansible.builtin.file', 'flow_settings.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_tables.py", content: "{{ lookup('ansible.builtin.file', 'flow_tables.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_rows.py", content: "{{ lookup('ansible.builtin.file', 'flow_rows.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_changes.py", content: "{{ lookup('ansible.builtin.file', 'flow_changes.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_slots.py", content: "{{ lookup('ansible.builtin.file', 'flow_slots.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_records.py", content: "{{ lookup('ansible.builtin.file', 'flow_records.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_replicator.py", content: "{{ lookup('ansible.builtin.file', 'flow_replicator.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_gates.py", content: "{{ lookup('ansible.builtin.file', 'flow_gates.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_objects.py", content: "{{ lookup('ansible.builtin.file', 'flow_objects.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_migration.py", content: "{{ lookup('ansible.builtin.file', 'flow_migration.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_agent.py", content: "{{ lookup('ansible.builtin.file', 'flow_agent.py', rstrip=false) }}"}
-  - {path: "{{ patroni_tools }}/flow_tool.py", content: "{{ lookup('ansible.builtin.file', 'flow_tool.py', rstrip=false) }}"}
   - {path: /etc/patroni/flows.json, owner: postgres, group: postgres, mode: "0600", content: "{{ patroni_flow_settings | to_json }}\n"}
   - {path: /etc/systemd/system/govcloud-flows.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-flows.service', rstrip=false) }}"}

@@ -9,9 +9,8 @@
     files: "{{ repository_files }}"
 # Checksums every file, so partial or corrupt files are copied again. The current bundle is served meanwhile.
 - name: Find the missing and corrupt files of the bundle
-  ansible.builtin.script:
-    cmd: gather.py {{ repository_home }} {{ repository_name }}
-    executable: /usr/bin/python3
+  govcloud_run:
+    argv: [/usr/local/lib/govcloud/gather_bundle.py, "{{ repository_home }}", "{{ repository_name }}"]
   register: repository_gathered
   changed_when: false
 - name: Copy the missing files

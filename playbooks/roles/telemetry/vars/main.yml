@@ -1,7 +1,7 @@
 ---
 telemetry_log_files:
   - path: /etc/govcloud/log-shipper.conf
-    content: "{{ lookup('ansible.builtin.template', 'log-shipper.conf.j2') }}"
+    content: "{{ lookup('govcloud_template', 'log-shipper.conf.j2') }}"
     check: [/usr/sbin/rsyslogd, -N1, -f, "%s"]
   - path: /etc/systemd/system/govcloud-log-shipper.service
     content: "{{ lookup('ansible.builtin.file', 'log-shipper.service', rstrip=false) }}"
@@ -12,4 +12,4 @@ telemetry_exporter_files:
   - path: /etc/govcloud/postgres-queries.yml
     content: "{{ lookup('ansible.builtin.file', 'queries.yml', rstrip=false) }}"
   - path: /etc/systemd/system/prometheus-postgres-exporter.service.d/govcloud.conf
-    content: "{{ lookup('ansible.builtin.template', 'exporter.conf.j2') }}"
+    content: "{{ lookup('govcloud_template', 'exporter.conf.j2') }}"

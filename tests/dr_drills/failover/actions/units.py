@@ -12,7 +12,6 @@ from pathlib import Path
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
-TOOLS = Path(__file__).parents[4] / "playbooks" / "roles" / "etcd" / "files"
 # It reads the first-start file at each start, restarts etcd on exit, and refuses to start with neither that nor data.
 UNIT = """#!/bin/sh
 cd "$(dirname "$0")/.."
@@ -37,9 +36,9 @@ case "$*" in
 esac
 """
 RUN_TOOL = (
-    "import pathlib, sys; sys.path.insert(0, sys.argv[1]); import etcd_member as tool; here = pathlib.Path(sys.argv[2]);"
+    "import pathlib, sys; from playbooks.host.quorum import etcd_member as tool; here = pathlib.Path(sys.argv[1]);"
     "tool.FIRST_START, tool.TLS = here / 'token', here / 'tls'; read = tool.Settings.read;"
-    "tool.Settings.read = lambda: read(here / 'etcd.json'); sys.exit(tool.main(sys.argv[3:]))"
+    "tool.Settings.read = lambda: read(here / 'etcd.json'); sys.exit(tool.main(sys.argv[2:]))"
 )
 
 
@@ -65,7 +64,7 @@ class Units:
 
     def _command(self, folder: Path, argv: Sequence[str]) -> list[str]:
         if argv[0] == "/usr/bin/python3":
-            return [sys.executable, "-c", RUN_TOOL, str(TOOLS), str(folder), *argv[2:]]
+            return [sys.executable, "-c", RUN_TOOL, str(folder), *argv[2:]]
         hosts = {
             "/etc/default/etcd": folder / "default",
             "/var/lib/govcloud/etcd-first-start": folder / "token",

@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from govcloud.polling import wait_until
-from playbooks.host.applications import kill_timer
 from playbooks.host.applications.files import write_file
 from playbooks.host.applications.processes import ENVIRONMENT, TIMED_OUT, run_limited
 from playbooks.host.applications.settings import HostPaths
@@ -57,10 +56,9 @@ def test_endless_output_is_cut_to_its_end() -> None:
 )
 def test_kill_timer_ends_a_process_that_does_not_extend_it(action: str, code: int) -> None:
     """It works on a stopped process, and for a time that has already passed."""
-    setup = "import os, signal, time; from kill_timer import *; timer, now = KillTimer(), read_boot_clock()"
-    folder = Path(kill_timer.__file__).parent
+    setup = "import os, signal, time; from playbooks.host.applications.kill_timer import *; timer, now = KillTimer(), read_boot_clock()"
 
-    ended = subprocess.run([sys.executable, "-B", "-c", f"{setup}; {action}"], cwd=folder, timeout=25, check=False)
+    ended = subprocess.run([sys.executable, "-B", "-c", f"{setup}; {action}"], timeout=25, check=False)
 
     assert ended.returncode == code
 
@@ -77,8 +75,8 @@ def test_fence_acts_when_the_agent_dies_and_not_before(tmp_path: Path) -> None:
     )
 
     def start(action: str) -> subprocess.Popen[bytes]:
-        folder, pipe = Path(kill_timer.__file__).parents[1], subprocess.PIPE
-        return subprocess.Popen([sys.executable, "-Buc", f"{setup}; {action}"], cwd=folder, stdin=pipe, stdout=pipe)
+        pipe = subprocess.PIPE
+        return subprocess.Popen([sys.executable, "-Buc", f"{setup}; {action}"], stdin=pipe, stdout=pipe)
 
     with start("take_agent_lock(paths); os.fork() and print(); sys.stdin.read()") as agent:
         agent.stdout.readline()

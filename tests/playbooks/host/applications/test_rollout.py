@@ -22,7 +22,7 @@ from playbooks.host.applications.rollout import Rollout, rank_instance
 from playbooks.host.applications.settings import HostPaths
 from tests.playbooks.host.applications.hosts import build_settings
 
-PLAYBOOKS = Path(__file__).parents[3] / "playbooks"
+PLAYBOOKS = Path(__file__).parents[4] / "playbooks"
 HOST_COMMAND = """#!/bin/sh
 [ "$1" = update ] && echo {host} >> {log}
 [ "$1" = "{fails}" ] && exit 1

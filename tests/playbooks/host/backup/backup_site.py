@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 
-from playbooks.controller.plays import PLAYBOOKS_DIR
-from playbooks.host.backup.restore_process import PROGRAMS
+from playbooks.host.paths import PROGRAMS
 from tests.files import find_files
+from tests.playbooks.host.programs import write_programs
 
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []}
 
@@ -74,8 +74,7 @@ def backup_site() -> Iterator[BackupSite]:
         pytest.skip("needs root, PostgreSQL and pgBackRest: make tools")
     with tempfile.TemporaryDirectory(prefix="govcloud-backup-") as name:
         site = BackupSite(Path(name))
-        for role in ("backup", "patroni"):
-            shutil.copytree(PLAYBOOKS_DIR / "roles" / role / "files", site.folder / "bin", dirs_exist_ok=True)
+        write_programs(site.folder / "bin")
         shutil.copy(program, site.folder / "bin")
         site.settings.write_text(
             f"[global]\nrepo1-path={site.repository}\nrepo1-retention-full=2\nrepo1-bundle=y\ncompress-type=zst\n"

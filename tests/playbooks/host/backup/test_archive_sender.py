@@ -26,7 +26,7 @@ NAMES = ["00000002.history", "000000020000000000000001", "0000000200000000000000
 @pytest.fixture
 def queue(tmp_path: Path) -> Path:
     (tmp_path / "repositories").write_text("near far\n")
-    script = Path(archive_sender.__file__).with_name("pgbackrest-archive")
+    script = Path(archive_sender.__file__).with_name("pgbackrest-archive.sh")
     for name in (*NAMES, NAMES[-1]):
         (tmp_path / name).write_bytes(b"x" * 8192)
         subprocess.run(["sh", script, name, "queue", "repositories"], cwd=tmp_path, check=True, timeout=30)

@@ -28,7 +28,7 @@ def site() -> Iterator[BackupSite]:
 def call(site: BackupSite, script: str, budget: int = AMPLE):
     """Run the host's programs with a budget in bytes."""
     return site.python(f"""
-import backup_budget, backup_run, backup_state
+from playbooks.host.backup import backup_budget, backup_run, backup_state
 backup_state.STATE = Path("{site.folder}/state")
 backup_budget.compute_budget = lambda *_: {budget}
 backup_run.FAILOVER_SECONDS = 0

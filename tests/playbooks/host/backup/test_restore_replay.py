@@ -66,8 +66,8 @@ result = scratch.renew("scratch", "60")
 def test_rebuild_restores_tablespaces_beside_the_old_ones(site: BackupSite, order: dict) -> None:
     """The old location still holds the data that are kept. A discarded attempt leaves no tablespace behind."""
     prepare = f"""
-from playbooks.host.database import patroni_rest
-patroni_rest.DATA = Path("{site.data}")
+from playbooks.host import paths
+paths.DATA = Path("{site.data}")
 from playbooks.host.database import patroni_restore as restore
 restore.LOCK = Path("{site.folder}/rebuild.lock")
 restore.pgbackrest = lambda *_: ["pgbackrest", "--stanza=db", f"--pg1-path={{restore.COPY}}"]
@@ -102,7 +102,7 @@ def test_replay_that_fetches_nothing_is_ended(site: BackupSite, order: dict) -> 
     site.pgbackrest("restore", f"--pg1-path={data}", f"--tablespace-map-all={data}-spaces", "--type=standby")
 
     error = site.python(f"""
-import restore_process, restore_replay
+from playbooks.host.backup import restore_process, restore_replay
 restore_process.STALL_SECONDS = 2
 try:
     restore_replay.replay_wal(Path("{data}"), Path("{data}.log"), {{"port": 5433}}, lambda: False)

@@ -15,9 +15,9 @@ from typing import Any
 import psycopg
 import pytest
 
-from playbooks.host.database.patroni_rest import PROGRAMS
+from playbooks.host.paths import PROGRAMS
+from tests.playbooks.host.programs import write_programs
 
-TOOLS = Path(__file__).parents[2] / "playbooks/roles/patroni/files"
 SETTINGS = """
 listen_addresses = ''
 fsync = off
@@ -83,11 +83,7 @@ def relocated_programs() -> Iterator[Path]:
         root = Path(name)
         if not os.geteuid():
             shutil.chown(root, "postgres")
-        for program in TOOLS.glob("*.py"):
-            text = program.read_text()
-            for directory in ("/var/lib/postgresql", "/etc/patroni", "/run/patroni"):
-                text = text.replace(directory, name)
-            (root / program.name).write_text(text)
+        write_programs(root, dict.fromkeys(("/var/lib/postgresql", "/etc/patroni", "/run/patroni"), name))
         (root / "archives.json").write_text("[]")
         yield root
 

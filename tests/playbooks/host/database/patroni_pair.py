@@ -15,8 +15,8 @@ import psycopg
 
 from govcloud.polling import wait_until
 from playbooks.host.database.patroni_leadership import encode
-from playbooks.host.database.patroni_rest import PROGRAMS
 from playbooks.host.database.patroni_wal import AS_POSTGRES
+from playbooks.host.paths import PROGRAMS
 from tests.playbooks.host.database.database_host import Instance, relocated_programs
 from tests.ports import free_port
 
@@ -30,7 +30,6 @@ class PatroniProcess:
         self.server = Instance(root, root / PROGRAMS.parent.name / "main", free_port())
         self._program = [root / "patroni_guard.py"] if is_guarded else ["-m", "patroni"]
         self._etcd, self._scope = f"http://{cluster['etcd3']['host']}/v3", cluster["scope"]
-        (root / "patroni_rewind.py").chmod(0o755)
         address, api = f"127.0.0.1:{self.server.port}", f"127.0.0.1:{self.api_port}"
         users = {"superuser": "postgres", "replication": "replicator", "rewind": "rewinder"}
         postgresql = {

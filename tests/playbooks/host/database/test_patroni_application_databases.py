@@ -22,13 +22,13 @@ from govcloud.polling import poll
 from playbooks.host.database import patroni_node
 from playbooks.host.database.patroni_databases import NameTaken, apply_declaration
 from playbooks.host.database.patroni_rest import Refused
+from tests.playbooks import role_rendering
 from tests.playbooks.host.database.application_databases import (
     SharedCluster,
     build_declaration,
     derive_variables,
     shared_cluster,
 )
-from tests.playbooks.host.database.database_host import TOOLS
 from tests.ports import free_port
 
 pytestmark = pytest.mark.slow
@@ -54,7 +54,7 @@ def render(template: str, variables: dict[str, Any]) -> str:
 
 def render_client_rules(variables: dict[str, Any]) -> list[str]:
     """Return the lines of the role's pg_hba.conf for clients, whose network is the loopback here."""
-    template = (TOOLS.parent / "templates/patroni.yml.j2").read_text()
+    template = (role_rendering.ROLES / "patroni/templates/patroni.yml.j2").read_text()
     section = template[template.index("  pg_hba:") : template.index("  create_replica_methods")]
     rules = yaml.safe_load(render(section, variables | {"patroni_peers": [], "patroni_clients": ["127.0.0.0/8"]}))
     return [rule for rule in rules["pg_hba"] if rule.endswith("127.0.0.0/8 scram-sha-256")]
@@ -172,10 +172,17 @@ def test_need_never_takes_over_what_was_made_by_hand(cluster: SharedCluster, by_
 @pytest.mark.skipif(bool(os.geteuid()), reason="the program runs as the user postgres")
 def test_node_reports_changes_refusals_and_stalls(cluster: SharedCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """The real program is run, first normally, then with a taken name, then while commits wait for a standby."""
-    popen, conninfo = subprocess.Popen, f"import patroni_limits as p, runpy; p.CONNINFO = {cluster.conninfo!r}"
-    argv = [sys.executable, "-c", f"{conninfo}; runpy.run_path('patroni_databases.py', run_name='__main__')"]
+    popen, conninfo = (
+        subprocess.Popen,
+        f"import runpy; from playbooks.host.database import patroni_limits as p; p.CONNINFO = {cluster.conninfo!r}",
+    )
+    argv = [
+        sys.executable,
+        "-c",
+        f"{conninfo}; runpy.run_module('playbooks.host.database.patroni_databases', run_name='__main__')",
+    ]
     with monkeypatch.context() as patch:
-        patch.setattr(subprocess, "Popen", lambda _, **how: popen(argv, **how | {"user": None, "cwd": TOOLS}))
+        patch.setattr(subprocess, "Popen", lambda _, **how: popen(argv, **how | {"user": None}))
         patch.setattr(patroni_node, "measure_checkpoint", dict)
         assert f"create database {FIRST}" in patroni_node.create_databases(declare(app0={}), 60)
         with pytest.raises(Refused, match="permits"):
@@ -204,13 +211,17 @@ def write_pooler_files(cluster: SharedCluster, port: int, needs: dict[str, Any])
     cluster.deploy(build_declaration(variables))
     variables |= {"patroni_clients": ["127.0.0.0/8"], "patroni_address": "127.0.0.1", "patroni_pooler_port": port}
     variables["patroni_postgresql_port"] = cluster.server.port
-    for file in yaml.safe_load((TOOLS.parent / "vars/main.yml").read_text())["patroni_pooler_files"][1:3]:
+    for file in yaml.safe_load((role_rendering.ROLES / "patroni/vars/main.yml").read_text())["patroni_pooler_files"][
+        1:3
+    ]:
         content = file["content"].replace(
             "database, network in patroni_databases | product(patroni_clients)",
             "database in patroni_databases %}{% set network = patroni_clients[0]",
         )
         (folder / Path(file["path"]).name).write_text(render(content, variables))
-    settings = render((TOOLS.parent / "templates/pgbouncer.ini.j2").read_text().split("\n", 2)[2], variables)
+    settings = render(
+        (role_rendering.ROLES / "patroni/templates/pgbouncer.ini.j2").read_text().split("\n", 2)[2], variables
+    )
     for path in ("/etc/govcloud/tls/host", "/etc/govcloud/tls/ca"):
         settings = settings.replace(path, f"{folder}/data/server")
     for path in ("/etc/pgbouncer", "/var/run/postgresql"):

@@ -45,6 +45,7 @@ def answers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Answers:
             return told.get(f"{who}_{url.rpartition('/')[2]}", {})
 
         monkeypatch.setattr(patroni_boot, "fetch_json", ask)
+        monkeypatch.setattr(patroni_boot, "query_member", lambda _, method, body: ask(method, None, body))
         monkeypatch.setattr(patroni_boot, "is_reachable", lambda _: there)
 
     return say

@@ -9,7 +9,9 @@ from tests.playbooks.host.database.database_host import check_as_postgres, repli
 
 pytestmark = pytest.mark.slow
 
-IMPORTS = "import sys, patroni_discard as discard, patroni_diverged, patroni_rewind\n"
+IMPORTS = (
+    "import sys\nfrom playbooks.host.database import patroni_discard as discard, patroni_diverged, patroni_rewind\n"
+)
 FULL_VOLUME = "patroni_diverged.RESERVED_BYTES = 1 << 60\n"
 FLUSHED = "SELECT pg_current_wal_flush_lsn()"
 METRICS = "print(*discard.list_metrics(), end='')"

@@ -139,12 +139,12 @@ def test_promoted_standby_keeps_and_lifts_the_limit() -> None:
 def test_metrics_file_is_valid_and_never_stale(cluster: SharedCluster, tmp_path: Path) -> None:
     """Prometheus accepts it, and it is emptied when the server is down."""
     file = tmp_path / "databases.prom"
-    patroni_limits.main(cluster.conninfo, file, cluster.server.folder / "horizon")
+    patroni_limits.check_once(cluster.conninfo, file, cluster.server.folder / "horizon")
     assert f"{OVER_LIMIT} 0" in file.read_text()
     subprocess.run(["promtool", "check", "metrics"], input=file.read_bytes(), check=True, timeout=60)
 
     cluster.server.stop()
-    patroni_limits.main(cluster.conninfo, file, cluster.server.folder / "horizon")
+    patroni_limits.check_once(cluster.conninfo, file, cluster.server.folder / "horizon")
     cluster.server.start()
 
     assert file.read_text() == ""

@@ -9,7 +9,7 @@ from contextlib import closing
 import psycopg
 import pytest
 
-from playbooks.host.database.patroni_rest import PROGRAMS
+from playbooks.controller.host_package import build_host_package
 from tests.playbooks.host.database.database_host import (
     SETTINGS,
     Instance,
@@ -18,7 +18,7 @@ from tests.playbooks.host.database.database_host import (
     run_as_postgres,
     wait_for,
 )
-from tests.playbooks.role_rendering import ROLES, read_role, render_text
+from tests.playbooks.role_rendering import ROLES, read_role
 from tests.ports import free_port
 
 pytestmark = pytest.mark.slow
@@ -93,11 +93,12 @@ def test_reader_that_pauses_gets_all_rows(server: Instance) -> None:
 
 def test_base_backup_has_its_own_sender_timeout(server: Instance) -> None:
     """The wrapper runs psql in place of pg_basebackup, to show what its replication connection gets."""
-    release = {"postgresql": PROGRAMS.parent.name}
-    wrapper = render_text("patroni", VARS["patroni_basebackup"], "citizen-db-east-1", base_release=release)
+    wrapper = build_host_package()["patroni_basebackup"]
     show = ["-XAt", "-d", f"{server.conninfo} replication=true", "-c", "SHOW wal_sender_timeout"]
 
     assert run_as_postgres("psql", *show).stdout == "5s\n"
     assert run_as_postgres("sh", "-c", wrapper.replace("pg_basebackup", "psql"), "sh", *show).stdout == "10min\n"
-    (path,) = (file["path"] for file in VARS["patroni_first_files"] if file["content"] == "{{ patroni_basebackup }}")
-    assert f"pg_basebackup: {path}" in (ROLES / "patroni/templates/patroni.yml.j2").read_text()
+    assert (
+        "pg_basebackup: {{ patroni_tools }}/patroni_basebackup"
+        in (ROLES / "patroni/templates/patroni.yml.j2").read_text()
+    )

@@ -18,7 +18,7 @@ import pytest
 
 from govcloud.polling import wait_until
 from health.probes.exporter import parse_samples
-from playbooks.host.database.patroni_rest import PROGRAMS
+from playbooks.host.paths import PROGRAMS
 from tests.lab import tenant_accidents as accidents
 from tests.playbooks.host.database.application_databases import (
     SharedCluster,
@@ -26,7 +26,6 @@ from tests.playbooks.host.database.application_databases import (
     derive_variables,
     shared_cluster,
 )
-from tests.playbooks.host.database.database_host import TOOLS
 from tests.playbooks.host.database.test_patroni_application_databases import run_pooler, write_pooler_files
 from tests.ports import free_port
 
@@ -54,10 +53,10 @@ def cluster() -> Iterator[SharedCluster]:
 def run_watch(conninfo: str, folder: Path, *options: str) -> Iterator[None]:
     """Run the watch as on a host with 400 MB, as the server's user once Python has loaded it."""
     become = "" if os.geteuid() else "u = pwd.getpwnam('postgres'); os.setgid(u.pw_gid); os.setuid(u.pw_uid); "
-    program = f"import os, pwd, encodings.ascii, tenant_watch; {become}tenant_watch.main()"
+    program = f"import os, pwd, encodings.ascii; from playbooks.host.database import tenant_watch; {become}tenant_watch.main()"
     argv = [sys.executable, "-Bc", program, str(folder), "--memory-mb=400", f"--server={conninfo}", *options]
     (folder / "tenants.prom").unlink(missing_ok=True)
-    with subprocess.Popen(argv, cwd=TOOLS) as watch:
+    with subprocess.Popen(argv) as watch:
         try:
             assert wait_until((folder / "tenants.prom").exists, 60, 0.05)
             yield

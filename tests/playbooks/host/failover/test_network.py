@@ -16,11 +16,11 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace n
 
 def run_isolated(program):
     """Run a program where loopback is the only interface, and return the JSON that it prints."""
-    prelude = "import json, socket, subprocess, time\nfrom failover_network import *\n"
+    prelude = "import json, socket, subprocess, time\nfrom playbooks.host.failover.network import *\n"
     prelude += "subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)\n"
     ended = subprocess.run(
         ["unshare", "--net", sys.executable, "-B", "-c", prelude + program],
-        env={**os.environ, "PYTHONPATH": str(PLAYBOOKS_DIR / "roles/failover/files")},
+        env={**os.environ, "PYTHONPATH": str(PLAYBOOKS_DIR.parent)},
         capture_output=True,
         text=True,
         timeout=60,

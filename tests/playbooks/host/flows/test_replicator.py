@@ -32,8 +32,8 @@ def test_stream_carries_every_kind_of_change(server, monkeypatch):
         CREATE TABLE cases (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, twice int GENERATED ALWAYS AS (id * 2) STORED,
             person int REFERENCES people ON UPDATE CASCADE, note text)"""
     source, target = create_database(server, schema), create_database(server, schema)
-    for module in ("flow_slots", "flow_replicator"):
-        monkeypatch.setattr(f"{module}.BATCH_MESSAGES", 5)
+    for module in ("slots", "replicator"):
+        monkeypatch.setattr(f"playbooks.host.flows.{module}.BATCH_MESSAGES", 5)
     with open_replicator(build_flow(source, target)) as replicator:
         replicator.catch_up()
         for statement in (

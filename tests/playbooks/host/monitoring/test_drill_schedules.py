@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import runpy
 import subprocess
 from datetime import UTC, datetime
 from pathlib import Path
@@ -14,10 +13,10 @@ import pytest
 from dr_drills.drills import publish
 from dr_drills.drills.scheduled_runs import ScheduledRun
 from inventories.derive import derive_inventory
+from playbooks.host.monitoring.drill_schedules import find_first_time, publish_schedules
 from tests.inventories import application_clouds, clouds
-from tests.playbooks.promtool import ROLE, build_case, expect_samples, needs_promtool, read_samples, run_promtool
+from tests.playbooks.promtool import build_case, expect_samples, needs_promtool, read_samples, run_promtool
 
-SCRIPT = runpy.run_path(str(ROLE / "files/drill_schedules.py"))
 HOUR, DAY = 3600, 86400
 DAILY = {"name": "daily", "calendar": "00:00 UTC", "has_time_zone": True, "window": HOUR}
 DUE = 400 * DAY
@@ -27,7 +26,7 @@ LOCAL_HOST = SimpleNamespace(run=lambda _host, argv, seconds: subprocess.run(arg
 
 
 def deploy(folder: Path, now: float, *drills: dict[str, Any]) -> None:
-    SCRIPT["publish_schedules"](list(drills), folder, now)
+    publish_schedules(list(drills), folder, now)
 
 
 def report(outcome: str, at: float, controller: str = "a") -> None:
@@ -112,4 +111,4 @@ def test_monitoring_server_learns_the_schedules_from_the_topology(tmp_path: Path
 )
 def test_first_time_is_never_before_the_timer_can_fire(changes: dict[str, Any], expected: float) -> None:
     """A controller's own time zone may be any. An invalid schedule is missed at once and does not stop the deploy."""
-    assert SCRIPT["find_first_time"](DAILY | changes, DUE) == expected
+    assert find_first_time(DAILY | changes, DUE) == expected

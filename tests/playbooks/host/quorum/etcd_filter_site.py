@@ -91,7 +91,7 @@ def run_filtered_etcd(program: str, folder: Path, *, has_quorum: bool = True) ->
     site.write_settings()
     commands = {
         "etcd": [program, *build_member_command(folder, site.etcd_port, free_port())],
-        "filter": [sys.executable, ROLE / "files" / "etcd_filter.py", folder / "filter.json"],
+        "filter": [sys.executable, "-m", "playbooks.host.quorum.etcd_filter", folder / "filter.json"],
     }
     commands["filter"] += ["--tls", site.issue_files(MEMBER)]
     with ExitStack() as running:

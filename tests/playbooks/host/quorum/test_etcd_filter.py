@@ -21,7 +21,7 @@ from inventories.operator_credentials import OPERATOR
 from playbooks.host.database import patroni_boot, patroni_restore
 from playbooks.host.etcd import Transaction
 from playbooks.host.failover.agent import Observer, Reachability
-from playbooks.host.failover.lease_agent import Member
+from playbooks.host.failover.lease import Member
 from tests.dr_drills.pretence import AUTHORITY
 from tests.house.sources import ROOT
 from tests.playbooks.host.quorum.etcd_filter_site import (
@@ -102,9 +102,8 @@ def test_failover_agents_hand_the_lease_over_and_the_proxy_sees_it(site):
 
 def test_boot_check_and_restore_have_the_access_they_need(site, monkeypatch):
     """Both use a new connection for each request."""
-    for module in (patroni_boot, patroni_restore):
-        monkeypatch.setattr(module, "ETCD_PORT", site.port)
-        monkeypatch.setattr(module, "create_tls_context", lambda: site.create_context(PRIMARY))
+    monkeypatch.setattr("playbooks.host.etcd.PORT", site.port)
+    monkeypatch.setattr("playbooks.host.etcd.create_tls_context", lambda: site.create_context(PRIMARY))
     monkeypatch.setattr(patroni_restore.PatroniNode, "read", lambda: SimpleNamespace(scope=SCOPE))
     config = {"key": encode_base64(f"/service/{SCOPE}/config"), "value": encode_base64('{"standby_cluster": {}}')}
     site.call(PRIMARY, "kv/put", config)

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from playbooks.host.etcd import EtcdUnavailable
 from playbooks.host.quorum import etcd_member
 from playbooks.host.quorum.etcd_member import (
     Gateway,
     Member,
-    NoResponse,
     Refused,
     Settings,
     admit_member,
@@ -36,10 +36,10 @@ class Cluster(Gateway):
 
     def call(self, url: str, path: str, body: dict[str, Any]) -> dict[str, Any]:
         if not any(m.name in self.living and m.address in url for m in MEMBERS):
-            raise NoResponse("dark")
+            raise EtcdUnavailable("dark")
         if path.startswith("cluster/member/a") and self.refusals:
             self.refusals -= 1
-            raise NoResponse("reconfigure breaks active quorum")
+            raise EtcdUnavailable("reconfigure breaks active quorum")
         if path not in {"kv/range", "cluster/member/list"}:
             self.calls.append((path, body))
         if path == "cluster/member/remove":

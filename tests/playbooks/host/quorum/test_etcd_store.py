@@ -21,8 +21,9 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.certificates import NO_ETCD, create_ca, derive_etcd_ca, issue_certificate
 from operations.maintenance.etcd_space import reclaim_etcd_space
+from playbooks.host.etcd import EtcdUnavailable
 from playbooks.host.quorum import etcd_member
-from playbooks.host.quorum.etcd_member import Gateway, Member, NoResponse, Settings
+from playbooks.host.quorum.etcd_member import Gateway, Member, Settings
 from tests.house.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "etcd" / "templates" / "etcd.env.j2"
@@ -135,7 +136,7 @@ def test_store_of_three_grows_to_five_and_back_while_a_client_writes(store: Stor
             for member in MEMBERS[:3]:
                 try:
                     store.gateway.call(f"https://{member.address}:2379", "kv/put", {"key": key, "value": key})
-                except NoResponse:
+                except EtcdUnavailable:
                     continue
                 acknowledged.append(key)
                 break

@@ -148,15 +148,15 @@ def test_interrupted_move_can_be_resumed(at: DataVolume, step: str, monkeypatch:
 def slow_move(at: DataVolume) -> Iterator[subprocess.Popen[bytes]]:
     """Run a move in a process group of its own, and yield it once a part of the file `table` is on the volume."""
     program = f"""
-import data_disk, disk_copy
+from playbooks.host.setup import data_disk, disk_copy
 from pathlib import Path
 data_disk.DISKS, data_disk.UNITS = Path("{data_disk.DISKS}"), Path("{data_disk.UNITS}")
 data_disk.STAGING = Path("{data_disk.STAGING}")
 disk_copy.RSYNC += ("--bwlimit=200",)
 data_disk.move_data(data_disk.DataVolume("{at.volume}", Path("{at.path}"), ()), lambda swap: None)
 """
-    argv, folder = [sys.executable, "-B", "-c", program], Path(data_disk.__file__).parent
-    with subprocess.Popen(argv, cwd=folder, stdout=subprocess.DEVNULL, start_new_session=True) as process:
+    argv = [sys.executable, "-B", "-c", program]
+    with subprocess.Popen(argv, stdout=subprocess.DEVNULL, start_new_session=True) as process:
         try:
             while not any(path.stat().st_size for path in data_disk.STAGING.glob("*table*")):
                 assert process.poll() is None

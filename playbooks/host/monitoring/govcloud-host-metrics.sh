@@ -1,9 +1,9 @@
 #!/bin/sh
-# Writes where the exporter reads it: release, packages, the end of the certificates, and whether the clock has a source.
+# Writes where the exporter reads it: release, host package, packages, the end of the certificates, and whether the clock has a source.
 set -eu
 out=/run/govcloud-metrics/govcloud_host.prom
 link=/var/lib/prometheus/node-exporter/govcloud_host.prom
-install -d -m 755 "${out%/*}"
+[ -d "${out%/*}" ] || install -d -m 755 "${out%/*}"
 . /etc/os-release
 
 ends() {
@@ -11,14 +11,27 @@ ends() {
     echo "govcloud_certificate_expiry_timestamp_seconds{certificate=\"$1\"} $(date -d "${day#*=}" +%s)"
 }
 
+# Reading the packages and certificates is most of this script's cost, so it is repeated only when they have changed.
+kept=${out%/*}/host-inputs
+inputs="# $(stat --printf '%i %s %y ' /var/lib/dpkg/status /etc/govcloud/tls/host.crt /etc/govcloud/tls/ca.crt)"
+if [ "$(head -n 1 "$kept" 2>/dev/null)" != "$inputs" ]; then
+    {
+        echo "$inputs"
+        dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' |
+            awk '$1 !~ /^(config-files|not-installed)$/ && !seen[$2]++ {
+                print "govcloud_package_info{package=\"" $2 "\",version=\"" $3 "\"} 1" }'
+        ends host
+        ends ca
+    } >"$kept.$$"
+    mv "$kept.$$" "$kept"
+fi
+read -r version </usr/local/lib/govcloud/VERSION
+
 {
+    cat "$kept"
     echo "govcloud_release_info{release=\"$VERSION_CODENAME\"} 1"
-    dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' |
-        awk '$1 !~ /^(config-files|not-installed)$/ && !seen[$2]++ {
-            print "govcloud_package_info{package=\"" $2 "\",version=\"" $3 "\"} 1" }'
+    echo "govcloud_host_package_info{version=\"$version\"} 1"
     if [ -e /var/lib/govcloud/patch.json ] || [ -e /run/reboot-required ]; then echo "govcloud_patch_unfinished 1"; fi
-    ends host
-    ends ca
     # Stratum 10 is what the repositories announce on their own. Where chrony does not run, nothing is said.
     declared=$(grep -c '^# time_servers are declared' /etc/chrony/conf.d/govcloud.conf || :)
     if pidof -q chronyd; then

@@ -1,0 +1,20 @@
+"""Where the programs, certificates, metrics and PostgreSQL's files are on a host."""
+
+from pathlib import Path
+
+PROGRAM_FOLDER = Path("/usr/local/lib/govcloud")
+"""The link through which units, runbooks and the controller start the programs of the installed version."""
+COMMAND_FOLDER = Path("/usr/local/sbin")
+VERSIONS_FOLDER = Path("/usr/local/lib/govcloud-host")
+TLS = Path("/etc/govcloud/tls")
+METRICS_FOLDER = Path("/var/lib/prometheus/node-exporter")
+PATRONI_VENV = Path("/opt/govcloud/patroni")
+POSTGRESQL_VERSIONS = Path("/usr/lib/postgresql")
+PROGRAMS = min(POSTGRESQL_VERSIONS.glob("*/bin/postgres"), default=Path()).parent
+"""The folder of PostgreSQL's programs."""
+DATA = Path("/var/lib/postgresql", PROGRAMS.parent.name, "main")
+
+
+def locate_program(name: str) -> Path:
+    """Return the path of another program of the running version, which may no longer be the installed one."""
+    return Path(__file__).parents[2] / name
