@@ -20,7 +20,6 @@ Sections = Mapping[str, Mapping[str, object]]
 POOL = {"max_pool_size": 10, "max_overflow": 20}
 NO_NOTIFICATIONS = {"driver": "noop"}
 SERVICES_BY_NAME = {service.name: service for service in SERVICES}
-DISABLED_INTERVAL = -1  # the interval that disables a periodic task
 PHYSICAL_MTU = 1500
 
 
@@ -213,11 +212,6 @@ def _nova(site: LabSite, password: str, hosting: BootSettings) -> Sections:
             "vif_plugging_timeout": 0,
             "report_interval": 30,
             "service_down_time": 150,
-            "update_resources_interval": DISABLED_INTERVAL,
-            "sync_power_state_interval": DISABLED_INTERVAL,
-            "shelved_poll_interval": DISABLED_INTERVAL,
-            "heal_instance_info_cache_interval": 600,  # rarely needed: Neutron notifies Nova of changes
-            "running_deleted_instance_poll_interval": 0,
         },
         "govlab": _compute_options(site, hosting),
         "api": {"auth_strategy": "keystone"},
@@ -234,7 +228,6 @@ def _nova(site: LabSite, password: str, hosting: BootSettings) -> Sections:
             "catalog_info": "block-storage::publicURL",
         },
         "keystone": nova,
-        "image_cache": {"manager_interval": DISABLED_INTERVAL},
         "vnc": {"enabled": "false"},
         "oslo_concurrency": _lock_options(site, "nova"),
         "oslo_messaging_notifications": NO_NOTIFICATIONS,

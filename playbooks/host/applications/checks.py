@@ -148,11 +148,13 @@ class BackgroundCheck:
 
     def run(self, stop: threading.Event) -> None:
         while self._wanted.wait() and not stop.is_set():
-            generation = self._generation
+            generation, began = self._generation, time.monotonic()
             problem = self._check()
             with self._lock:
                 self._failures = self._failures + 1 if problem else 0
                 is_tolerated = self._problem == "" and self._failures <= TOLERATED_FAILURES
                 if generation == self._generation and not is_tolerated:
                     self._problem = problem
-            stop.wait(UNHEALTHY_INTERVAL_S if problem else HEALTHY_INTERVAL_S)
+            # A check that fails slowly must not add to the load that has made it slow.
+            retry_seconds = min(max(UNHEALTHY_INTERVAL_S, time.monotonic() - began), HEALTHY_INTERVAL_S)
+            stop.wait(retry_seconds if problem else HEALTHY_INTERVAL_S)

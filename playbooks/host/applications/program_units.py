@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -12,6 +13,9 @@ from playbooks.host.applications.settings import HostPaths, Settings
 
 SYSTEMCTL_TIMEOUT_S = 5
 STOPPED_STATES = frozenset({"inactive", "failed"})
+INVOCATIONS = "/run/systemd/units/invocation:"
+"""The prefix of the link that systemd keeps for each running unit. Its target differs after each start."""
+REUSE_SECONDS = 15.0
 
 
 class ProgramUnits:
@@ -20,13 +24,31 @@ class ProgramUnits:
     def __init__(self, settings: Settings, paths: HostPaths) -> None:
         self._paths, self._units = paths, settings.program.units
         self._folders = {folder_unit_name(need): need.path for need in settings.list_needs("folder")}
+        self._active_invocations: list[str] | None = None
+        self._asked_at = 0.0
 
     def read_states(self) -> dict[str, str] | None:
         """Return the active state of each unit and folder unit, or None if systemd does not answer in time.
 
-        A unit that waits in systemd's queue for another one counts as activating.
+        Starting systemctl costs more than all the rest of the agent's work, so it is skipped for a while if all units
+        were active and none has stopped or restarted since.
         """
         names = [*self._units, *self._folders]
+        invocations = self._read_invocations(names)
+        is_recent = time.monotonic() - self._asked_at < REUSE_SECONDS
+        if invocations and invocations == self._active_invocations and is_recent:
+            return dict.fromkeys(names, "active")
+        states, self._asked_at = self._ask_systemd(names), time.monotonic()
+        self._active_invocations = invocations if states and set(states.values()) == {"active"} else None
+        return states
+
+    def _read_invocations(self, names: list[str]) -> list[str] | None:
+        with suppress(OSError):
+            return [str(self._paths.locate(INVOCATIONS + name).readlink()) for name in names]
+        return None
+
+    def _ask_systemd(self, names: list[str]) -> dict[str, str] | None:
+        """Return the units' states. A unit that waits in systemd's queue for another one counts as activating."""
         blocks = _run_systemctl("show", "--property=ActiveState,Job", "--", *names).strip().split("\n\n")
         found = [dict(line.partition("=")[::2] for line in block.splitlines()) for block in blocks]
         if len(found) != len(names) or not all(found):
@@ -61,11 +83,13 @@ class ProgramUnits:
 
     def stop(self) -> None:
         """Stop the program's units gracefully, and remove the `may-run` marker so that they cannot start again."""
+        self._active_invocations = None
         self._paths.permit.unlink(missing_ok=True)
         _run_systemctl("stop", "--no-block", "--", *self._units)
 
     def kill(self) -> None:
         """Kill the program's processes through their cgroup, and remove the `may-run` marker to prevent a restart."""
+        self._active_invocations = None
         self._paths.permit.unlink(missing_ok=True)
         with suppress(FileNotFoundError):
             (self._paths.cgroup / "cgroup.kill").write_text("1")

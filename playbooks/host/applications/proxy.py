@@ -10,6 +10,7 @@ from pathlib import Path
 from playbooks.host.applications.files import InstallRecord, has_content, write_file
 from playbooks.host.applications.processes import run_tool
 from playbooks.host.applications.settings import LOOPBACK, HostPaths, Settings, Upstream, compute_digest
+from playbooks.host.paths import TLS
 
 FRONTEND = "clients"
 SOCKET_TIMEOUT_S = 2
@@ -69,6 +70,8 @@ backend program
 """
 # A lost site fails three connection checks in about 2 s. The kernel answers them, so a busy server does not.
 SERVER_CHECK = "check inter 500ms fastinter 100ms downinter 500ms fall 3 rise 2 on-marked-down shutdown-sessions"
+# Servers at other sites get connections only while this site has none, so their checks need not cross the WAN as often.
+SPARE_CHECK, SPARE_STATUS_CHECK = " inter 3s downinter 3s", " inter 12s downinter 3s"
 
 
 def render_proxy_configuration(settings: Settings, paths: HostPaths, certificates: list[Path]) -> str:
@@ -89,24 +92,26 @@ def backend_name(upstream: Upstream) -> str:
 
 
 def _render_upstream(upstream: Upstream, site: str) -> Iterator[str]:
-    name = backend_name(upstream)
+    name, remote = backend_name(upstream), [server for server in upstream.servers if server["site"] != site]
+    spare = remote if len(remote) < len(upstream.servers) else []
     if upstream.kind == "store":
         # An object server's HAProxy also accepts connections while Swift is down. This check carries no data.
         yield from ("", f"backend status-of-{name}", "  option httpchk GET /_status")
         for server in upstream.servers:
             check = "check check-ssl verify none inter 3s fastinter 1s fall 2 rise 1"
+            check += SPARE_STATUS_CHECK * (server in spare)
             yield f"  server {server['name']} {server['address']}:{server['port']} {check}"
     yield from ("", f"listen {name}", f"  bind {LOOPBACK}:{upstream.port}", f"  default-server {SERVER_CHECK}")
     for server in upstream.servers if upstream.kind == "store" else ():
         yield f"  use-server {server['name']} if {{ srv_is_up(status-of-{name}/{server['name']}) }}"
     for server in upstream.servers:
-        backup = "" if server["site"] == site else " backup"
-        yield f"  server {server['name']} {server['address']}:{server['port']}{backup}"
+        options = SPARE_CHECK * (server in spare) + " backup" * (server in remote)
+        yield f"  server {server['name']} {server['address']}:{server['port']}{options}"
 
 
 def write_certificates(settings: Settings, paths: HostPaths) -> dict[Path, str]:
     """Write the host's certificate and that of the department's domain in HAProxy's format, and return them."""
-    tls = paths.locate("/etc/govcloud/tls")
+    tls = paths.locate(str(TLS))
     host = "\n".join((tls / name).read_text(encoding="utf-8") for name in ("host.crt", "host.key"))
     certificates = {}
     for name, text in (("host.pem", host), ("domain.pem", settings.certificate)):

@@ -9,14 +9,12 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
-import os
-import socket
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -33,6 +31,7 @@ from playbooks.host.failover.policy import (
     build_transaction,
     decide_handover,
 )
+from playbooks.host.systemd import notify_ready, notify_watchdog
 
 METRICS = Path("/run/govcloud-failover/govcloud_failover.prom")
 METRICS_SECONDS = 5.0
@@ -53,6 +52,18 @@ class Reachability:
 
     lost_after: int
     missed: Mapping[str, int]
+    _has_suspects: threading.Event = field(default_factory=threading.Event)
+
+    def update(self, missed: Mapping[str, int]) -> None:
+        self.missed = missed
+        if any(map(self.is_suspect, missed)):
+            self._has_suspects.set()
+        else:
+            self._has_suspects.clear()
+
+    def wait_for_suspect(self) -> None:
+        """Sleep until a host becomes suspect, but at most for a second."""
+        self._has_suspects.wait(1.0)
 
     def is_lost(self, address: str) -> bool:
         return self.missed.get(address, 0) >= self.lost_after
@@ -109,6 +120,8 @@ class Observer:
             except EtcdUnavailable as error:
                 outcome = self._log("etcd-unavailable", f"etcd does not answer ({error}); retrying")
             time.sleep(POLL_SECONDS.get(outcome, 1.0))
+            if outcome == "reachable":
+                self._network.wait_for_suspect()
 
     def check_primary(self) -> str:
         """Vote for a failover if the primary is unreachable, move its lease if permitted; return an outcome code.
@@ -183,6 +196,8 @@ def keep_rejecting_suspects(network: Reachability, interval: float) -> None:
             except (OSError, subprocess.SubprocessError) as error:
                 print(f"cannot reset connections to unreachable hosts; failover may be slower: {error}", flush=True)
         time.sleep(interval / 3)
+        if not suspects:
+            network.wait_for_suspect()
 
 
 def format_metrics(observers: Sequence[Observer]) -> Iterator[str]:
@@ -198,12 +213,6 @@ def keep_writing_metrics(observers: Sequence[Observer]) -> None:
             temporary.write_text("".join(format_metrics(observers)), encoding="utf-8")
             temporary.replace(METRICS)
         time.sleep(METRICS_SECONDS)
-
-
-def notify_systemd(message: bytes) -> None:
-    if path := os.environ.get("NOTIFY_SOCKET"):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
-            channel.sendto(message, "\0" + path[1:] if path.startswith("@") else path)
 
 
 def main() -> int:
@@ -226,12 +235,12 @@ def main() -> int:
         threads.append(threading.Thread(target=keep_rejecting_suspects, args=(network, interval), daemon=True))
     for thread in threads:
         thread.start()
-    notify_systemd(b"READY=1")
+    notify_ready()
     notified_at = 0.0
     while all(thread.is_alive() for thread in threads):
-        network.missed = pinger.run_round()
+        network.update(pinger.run_round())
         if time.monotonic() - notified_at > METRICS_SECONDS:
-            notify_systemd(b"WATCHDOG=1")
+            notify_watchdog()
             notified_at = time.monotonic()
         time.sleep(interval)
     return 1

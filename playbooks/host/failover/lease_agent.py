@@ -6,32 +6,30 @@ While etcd does not answer, the last known holder keeps receiving them.
 from __future__ import annotations
 
 import argparse
-import base64
 import contextlib
-import http.client
 import json
 import os
 import socket
 import socketserver
-import ssl
 import sys
 import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-TLS = Path("/etc/govcloud/tls")
+from playbooks.host.etcd import connect_with_host_certificate
+from playbooks.host.failover.lease import Lease, Member
+from playbooks.host.systemd import notify_watchdog
+
 ROUTE = Path("/etc/govcloud/route")
 HAPROXY = "/run/haproxy/admin.sock"
 READY, MAINTENANCE = "ready up", "maint"
 CITY = "city"
-OUTAGE_SECONDS = 3.0
-
-
-class NoResponse(Exception):
-    """An etcd member did not answer a read of Patroni's leader lease."""
+HOLD_SECONDS = 1.5
+"""How long a reply that would tell HAProxy nothing new is held back. It must stay below its `timeout check`."""
 
 
 @dataclass(frozen=True)
@@ -78,95 +76,6 @@ def _addresses(members: list[dict[str, Any]]) -> tuple[str, ...]:
     return tuple(member["address"] for member in members)
 
 
-@dataclass(frozen=True)
-class LeaseReading:
-    """One linearizable read of Patroni's leader lease: its holder, etcd's revision, and when the request was sent."""
-
-    holder: str | None
-    revision: int
-    sent: float
-
-
-class Member:
-    """A persistent connection to one etcd member, for reading the lease of one cluster."""
-
-    def __init__(self, scope: str, address: str, connect: Callable[[str], http.client.HTTPConnection]) -> None:
-        self.scope, self.address, self._connect = scope, address, connect
-        self._connection: http.client.HTTPConnection | None = None
-
-    def read_lease(self) -> LeaseReading:
-        """Read Patroni's leader lease with a quorum read. Raises NoResponse if the etcd member does not answer."""
-        try:
-            return self._request()
-        except (OSError, http.client.HTTPException, ValueError, KeyError) as error:
-            if self._connection is not None:
-                self._connection.close()
-                self._connection = None
-            raise NoResponse(self.address) from error
-
-    def _request(self) -> LeaseReading:
-        if self._connection is None:
-            self._connection = self._connect(self.address)
-        key = base64.b64encode(f"/service/{self.scope}/leader".encode()).decode()
-        sent = time.monotonic()
-        self._connection.request("POST", "/v3/kv/range", json.dumps({"key": key}), {"Content-Type": "application/json"})
-        response = self._connection.getresponse()
-        text = response.read()
-        if response.status != http.client.OK:
-            raise ValueError(text)
-        body = json.loads(text)
-        holder = base64.b64decode(body["kvs"][0]["value"]).decode() if body.get("kvs") else None
-        return LeaseReading(holder, int(body["header"]["revision"]), sent)
-
-
-class Lease:
-    """Tracks the leader lease of one Patroni cluster, with a thread for each etcd member.
-
-    Only one member is polled while it answers. When its answer is overdue, all members are polled, so that a dead
-    member causes no further delay.
-    """
-
-    def __init__(self, scope: str, interval: float, publish: Callable[[str, str | None], None]) -> None:
-        self.scope, self.interval, self._publish = scope, interval, publish
-        self._preferred = ""
-        self._revision = 0
-        self._answered = time.monotonic() - 2 * interval
-        self._reported_outage = False
-        self._lock = threading.Lock()
-
-    def follow(self, member: Member, stop: threading.Event) -> None:
-        """Read the leader lease from one etcd member whenever that member must be polled, until `stop` is set."""
-        while not stop.is_set():
-            if member.address == self._preferred or self._is_overdue():
-                try:
-                    self.accept(member.address, member.read_lease())
-                except NoResponse:
-                    self._report_outage()
-            stop.wait(self.interval)
-
-    def accept(self, address: str, reading: LeaseReading) -> None:
-        """Publish a reading of the leader lease, unless a concurrent request has returned a newer reading."""
-        with self._lock:
-            # A request sent after the last answer is newer whatever its revision: etcd may have been rebuilt.
-            if reading.revision < self._revision and reading.sent < self._answered:
-                return
-            if self._is_overdue():
-                self._preferred = address
-            if self._reported_outage:
-                print(f"{self.scope}: etcd answers again")
-            self._revision, self._answered, self._reported_outage = reading.revision, time.monotonic(), False
-            self._publish(self.scope, reading.holder)
-
-    def _is_overdue(self) -> bool:
-        return time.monotonic() - self._answered >= 2 * self.interval
-
-    def _report_outage(self) -> None:
-        with self._lock:
-            if not self._reported_outage and time.monotonic() - self._answered > OUTAGE_SECONDS:
-                self._reported_outage = True
-                print(f"{self.scope}: no etcd member answers; keeping the last known lease holder")
-
-
 @dataclass
 class RoutingTable:
     """Decides which database server HAProxy sends writes to, from the known holders of Patroni's leader leases.
@@ -179,13 +88,15 @@ class RoutingTable:
     holders: dict[str, str | None] = field(default_factory=dict)
     _ready: dict[str, str | None] = field(default_factory=dict)
     _gone: dict[str, set[str]] = field(default_factory=dict)
-    _lock: threading.Lock = field(default_factory=threading.Lock)
+    _lock: threading.Condition = field(default_factory=threading.Condition)
 
     def note(self, scope: str, holder: str | None) -> bool:
         """Record the lease holder of a cluster and return whether it changed."""
         with self._lock:
             new = scope not in self.holders or self.holders[scope] != holder
             self.holders[scope] = holder
+            if new:
+                self._lock.notify_all()
             return new
 
     def reply(self, service_name: str, server: str) -> str:
@@ -199,16 +110,34 @@ class RoutingTable:
             chosen = holder if scope and holder in scope.nodes else None
             if self._ready.get(service_name) != chosen:
                 self._ready[service_name], self._gone[service_name] = chosen, set()
+                self._lock.notify_all()
             if server != chosen:
                 return MAINTENANCE
             others = frozenset().union(*(s.nodes for s in service.scopes)) - {server}
             return READY if others <= self._gone[service_name] else MAINTENANCE
+
+    def await_reply(self, service_name: str, server: str, seconds: float) -> str:
+        """Return the reply for a server as soon as it matters to HAProxy, or else after `seconds`.
+
+        This saves most checks, and HAProxy learns of a change without waiting for its next one. `ready` is never held
+        back, because a reloaded HAProxy starts with all servers in maintenance.
+        """
+
+        def is_urgent() -> bool:
+            if self.reply(service_name, server) == READY:
+                return True
+            return server != self._ready.get(service_name) and server not in self._gone.get(service_name, ())
+
+        with self._lock:
+            self._lock.wait_for(is_urgent, seconds)
+            return self.reply(service_name, server)
 
     def delivered(self, service_name: str, server: str) -> None:
         """Record that HAProxy was sent the `maint` reply for a server, unless it has become the write target."""
         with self._lock:
             if self._ready.get(service_name) != server:
                 self._gone.setdefault(service_name, set()).add(server)
+                self._lock.notify_all()
 
 
 class RouteFile:
@@ -259,7 +188,7 @@ def build_check_handler(table: RoutingTable) -> type[socketserver.StreamRequestH
         def handle(self) -> None:
             try:
                 service, server = self.rfile.readline(512).decode(errors="replace").split()
-                reply = table.reply(service, server)
+                reply = table.await_reply(service, server, HOLD_SECONDS)
                 self.wfile.write(f"{reply}\n".encode())
                 if reply == MAINTENANCE:
                     table.delivered(service, server)
@@ -267,13 +196,6 @@ def build_check_handler(table: RoutingTable) -> type[socketserver.StreamRequestH
                 return  # the client hung up or was not HAProxy; HAProxy repeats its check
 
     return Answer
-
-
-def connect_to_etcd(address: str, seconds: float) -> http.client.HTTPConnection:
-    """Return a connection to an etcd member, authenticated with the host's certificate."""
-    context = ssl.create_default_context(cafile=str(TLS / "ca.crt"))
-    context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
-    return http.client.HTTPSConnection(address, 2379, timeout=seconds, context=context)
 
 
 def serve(settings: dict[str, Any]) -> None:
@@ -293,8 +215,11 @@ def serve(settings: dict[str, Any]) -> None:
     for scope in {scope for service in services for scope in service.scopes}:
         lease = Lease(scope.name, settings["interval_seconds"], publish)
         for address in scope.etcd:
-            member = Member(scope.name, address, lambda address: connect_to_etcd(address, settings["ask_seconds"]))
-            threads.append(threading.Thread(target=lease.follow, args=(member, threading.Event()), daemon=True))
+            member = Member(
+                scope.name, address, partial(connect_with_host_certificate, timeout=settings["ask_seconds"])
+            )
+            jobs = (partial(job, member, threading.Event()) for job in (lease.follow, lease.watch))
+            threads += [threading.Thread(target=job, daemon=True) for job in jobs]
     socketserver.TCPServer.request_queue_size = socket.SOMAXCONN
     socketserver.TCPServer.allow_reuse_address = True
     with socketserver.ThreadingTCPServer(("127.0.0.1", settings["port"]), build_check_handler(table)) as server:
@@ -306,11 +231,9 @@ def supervise_threads(threads: list[threading.Thread]) -> None:
     """Start the threads and notify systemd's watchdog until one of them dies. systemd then restarts the agent."""
     for thread in threads:
         thread.start()
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
-        while all(thread.is_alive() for thread in threads):
-            if path := os.environ.get("NOTIFY_SOCKET"):
-                channel.sendto(b"WATCHDOG=1", "\0" + path[1:] if path.startswith("@") else path)
-            time.sleep(2)
+    while all(thread.is_alive() for thread in threads):
+        notify_watchdog()
+        time.sleep(2)
 
 
 def list_write_servers(service: str, status: str) -> list[str]:

@@ -40,6 +40,8 @@ if TYPE_CHECKING:
 
 NEEDS = (5000, 8778)  # the ports of Keystone and Placement; the scheduler fails if they are not up yet
 START_TIMEOUT_S = 60.0
+UNNEEDED_TASKS = ("update_available_resource", "_sync_scheduler_instance_info", "_heal_instance_info_cache")
+"""Periodic tasks that correct what a real hypervisor or a lost message can change behind Nova's back."""
 
 sys.modules["nova.virt.govlab"] = booting  # compute_driver names a module below nova.virt
 
@@ -56,6 +58,12 @@ def wait_for(address: str, port: int) -> None:
             time.sleep(0.1)
         else:
             return
+
+
+def drop_unneeded_tasks() -> None:
+    """Remove these periodic tasks. nova.conf cannot: Nova reads their intervals on import, before any site's file."""
+    tasks = nova.compute.manager.ComputeManager._periodic_tasks  # noqa: SLF001 - oslo.service has no public way
+    tasks[:] = [(name, task) for name, task in tasks if name not in UNNEEDED_TASKS]
 
 
 def start_workers() -> list[nova_service.Service]:
@@ -96,6 +104,7 @@ def serve(spec: ServiceProcessSpec) -> None:
         wait_for(spec.address, port)
     lean.load_policies_once()
     hosts.allow_detach_on_all_hosts()
+    drop_unneeded_tasks()
     workers = start_workers()
     host_mapping.discover_hosts(context.get_admin_context())
     wsgi_app.init_global_data = lambda *_: conf.register_opts(wsgi_app.service_opts.service_opts)  # parsed above

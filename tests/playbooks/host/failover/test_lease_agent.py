@@ -2,19 +2,11 @@
 
 from __future__ import annotations
 
-import base64
-import http.client
-import json
-import queue
 import socket
 import socketserver
 import threading
-import time
-from collections.abc import Iterator, Mapping
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
-from types import MappingProxyType
-from typing import Any
 
 import pytest
 from hypothesis import given, settings
@@ -24,17 +16,12 @@ from playbooks.host.failover.lease_agent import (
     MAINTENANCE,
     READY,
     HolderCache,
-    Lease,
-    LeaseReading,
-    Member,
-    NoResponse,
     RouteFile,
     RoutingTable,
     Service,
     build_check_handler,
     list_write_servers,
 )
-from tests.ports import free_port
 
 SAID = {
     "service": "citizen-db",
@@ -48,46 +35,6 @@ SAID = {
 }
 SERVICE = Service.of(SAID)
 SERVERS = ("db-a", "db-b", "db-c")
-
-
-class FakeEtcd(BaseHTTPRequestHandler):
-    """A fake etcd member that serves the JSON gateway."""
-
-    leaders: Mapping[str, str] = MappingProxyType({})
-    status = 200
-
-    def do_POST(self) -> None:
-        key = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["key"]
-        name = self.leaders.get(base64.b64decode(key).decode())
-        kvs: Any = [{"value": base64.b64encode(name.encode()).decode()}] if name else []
-        text = json.dumps({"header": {"revision": "7"}} | ({"kvs": kvs} if kvs else {})).encode()
-        self.send_response(self.status)
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text)
-
-    def log_message(self, format: str, *args: object) -> None:  # noqa: A002 (its name in the standard library)
-        """Keep quiet."""
-
-
-def member(leaders: dict[str, str], status: int = 200) -> ThreadingHTTPServer:
-    """Return a member that serves until it is shut down."""
-    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Member", (FakeEtcd,), {"leaders": leaders, "status": status}))
-    threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
-    return server
-
-
-@pytest.fixture
-def led() -> Iterator[int]:
-    """Give the port of a member that knows db-a as the leader."""
-    with member({"/service/citizen-db/leader": "db-a"}) as server:
-        yield server.server_port
-        server.shutdown()
-
-
-def connect(port: int, scope: str = "citizen-db") -> Member:
-    """Return the member on a port of loopback, reached without TLS and with a timeout that no test waits for."""
-    return Member(scope, str(port), lambda _: http.client.HTTPConnection("127.0.0.1", port, timeout=60))
 
 
 def board(route: str = "city", **holders: str | None) -> RoutingTable:
@@ -104,55 +51,6 @@ def ask(on: RoutingTable, server: str) -> str:
     if told == MAINTENANCE:
         on.delivered("citizen-db", server)
     return told
-
-
-def test_lease_names_the_leader(led: int) -> None:
-    """What Patroni wrote is read."""
-    assert connect(led).read_lease().holder == "db-a"
-
-
-def test_lease_without_a_leader_is_held_by_nobody(led: int) -> None:
-    """A response without a leader key is a valid reading."""
-    assert connect(led, scope="other").read_lease().holder is None
-
-
-def test_member_that_is_down_or_has_no_quorum_gives_no_reading() -> None:
-    """An unknown holder differs from no holder."""
-    with member({"/service/citizen-db/leader": "old"}, status=503) as lonely:
-        for port in (free_port(), lonely.server_port):
-            with pytest.raises(NoResponse):
-                connect(port).read_lease()
-        lonely.shutdown()
-
-
-def test_member_that_hangs_does_not_delay_the_others(led: int) -> None:
-    """The preferred member accepts a request and never answers; the holder is known long before its timeout."""
-    holders: queue.Queue[str | None] = queue.Queue()
-    lease, stop = Lease("citizen-db", 0.02, lambda _, holder: holders.put(holder)), threading.Event()
-    with socket.create_server(("127.0.0.1", 0)) as hanging:
-        members = [connect(hanging.getsockname()[1]), connect(led)]
-        lease.accept(members[0].address, LeaseReading("old", 1, time.monotonic()))
-        threads = [threading.Thread(target=lease.follow, args=(one, stop)) for one in members]
-        for thread in threads:
-            thread.start()
-        try:
-            assert [holders.get(timeout=10), holders.get(timeout=10)] == ["old", "db-a"]
-        finally:
-            stop.set()
-    for thread in threads:
-        thread.join()
-
-
-def test_late_answer_does_not_bring_back_the_old_holder() -> None:
-    """A lower revision counts only from a later request, as after etcd was rebuilt."""
-    holders: list[str | None] = []
-    lease, sent = Lease("citizen-db", 1, lambda _, holder: holders.append(holder)), time.monotonic() - 1
-
-    lease.accept("fast", LeaseReading("db-b", 9, sent))
-    lease.accept("slow", LeaseReading("db-a", 8, sent))
-    lease.accept("slow", LeaseReading(None, 1, time.monotonic()))
-
-    assert holders == ["db-b", None]
 
 
 def test_no_server_is_ready_before_the_first_reading() -> None:
@@ -175,6 +73,23 @@ def test_old_holder_is_closed_before_the_new_one_opens() -> None:
     known.note("citizen-db", "db-b")
 
     assert [ask(known, server) for server in ("db-b", "db-c", "db-b", "db-a", "db-b")] == [MAINTENANCE] * 4 + [READY]
+
+
+def test_held_reply_is_sent_as_soon_as_the_new_holder_may_open() -> None:
+    """It is held while the old holder is open. The old holder's own replies are never held."""
+    known = board(citizen_db="db-a")
+    assert [ask(known, server) for server in SERVERS * 2][3] == READY
+    with ThreadPoolExecutor() as pool:
+        held = pool.submit(known.await_reply, "citizen-db", "db-b", 600)
+        assert known.await_reply("citizen-db", "db-a", 600) == READY
+        known.note("citizen-db", "db-b")
+        assert known.await_reply("citizen-db", "db-a", 600) == MAINTENANCE
+        ask(known, "db-c")
+        assert wait([held], 0.2).not_done
+
+        known.delivered("citizen-db", "db-a")
+
+        assert held.result(60) == READY
 
 
 def test_no_server_is_ready_without_a_holder() -> None:
