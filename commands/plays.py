@@ -52,14 +52,13 @@ class PlayTerminal(ConsoleTerminal):
 
     def watch_plays(self, board: PlayBoard) -> AbstractContextManager[None]:
         """Display play progress until the block ends. Without a terminal, print a line only when it changes."""
-        started, last_line = time.monotonic(), ""
+        started, last_lines = time.monotonic(), dict[str, str]()
 
         def changed_lines() -> Iterator[Text]:
-            nonlocal last_line
             for play in board.plays():
                 line = _progress_line(play)
-                if play.state == "running" and line.en != last_line:
-                    last_line, seconds = line.en, format_duration(time.monotonic() - started)
+                if play.state == "running" and line.en != last_lines.get(play.name):
+                    last_lines[play.name], seconds = line.en, format_duration(time.monotonic() - started)
                     yield Text(f"{seconds} {line.en}", f"{seconds} {line.zh}")
 
         return self._display_progress(lambda: plays_table(board.plays()), changed_lines)

@@ -125,7 +125,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     yes = build.yes or bool(built.ended)
     options = ConfigureOptions(limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
     try:
-        maintenance.reclaim_etcd_space(built.cloud)
+        options = replace(options, to_patch=maintenance.inspect_running_hosts(built.cloud))
         skip = maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset()
         configured = configure(path, replace(options, skip=skip, retire_data=hosts.retire_data), terminal)
         report = replace(report, configure=configured)
@@ -224,11 +224,17 @@ class Maintenance:
             reclaim_all_etcd_space(running)
             switch_over_removed_primaries(running, services)
 
-    def reclaim_etcd_space(self, cloud: str) -> None:
-        if _has_hosts(cloud):
-            from operations.maintenance.etcd_space import reclaim_all_etcd_space
+    def inspect_running_hosts(self, cloud: str) -> frozenset[str]:
+        """Reclaim the space of a full etcd, and return the hosts that have outdated packages."""
+        if not _has_hosts(cloud):
+            return frozenset()
+        from health.probes.exporter import read_host
+        from health.status.upkeep import build_host_maintenance_view
+        from operations.maintenance.etcd_space import reclaim_all_etcd_space
 
-            reclaim_all_etcd_space(self._open_cloud())
+        running = self._open_cloud()
+        reclaim_all_etcd_space(running)
+        return frozenset(build_host_maintenance_view(running.fleet, running.read(read_host)).hosts_to_patch)
 
     def find_hosts_on_other_release(self) -> frozenset[str]:
         from health.probes.exporter import read_host

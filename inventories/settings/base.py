@@ -48,7 +48,7 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
         "base_release": {"suite": suite, "postgresql": RELEASES[suite].postgresql, "folder": folder},
         "base_host": host.name,
         "base_address": host.address,
-        "base_hosts": [other.peer for other in registry.hosts],
+        "base_hosts": [other.peer for other in registry.hosts if _is_named_on(registry, other, host)],
         "base_repositories": _list_package_repositories(registry, host.site),
         "base_groups": [
             {
@@ -66,6 +66,11 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
         **_time_client_variables(registry, host),
         **_platform_port_variables(registry, host),
     }
+
+
+def _is_named_on(registry: HostRegistry, other: PlannedHost, host: PlannedHost) -> bool:
+    """Return whether `other` is in the /etc/hosts of `host`. A new application must not change every host."""
+    return other.service == host.service or registry.service(other).kind != MANAGED_APPLICATION
 
 
 def _time_client_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:

@@ -27,6 +27,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "dns_ttl": int(service.ttl),
         "dns_check_interval": DNS_CHECK_SECONDS,
         "dns_servers": [other.peer for other in registry.of_service(host.service)],
+        "dns_hosts": [other.peer for other in registry.hosts],
         "dns_names": [_name_settings(registry, app) for app in list_dependents(registry.cloud, host.service, "app")],
         **({"dns_application_names": records} if records else {}),
         **({APPLICATIONS_VARIABLE: applications} if applications else {}),

@@ -39,6 +39,7 @@ from playbooks.controller.plays import groups_by_host, read_plays
 from playbooks.controller.progress import PlayBoard
 from playbooks.controller.report import ConfigureReport, HostResult, RawRunResults, host_results
 from playbooks.controller.runner import run_plays
+from playbooks.controller.schedule import schedule_plays
 from playbooks.controller.selection import ConfigureOptions, HostSelection, select_hosts
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt
@@ -70,7 +71,7 @@ class ConfigureBackends:
 def configure(
     source: Path, options: ConfigureOptions, terminal: ConfigureTerminal, backends: ConfigureBackends | None = None
 ) -> ConfigureReport:
-    """Run Ansible on every host whose settings, secrets or package bundle changed, and return the report.
+    """Run Ansible on every host whose settings or secrets changed, and return the report.
 
     Raises:
         TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
@@ -217,14 +218,14 @@ class _ConfigurePass:
     def _run_plays(self, hosts: Sequence[str], selection: HostSelection, credentials: CloudSecrets) -> set[str]:
         """Run the plays on hosts that accept SSH, and return the hosts that completed them."""
         groups = groups_by_host(self._loaded.inventory.groups)
-        counts = [(play, sum(play.targets(groups[host]) for host in hosts)) for play in self._plays]
-        plays = [(play, count) for play, count in counts if count]
-        if not plays or self._stop.is_set():
+        stages = schedule_plays(self._plays, {host: selection.plays[host] for host in hosts})
+        if not stages or self._stop.is_set():
             return set()
-        self.board = PlayBoard([(play.name, count) for play, count in plays], hosts)
+        tracks = [track for stage in stages for track in stage]
+        counts = [(play.name, sum(play.targets(groups[h]) for h in one.hosts)) for one in tracks for play in one.plays]
+        self.board = PlayBoard(counts, hosts)
         self._store.put(self._entry(host, selection, HostConfigStatus.IN_PROGRESS) for host in hosts)
         passes = PlaySequence(
-            [play for play, _ in plays],
             render_static_inventory(self._loaded.inventory, self._loaded.ssh_targets),
             {
                 **secret_variables(self._loaded.registry, credentials),
@@ -237,7 +238,7 @@ class _ConfigurePass:
             self._world.execute,
         )
         with self._terminal.watch_plays(self.board):
-            passes.run(hosts, self._stop)
+            passes.run(stages, self._stop)
         self._store.put(
             self._entry(host, selection, HostConfigStatus.FAILED) for host in hosts if host not in passes.done
         )

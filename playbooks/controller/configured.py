@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from enum import StrEnum
 from hashlib import sha256
@@ -13,6 +13,7 @@ from typing import Any
 
 from govcloud.files import write_atomically
 from inventories.loading import LoadedInventory
+from playbooks.controller.plays import Play
 
 CONFIGURED_HOSTS_FILE = "configured.json"
 """The file in the cloud's state directory that records each host's last configuration run."""
@@ -64,16 +65,33 @@ class ConfiguredHosts:
         write_atomically(self.path, json.dumps([asdict(row) for row in rows.values()], indent=1).encode())
 
 
-def host_digest(variables: Mapping[str, Any], plays: Iterable[str], certificate: str, bundle: str) -> str:
-    """Return the hashes of a host's settings, secrets and bundle, joined by dots."""
-    settings = json.dumps([variables, list(plays)], sort_keys=True, ensure_ascii=False)
-    return ".".join(sha256(part.encode()).hexdigest()[:20] for part in (settings, certificate, bundle))
+def host_digest(variables: Mapping[str, Any], plays: Sequence[Play], certificate: str, bundle: str) -> str:
+    """Return the hashes of a host's settings, secrets and bundle, and then those of its plays, joined by dots."""
+    parts = (_hash([variables, [play.digest for play in plays]]), _hash_text(certificate), _hash_text(bundle))
+    return ".".join((*parts, *(_hash_play(play, variables) for play in plays)))
 
 
 def changed_parts(entry: HostConfigRecord, digest: str) -> tuple[str, ...]:
     """Return which inputs ("settings", "secrets", package "bundle") changed since the host was last configured."""
-    pairs = zip_longest(DIGEST_PARTS, entry.digest.split("."), digest.split("."))
-    return tuple(part for part, old, new in pairs if old != new)
+    pairs = zip_longest(entry.digest.split("."), digest.split("."))
+    return tuple(part for part, (old, new) in zip(DIGEST_PARTS, pairs, strict=False) if old != new)
+
+
+def has_run_play(entry: HostConfigRecord, play: Play, variables: Mapping[str, Any]) -> bool:
+    """Return whether the host was last configured with this version of a play and of the variables that it uses."""
+    return _hash_play(play, variables) in entry.digest.split(".")[len(DIGEST_PARTS) :]
+
+
+def _hash_play(play: Play, variables: Mapping[str, Any]) -> str:
+    return _hash([play.digest, {name: value for name, value in variables.items() if name in play.words}])
+
+
+def _hash(value: Any) -> str:
+    return _hash_text(json.dumps(value, sort_keys=True, ensure_ascii=False))
+
+
+def _hash_text(text: str) -> str:
+    return sha256(text.encode()).hexdigest()[:20]
 
 
 def configured_services(loaded: LoadedInventory) -> tuple[str, ...]:

@@ -2,35 +2,37 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
-from threading import Event
+from threading import Event, Lock
 from typing import Any
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from playbooks.controller.events import AnsibleEvent, RunFinished, TaskOutcome, TaskResult
+from playbooks.controller.events import AnsibleEvent, PlayStarted, RunFinished, TaskOutcome, TaskResult
 from playbooks.controller.failure_hints import sanitize_reason
 from playbooks.controller.plays import Play
 from playbooks.controller.progress import PlayBoard
 from playbooks.controller.runner import AnsibleRun, run_plays
+from playbooks.controller.schedule import Stage
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
 FINAL_PLAYBOOK = PLAYBOOKS_DIR / "configured.yml"
 FINAL_TASK_NAME = "Record that all plays for this host have finished"
-"""The name of the last Ansible task. Only hosts on which no task failed reach it, so it marks a host as configured."""
+"""The name of the last Ansible task. Only hosts on which no task failed reach it, so it marks their plays as done."""
 PlayExecutor = Callable[[AnsibleRun, Path, Callable[[AnsibleEvent], None], Event], RunFinished]
 
 
 @dataclass
 class PlaySequence:
-    """Runs a list of Ansible plays on a set of hosts, and tracks which hosts have completed all of them.
+    """Runs stages of Ansible plays, and tracks which hosts have completed all of theirs.
 
-    `on_host_done` is called for each such host. `folder` is the cloud's runtime folder.
+    `on_host_done` is called for each such host, by one thread at a time. `folder` is the cloud's runtime folder.
     """
 
-    plays: Sequence[Play]
     inventory: dict[str, Any]
     secrets: dict[str, Any]
     folder: Path
@@ -38,44 +40,63 @@ class PlaySequence:
     on_host_done: Callable[[str], None]
     execute: PlayExecutor = run_plays
     done: set[str] = field(default_factory=set)
+    _tracks_left: Counter[str] = field(default_factory=Counter)
+    _lock: Lock = field(default_factory=Lock)
 
-    def run(self, hosts: Sequence[str], stop: Event) -> None:
-        """Run every play on `hosts`.
+    def run(self, stages: Sequence[Stage], stop: Event) -> None:
+        """Run the stages in order. A host that does not complete one takes no part in the later ones.
+
+        Raises OutsideFailed if Ansible does not start, after the other tracks of that stage have ended.
+        """
+        self._tracks_left.update(host for stage in stages for track in stage for host in track.hosts)
+        dropped: set[str] = set()
+        for stage in stages:
+            with ThreadPoolExecutor(len(stage), "track") as pool:
+                runs = [
+                    pool.submit(
+                        self._run_track, number, track.plays, [h for h in track.hosts if h not in dropped], stop
+                    )
+                    for number, track in enumerate(stage)
+                ]
+            dropped.update(*(run.result() for run in runs))
+
+    def _run_track(self, number: int, plays: Sequence[Play], hosts: Sequence[str], stop: Event) -> set[str]:
+        """Run the plays on the hosts, and return the hosts that did not complete them.
 
         Ansible aborts the whole run if all hosts of one play fail. In that case it is started again, with the remaining
-        plays and the hosts that have not failed. Raises OutsideFailed if Ansible does not start.
+        plays and the hosts that have not failed.
         """
-        files = list(dict.fromkeys(play.source for play in self.plays))
-        left = list(hosts)
-        while left and not stop.is_set():
-            before = self.board.position
-            ended = self.execute(
-                AnsibleRun((*files, FINAL_PLAYBOOK), self.inventory, self.secrets, left),
-                self.folder,
-                self._handle_event,
-                stop,
-            )
-            if self.board.position == before and not self.done:
-                raise _start_failed_error(ended)
-            files = self._remaining_playbooks(files)
-            tallies = self.board.hosts()
-            left = [host for host in left if host not in self.done and not tallies[host].failed]
-            if not files:
+        files, incomplete, started = list(dict.fromkeys(play.source for play in plays)), set(hosts), list[Play]()
+
+        def handle_event(event: AnsibleEvent) -> None:
+            if isinstance(event, PlayStarted):
+                started.extend(play for play in plays if play.name == event.name)
+            if not isinstance(event, TaskResult) or event.task != FINAL_TASK_NAME:
+                self.board.handle_event(event, number)
+            elif event.outcome is TaskOutcome.OK:
+                incomplete.discard(event.host)
+                self._complete_track(event.host)
+
+        while hosts and not stop.is_set():
+            started.clear()
+            run = AnsibleRun((*files, FINAL_PLAYBOOK), self.inventory, self.secrets, list(hosts))
+            ended = self.execute(run, self.folder, handle_event, stop)
+            if not started:
+                if files and not stop.is_set():
+                    raise _start_failed_error(ended)
                 break
-        self.board.end()
+            files = files[files.index(started[-1].source) + 1 :]
+            tallies = self.board.hosts()
+            hosts = [host for host in hosts if host in incomplete and not tallies[host].failed]
+        self.board.end(number)
+        return incomplete
 
-    def _remaining_playbooks(self, files: Sequence[Path | str]) -> list[Path | str]:
-        """Return the playbooks that follow the one containing the most recently started play."""
-        reached = self.plays[self.board.position].source
-        return list(files[files.index(reached) + 1 :])
-
-    def _handle_event(self, event: AnsibleEvent) -> None:
-        if isinstance(event, TaskResult) and event.task == FINAL_TASK_NAME:
-            if event.outcome is TaskOutcome.OK:
-                self.done.add(event.host)
-                self.on_host_done(event.host)
-            return
-        self.board.handle_event(event)
+    def _complete_track(self, host: str) -> None:
+        with self._lock:
+            self._tracks_left[host] -= 1
+            if not self._tracks_left[host]:
+                self.done.add(host)
+                self.on_host_done(host)
 
 
 def _start_failed_error(ended: RunFinished) -> OutsideFailed:

@@ -50,36 +50,35 @@ class HostTaskCounts:
 
 
 class PlayBoard:
-    """The live progress of an Ansible run, per play and per host. One thread updates it while others read it."""
+    """The live progress of an Ansible run, per play and per host.
+
+    Plays of different `track`s run at the same time, and any thread may update or read the board.
+    """
 
     def __init__(self, plays: Sequence[tuple[str, int]], hosts: Sequence[str]) -> None:
         """`plays` gives the name of each play and the number of hosts that it targets."""
         self._plays = [PlayProgress(name, count) for name, count in plays]
         self._hosts = {host: HostTaskCounts(host) for host in hosts}
-        self._at = -1
+        self._running: dict[int, int] = {}
         self._lock = Lock()
 
-    def handle_event(self, event: AnsibleEvent) -> None:
+    def handle_event(self, event: AnsibleEvent, track: int = 0) -> None:
         with self._lock:
             if isinstance(event, PlayStarted):
-                self._next_play(event.name)
+                self._start_play(track, event.name)
             elif isinstance(event, TaskStarted):
-                self._change_play(now=event.task)
+                self._change_play(track, now=event.task)
             elif isinstance(event, HostProgress):
-                self._set_progress(event.host, event)
+                self._set_progress(track, event.host, event)
             elif isinstance(event, TaskResult):
-                self._set_progress(event.host)
-                self._count(event)
+                self._set_progress(track, event.host)
+                self._count(track, event)
 
-    def end(self) -> None:
-        """Mark the current play as done, because the Ansible run has ended."""
+    def end(self, track: int = 0) -> None:
+        """Mark the current play of a track as done, because its Ansible run has ended."""
         with self._lock:
-            self._change_play(state="done", now="", progress=())
-
-    @property
-    def position(self) -> int:
-        """The zero-based index of the most recently started play, or -1 before the first."""
-        return self._at
+            self._change_play(track, state="done", now="", progress=())
+            self._running.pop(track, None)
 
     def plays(self) -> tuple[PlayProgress, ...]:
         with self._lock:
@@ -89,30 +88,32 @@ class PlayBoard:
         with self._lock:
             return dict(self._hosts)
 
-    def _next_play(self, name: str) -> None:
-        """Advance to the next play with this name, if it targets any selected host."""
-        self._change_play(state="done", now="")
-        later = range(self._at + 1, len(self._plays))
-        found = next((index for index in later if self._plays[index].name == name), None)
-        if found is not None:
-            self._at = found
-            self._change_play(state="running")
+    def _start_play(self, track: int, name: str) -> None:
+        """Advance to the waiting play with this name, if it targets any selected host."""
+        self._change_play(track, state="done", now="")
+        waiting = (index for index, play in enumerate(self._plays) if (play.name, play.state) == (name, "waiting"))
+        if (found := next(waiting, None)) is not None:
+            self._running[track] = found
+            self._change_play(track, state="running")
 
-    def _change_play(self, **changes: Any) -> None:
-        if self._at >= 0:
-            self._plays[self._at] = replace(self._plays[self._at], **changes)
+    def _get_play(self, track: int) -> PlayProgress:
+        return self._plays[self._running.get(track, 0)]
 
-    def _set_progress(self, host: str, *reports: HostProgress) -> None:
-        others = (report for report in self._plays[max(self._at, 0)].progress if report.host != host)
-        self._change_play(progress=tuple(sorted((*others, *reports), key=lambda report: report.host)))
+    def _change_play(self, track: int, **changes: Any) -> None:
+        if track in self._running:
+            self._plays[self._running[track]] = replace(self._get_play(track), **changes)
 
-    def _count(self, event: TaskResult) -> None:
-        host, play = self._hosts.get(event.host, HostTaskCounts(event.host)), self._plays[max(self._at, 0)]
+    def _set_progress(self, track: int, host: str, *reports: HostProgress) -> None:
+        others = (report for report in self._get_play(track).progress if report.host != host)
+        self._change_play(track, progress=tuple(sorted((*others, *reports), key=lambda report: report.host)))
+
+    def _count(self, track: int, event: TaskResult) -> None:
+        host, play = self._hosts.get(event.host, HostTaskCounts(event.host)), self._get_play(track)
         counter = _COUNTER_BY_OUTCOME.get(event.outcome)
         if counter:
             host = replace(host, **{counter: getattr(host, counter) + 1})
-            self._change_play(**{counter: getattr(play, counter) + 1})
+            self._change_play(track, **{counter: getattr(play, counter) + 1})
         elif event.outcome is not TaskOutcome.SKIPPED:
             host = replace(host, play=play.name, task=event.task, outcome=event.outcome, reason=event.reason)
-            self._change_play(failed=tuple(dict.fromkeys((*play.failed, event.host))))
+            self._change_play(track, failed=tuple(dict.fromkeys((*play.failed, event.host))))
         self._hosts[event.host] = host

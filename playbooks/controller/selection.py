@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from govcloud.errors import GovcloudError, OutsideFailed, WrongUsage
 from govcloud.text import Text
@@ -13,8 +14,10 @@ from inventories.application_secrets import build_secret_variables
 from inventories.credentials import CloudSecrets
 from inventories.loading import LoadedInventory
 from playbooks.controller.bundle.sums import CHECKSUM_FILE, file_sha256
-from playbooks.controller.configured import HostConfigRecord, HostConfigStatus, host_digest
+from playbooks.controller.configured import HostConfigRecord, HostConfigStatus, changed_parts, has_run_play, host_digest
 from playbooks.controller.plays import Play, groups_by_host
+
+BUNDLE_VARIABLE = "repository_bundle"
 
 
 @dataclass(frozen=True)
@@ -27,6 +30,7 @@ class ConfigureOptions:
     Hosts in `skip` are excluded. `secrets_only` refuses to run if other changes are waiting to be deployed.
     `renew` names the secrets to rotate, and `stages` is the number of rotation stages that may be rolled out.
     `retire_data` names the databases and S3 accounts that the topology may drop.
+    A new bundle alone configures only the repositories and the hosts in `to_patch`, which need its package index.
     """
 
     limit: tuple[str, ...] = ()
@@ -40,6 +44,7 @@ class ConfigureOptions:
     renew: tuple[str, ...] = ()
     stages: int = 0
     retire_data: frozenset[str] = frozenset()
+    to_patch: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -48,13 +53,14 @@ class HostSelection:
 
     Hosts in `changed` are configured, hosts in `unchanged` are skipped, and hosts in `missing` have no server yet.
 
-    `digests` maps each host to the hash of its inputs.
+    `digests` maps each host to the hash of its inputs, and `plays` each changed host to the plays that it needs.
     """
 
     changed: tuple[str, ...]
     unchanged: tuple[str, ...]
     missing: Mapping[str, GovcloudError]
     digests: Mapping[str, str]
+    plays: Mapping[str, Sequence[Play]]
 
 
 def select_hosts(
@@ -74,8 +80,14 @@ def select_hosts(
     built = [host for host in chosen if host not in missing]
     moving = loaded.inventory.groups.get("runs_disk", ()) if options.move_data else ()
     asked = built if options.refresh else moving
-    changed = tuple(h for h in built if h in asked or not _is_up_to_date(entries.get(h), loaded, h, digests[h]))
-    return HostSelection(changed, tuple(host for host in built if host not in changed), missing, digests)
+    groups, needed = groups_by_host(loaded.inventory.groups), {}
+    for host in built:
+        own, entry = [play for play in plays if play.targets(groups[host])], entries.get(host)
+        if host in asked or not entry or not _is_configured(entry, loaded):
+            needed[host] = own
+        elif changed := _list_changed_plays(own, entry, digests[host], loaded.inventory.variables[host], options):
+            needed[host] = changed
+    return HostSelection(tuple(needed), tuple(host for host in built if host not in needed), missing, digests, needed)
 
 
 def hosts_within_limit(loaded: LoadedInventory, options: ConfigureOptions) -> tuple[str, ...]:
@@ -120,7 +132,7 @@ def _host_digests(loaded: LoadedInventory, credentials: CloudSecrets, plays: Seq
     return {
         host: host_digest(
             variables,
-            (play.digest for play in plays if play.targets(groups[host])),
+            [play for play in plays if play.targets(groups[host])],
             credentials.hosts[host].certificate + secrets.get(loaded.registry.by_name[host].service, ""),
             bundle,
         )
@@ -131,17 +143,30 @@ def _host_digests(loaded: LoadedInventory, credentials: CloudSecrets, plays: Seq
 def _bundle_digest(loaded: LoadedInventory) -> str:
     """Return a hash of the offline package bundle that the repositories serve, or "" if there is no bundle."""
     variables = loaded.inventory.variables.values()
-    found = (Path(str(each["repository_bundle"])) for each in variables if "repository_bundle" in each)
+    found = (Path(str(each[BUNDLE_VARIABLE])) for each in variables if BUNDLE_VARIABLE in each)
     # A refreshed bundle keeps its folder name, so hash its checksum file.
     return next(
         (file_sha256(path / CHECKSUM_FILE) if (path / CHECKSUM_FILE).exists() else path.name for path in found), ""
     )
 
 
-def _is_up_to_date(entry: HostConfigRecord | None, loaded: LoadedInventory, host: str, digest: str) -> bool:
-    if entry is None or entry.standing is not HostConfigStatus.DONE:
-        return False
-    return (entry.server, entry.digest) == (loaded.deployed.servers[host], digest)
+def _is_configured(entry: HostConfigRecord, loaded: LoadedInventory) -> bool:
+    return entry.standing is HostConfigStatus.DONE and entry.server == loaded.deployed.servers[entry.host]
+
+
+def _list_changed_plays(
+    plays: list[Play], entry: HostConfigRecord, digest: str, variables: Mapping[str, Any], options: ConfigureOptions
+) -> list[Play]:
+    """Return those of a configured host's plays whose inputs have changed."""
+    parts = changed_parts(entry, digest)
+    if "secrets" in parts:
+        return plays
+    # If no play uses the settings that have changed, all plays run, which is always safe.
+    changed = [play for play in plays if not has_run_play(entry, play, variables)] or plays
+    changed = changed if "settings" in parts else []
+    # Any play may install packages, and the index on the host lists files that the new bundle may no longer have.
+    needs_bundle = "bundle" in parts and bool(changed or BUNDLE_VARIABLE in variables or entry.host in options.to_patch)
+    return [play for play in plays if play in changed or (needs_bundle and BUNDLE_VARIABLE in play.words)]
 
 
 def _not_built_error(host: str) -> GovcloudError:

@@ -175,6 +175,21 @@ def test_later_plays_run_after_a_whole_play_fails(home: StateDirectory) -> None:
     assert not set(ansible.runs[1][1]) & ETCDS
 
 
+def test_tracks_run_at_the_same_time_and_fail_separately(home: StateDirectory, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each of the two tracks waits here for the other. A host that fails in one stage is left out of the next."""
+    plays = (BASE, *(replace(play, stage="services", track=play.name) for play in (ETCD, APP)))
+    monkeypatch.setattr(configure_module, "read_plays", lambda: plays)
+    ansible, meeting = FakeAnsible(), threading.Barrier(2, timeout=60)
+    ansible.before = lambda: len(ansible.runs) > 1 and meeting.wait()
+    ansible.fails = {"Base": {"quorum-anxi-1"}, "App": {"certificates-anxi-1"}}
+
+    report = run_configure(ansible)
+
+    unconfigured = {host for host, verdict in verdicts(report).items() if verdict is not HostVerdict.CONFIGURED}
+    assert unconfigured == {"quorum-anxi-1", "certificates-anxi-1"}
+    assert {plays[0]: set(hosts) for plays, hosts in ansible.runs}["etcd"] == ETCDS - {"quorum-anxi-1"}
+
+
 def test_hosts_of_a_killed_run_are_configured_again(home: StateDirectory) -> None:
     """Hosts are recorded as unfinished before the run starts."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from playbooks.controller.configured import ConfiguredHosts, HostConfigRecord, HostConfigStatus, host_digest
+from tests.playbooks.controller.fakes import BASE, ETCD
 
 
 def entry(host: str, standing: HostConfigStatus = HostConfigStatus.DONE) -> HostConfigRecord:
@@ -30,14 +31,14 @@ def test_entries_that_are_damaged_count_as_none(tmp_path: Path) -> None:
 
 def test_host_digest_changes_with_each_input() -> None:
     """The inputs are variables, plays, certificate and bundle."""
-    base = host_digest({"a": 1}, ["p"], "cert", "bundle")
+    base = host_digest({"a": 1}, [BASE], "cert", "bundle")
 
     others = {
-        host_digest({"a": 2}, ["p"], "cert", "bundle"),
-        host_digest({"a": 1}, ["q"], "cert", "bundle"),
-        host_digest({"a": 1}, ["p"], "new", "bundle"),
-        host_digest({"a": 1}, ["p"], "cert", "other"),
+        host_digest({"a": 2}, [BASE], "cert", "bundle"),
+        host_digest({"a": 1}, [ETCD], "cert", "bundle"),
+        host_digest({"a": 1}, [BASE], "new", "bundle"),
+        host_digest({"a": 1}, [BASE], "cert", "other"),
     }
     assert base not in others
     assert len(others) == 4
-    assert host_digest({"a": 1}, ["p"], "cert", "bundle") == base
+    assert host_digest({"a": 1}, [BASE], "cert", "bundle") == base

@@ -63,4 +63,15 @@ def test_play_without_hosts_changes_nothing() -> None:
     shown.end()
 
     assert [play.state for play in shown.plays()] == ["done", "done"]
-    assert shown.position == 1
+
+
+def test_plays_of_different_tracks_count_separately() -> None:
+    """The end of one track leaves the other running."""
+    shown = board()
+    shown.handle_event(PlayStarted("Base"), 0)
+    shown.handle_event(PlayStarted("Etcd"), 1)
+    shown.handle_event(TaskResult("a", "Install", TaskOutcome.CHANGED), 0)
+    shown.handle_event(TaskResult("b", "Install", TaskOutcome.OK), 1)
+    shown.end(0)
+
+    assert [(play.state, play.ok, play.changed) for play in shown.plays()] == [("done", 0, 1), ("running", 1, 0)]
