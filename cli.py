@@ -5,14 +5,14 @@ from __future__ import annotations
 import gc
 from pathlib import Path
 
-from commands import handbook
-from commands import maintenance_options as m
 from commands import options as o
-from commands.app_group import applications
-from commands.drill_group import drill
-from commands.flow_group import register_flow_commands
-from commands.help_texts import ROOT_HELP
-from commands.lab_group import lab
+from commands.app.group import applications
+from commands.deploy import options as m
+from commands.drill import handbook
+from commands.drill.group import drill
+from commands.flow.group import register_flow_commands
+from commands.help.texts import ROOT_HELP
+from commands.lab.group import lab
 from commands.registration import (
     AsJson,
     Debug,
@@ -24,9 +24,9 @@ from commands.registration import (
     run_and_exit,
 )
 from commands.secrets_group import secrets
-from commands.state_group import state
+from commands.state.group import state
 from commands.terminal import create_terminal
-from commands.usage_group import register_usage_commands
+from commands.usage.group import register_usage_commands
 from govcloud.console import Console
 from govcloud.text import Text
 
@@ -77,8 +77,8 @@ def validate(
     strict: o.Strict = False,
     base: o.BaseRevision = None,
 ) -> int:
-    from commands import validate_assess as c
-    from commands.formats import OutputOptions
+    from commands.assess import run as c
+    from commands.assess.formats import OutputOptions
 
     return c.validate(console, paths, base, OutputOptions(shape, tuple(to)), strict=strict)
 
@@ -93,8 +93,8 @@ def assess(
     html: o.HtmlFile = None,
     opened: o.OpenInBrowser = False,
 ) -> int:
-    from commands import validate_assess as c
-    from commands.formats import OutputOptions
+    from commands.assess import run as c
+    from commands.assess.formats import OutputOptions
 
     return c.assess(console, path, base, OutputOptions(shape, tuple(to), html, open_browser=opened))
 
@@ -112,9 +112,9 @@ def plan(
     parallel: o.Parallel = 4,
     retire_data: m.RetireData = [],
 ) -> int:
-    from commands.deployment import deployment_plan_tables
-    from commands.drills import warn_active_faults
-    from commands.plays import create_play_terminal
+    from commands.deploy.plays import create_play_terminal
+    from commands.deploy.tables import deployment_plan_tables
+    from commands.drill.run import warn_active_faults
     from operations.deploy import Maintenance
     from stacks.rollout.deploy import preview
     from stacks.rollout.options import RunOptions
@@ -130,14 +130,14 @@ def plan(
 
 @command(app, "preflight")
 def preflight(console: Console, path: o.Topology, site: o.Sites = [], trial: o.TryServer = False) -> int:
-    from commands import preflight as c
+    from commands.deploy import preflight as c
 
     return c.run_preflight(console, path, tuple(site), trial=trial)
 
 
 @command(app, "bundle")
 def bundle(console: Console, path: o.MaybeTopology = None, refresh: o.RefreshBundle = False) -> None:
-    from commands import bundle as c
+    from commands.deploy import bundle as c
 
     c.build_bundle(console, path, refresh=refresh)
 
@@ -161,9 +161,9 @@ def deploy(
     no_patch: m.NoPatch = False,
     retire_data: m.RetireData = [],
 ) -> int:
-    from commands.deployment import deploy_tables
-    from commands.drills import warn_active_faults
-    from commands.plays import create_play_terminal
+    from commands.deploy.plays import create_play_terminal
+    from commands.deploy.tables import deploy_tables
+    from commands.drill.run import warn_active_faults
     from operations.deploy import HostOptions
     from operations.deploy import deploy as run
     from stacks.rollout.options import RunOptions
@@ -181,9 +181,9 @@ def deploy(
 
 @command(app, "status")
 def status(console: Console, path: o.Topology, watch: o.Watch = False, isolation: o.Isolation = False) -> int:
-    from commands.drills import warn_active_faults
-    from commands.isolation import show_isolation
-    from commands.status import cloud_tables, collect_status
+    from commands.drill.run import warn_active_faults
+    from commands.status.health import cloud_tables, collect_status
+    from commands.status.isolation import show_isolation
 
     def show() -> int:
         warn_active_faults(console, path)
@@ -207,7 +207,7 @@ def recover(
     plan: o.PlanDigest = "",
     vouched: o.AttestationFiles = [],
 ) -> int:
-    from commands import recover as c
+    from commands.recover import run as c
     from dr_drills.drills.planning import DrillOptions
 
     drill_options = DrillOptions(
@@ -225,7 +225,7 @@ def switchover(
     plan_only: o.PlanOnly = False,
     yes: o.Yes = False,
 ) -> int:
-    from commands import recover as c
+    from commands.recover import run as c
     from dr_drills.drills.planning import DrillOptions
 
     return c.switchover(console, path, c.RecoverOptions(DrillOptions(), to, plan_only, yes=yes), service)
@@ -285,7 +285,7 @@ def migrate(
     cancel: m.Cancel = False,
     yes: o.Yes = False,
 ) -> None:
-    from commands import migrate as c
+    from commands.deploy import migrate as c
 
     c.migrate(console, path, name, to, cut_over=cut_over, cancel=cancel, yes=yes)
 
@@ -332,7 +332,7 @@ def inventory(
     host: o.MaybeHost = None,
     out: o.SshExportFolder = None,
 ) -> None:
-    from commands.inventory import output_inventory
+    from commands.deploy.inventory import output_inventory
 
     output_inventory(console, path, listing=listing, host=host, out=out)
 
@@ -341,7 +341,7 @@ def inventory(
 def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
     import os
 
-    from commands.routes import routes_tables
+    from commands.deploy.routes import routes_tables
     from inventories.routes import list_routes
 
     return console.print_report(list_routes(path, site, os.environ, console.note), routes_tables)
@@ -349,14 +349,14 @@ def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
 
 @command(report, "show", "report")
 def report_show(console: Console, run: o.RunName, html: o.HtmlFile = None) -> int:
-    from commands import reports as c
+    from commands.drill import reports as c
 
     return c.show_report(console, run, html)
 
 
 @command(report, "metrics", "report")
 def report_metrics(console: Console, path: o.Topology) -> None:
-    from commands import reports as c
+    from commands.drill import reports as c
 
     c.print_metrics(console, path)
 
@@ -369,6 +369,6 @@ def report_verify(
     head_from: o.HeadFrom = None,
     supervisor: o.SupervisorKey = None,
 ) -> int:
-    from commands import reports as c
+    from commands.drill import reports as c
 
     return c.verify_evidence(console, path, head, head_from, supervisor)

@@ -13,8 +13,8 @@ from typing import Annotated, Any
 import typer
 from typer.exceptions import TyperException
 
-from commands.command_help import CommandHelp
-from commands.help_texts import COMMAND_HELP, GROUP_HELP
+from commands.help.command_help import CommandHelp
+from commands.help.texts import COMMAND_HELP, GROUP_HELP
 from govcloud.console import Console, choose_language
 from govcloud.errors import GovcloudError, Interrupted, WrongUsage, convert_os_error
 from govcloud.interrupts import install_signal_handlers

@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands import maintenance_options as m
 from commands import options as o
+from commands.deploy import options as m
 from commands.registration import command, create_group
 from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, WrongUsage
@@ -65,7 +65,7 @@ def renew(
     due: m.OnlyDue = False,
     yes: o.Yes = False,
 ) -> int:
-    from commands.plays import configure_tables, create_play_terminal
+    from commands.deploy.plays import configure_tables, create_play_terminal
     from inventories.credentials import RenewalStage
     from inventories.renewal import SECRET_KINDS
     from operations.deploy import Maintenance, run_smoke_tests

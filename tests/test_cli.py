@@ -13,7 +13,7 @@ import pytest
 from typer.main import get_command
 
 import cli
-from commands.help_texts import COMMAND_HELP, GROUP_HELP
+from commands.help.texts import COMMAND_HELP, GROUP_HELP
 from commands.registration import InternalError, run_cli, run_command
 from govcloud.console import Console, choose_language, strip_control_characters
 from govcloud.errors import (

@@ -6,7 +6,7 @@ import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from commands.drill_live import POLL_S, DrillProgressPrinter
+from commands.drill.live import POLL_S, DrillProgressPrinter
 from dr_drills.evidence.journal.event import Event
 from dr_drills.workloads.attempts import Attempt, ClientKind
 from govcloud.console import Console

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from commands.plays import PlayTerminal
+from commands.deploy.plays import PlayTerminal
 from commands.terminal import ConsoleTerminal
 from govcloud.console import Console
 from playbooks.controller.events import PlayStarted, TaskStarted

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from commands.drill_applications import build_application_tables
+from commands.drill.applications import build_application_tables
 from dr_drills.drills import application_watch, baseline, decisions, run
 from dr_drills.drills.application_selection import NO_PROBE, ApplicationSelection, DrilledApplication
 from dr_drills.drills.environment import RunListener

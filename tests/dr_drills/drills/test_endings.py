@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from commands.drill_live import DrillProgressPrinter
+from commands.drill.live import DrillProgressPrinter
 from dr_drills.drills.history import has_run_ended, list_unhealed_faults
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import HEAD, read_events

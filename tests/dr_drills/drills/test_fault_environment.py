@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import pytest
 
-from commands.drills import show_drill_plan
+from commands.drill.run import show_drill_plan
 from commands.injector import find_lab
 from dr_drills.drills.fault_environment import ENVIRONMENT_VARIABLE
 from dr_drills.drills.gates import require_injectable_faults

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from commands.drill_summary import summarize_run, summary_table
+from commands.drill.summary import summarize_run, summary_table
 from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.files import derive_report
 from dr_drills.workloads import objects

@@ -10,7 +10,7 @@ import pytest
 from openstack.network.v2.port import Port
 from openstack.network.v2.security_group_rule import SecurityGroupRule
 
-from commands.isolation import isolation_tables
+from commands.status.isolation import isolation_tables
 from govcloud.text import Text
 from operations.tenant_isolation.check import IsolationReport, PathResult
 from operations.tenant_isolation.paths import MAX_PEERS, NetworkPath, find_undeclared_paths, list_closed_paths

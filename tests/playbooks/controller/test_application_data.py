@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from commands.deployment import deployment_plan_tables
+from commands.deploy.tables import deployment_plan_tables
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from operations.deploy import DeploymentPlan, HostOptions, deploy

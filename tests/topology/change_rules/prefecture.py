@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from commands.change_verdict import plan_stacks
+from commands.assess.change_verdict import plan_stacks
 from tests.topology.changes import apply_changes
 from topology.addressing.ledger import ledger_path, load_address_plan, write_ledger
 from topology.assess.assessment import Assessment, assess_cloud

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from commands.drill_applications import build_application_tables
+from commands.drill.applications import build_application_tables
 from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.history import DRILLS_FOLDER, REPORT_FILE
 from dr_drills.evidence.report.metrics import render_report_metrics

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from commands.drill_summary import summarize_run, summary_table
+from commands.drill.summary import summarize_run, summary_table
 from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.metrics import DRILL_METRICS
 from dr_drills.evidence.report.page import render_report_html

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from commands.reports import verify_evidence
+from commands.drill.reports import verify_evidence
 from govcloud.console import Console
 
 GOLDEN = Path(__file__).parents[3] / "golden"

@@ -1,0 +1,67 @@
+"""The commands under `govcloud app`."""
+
+from __future__ import annotations
+
+from commands import options as o
+from commands.app import options as a
+from commands.registration import command, create_group
+from govcloud.console import Console
+
+applications = create_group("app")
+
+
+@command(applications, "add", "app")
+def add(
+    console: Console,
+    path: o.Topology,
+    department: a.Department,
+    name: a.NewName,
+    template: a.Template,
+    tier: a.Tier,
+    source: a.SourceFolder = None,
+    database: a.Database = None,
+    store: a.Store = None,
+    dns: a.Dns = None,
+) -> int:
+    from commands.app.tables import print_added_application
+    from topology.editing.add_application import NewApplication, add_application
+
+    request = NewApplication(department, name, template, tier, database, store, dns, source)
+    return print_added_application(console, path, add_application(path, request))
+
+
+@command(applications, "list", "app")
+def listing(console: Console, path: o.Topology) -> None:
+    from commands.app.tables import print_applications
+    from topology.load import load_cloud
+
+    print_applications(console, load_cloud(path))
+
+
+@command(applications, "credentials", "app")
+def credentials(console: Console, path: o.Topology, name: a.Name, output: a.AccessFolder = None) -> None:
+    from commands.app.secrets import output_credentials
+
+    output_credentials(console, path, name, output)
+
+
+@command(applications, "secret", "app")
+def secret(
+    console: Console,
+    path: o.Topology,
+    name: a.Name,
+    need: a.NeedName,
+    from_file: a.SecretFile = None,
+    rotate: a.Rotate = False,
+    yes: o.Yes = False,
+) -> None:
+    from commands.app.secrets import change_secret, read_secret_option
+
+    change_secret(console, path, name, need, read_secret_option(console, from_file, rotate=rotate), yes=yes)
+
+
+@command(applications, "certificate", "app")
+def certificate(console: Console, path: o.Topology, name: a.Name, chain: a.CertificateFile, key: a.KeyFile) -> None:
+    from commands.app.secrets import change_certificate
+
+    change_certificate(console, path, name, chain, key)

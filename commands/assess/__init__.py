@@ -1,0 +1,1 @@
+"""`govcloud validate` and `govcloud assess`."""

@@ -1,0 +1,125 @@
+"""The result of `validate` and `assess`, and its output as text, JSON, SARIF, JUnit or Markdown."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from commands.options import Format
+from govcloud.console import Console, Table
+from govcloud.errors import GovcloudError, WrongUsage
+from govcloud.text import Text
+
+if TYPE_CHECKING:
+    from topology.diagnostics.findings import Finding, Severity
+    from topology.diagnostics.rules import ValidationRule
+    from topology.formats.junit import JunitSuite
+
+
+@dataclass(frozen=True)
+class AnalysisResult:
+    """The result of `validate` or `assess`, independent of the output format.
+
+    A terminal shows `terminal_output`. A pull request comment shows `summary`, `changed`, and `details` collapsed.
+    `suites` hold the findings of each topology; `subject` is the path that was checked. `headline` is the worst
+    consequence of a change, if it has any; it opens the comment.
+    """
+
+    command: str
+    subject: str
+    exit_code: int
+    document: dict[str, Any]
+    suites: tuple[JunitSuite, ...]
+    rules: Mapping[str, ValidationRule]
+    failing_severities: frozenset[Severity]
+    terminal_output: tuple[Text | Table, ...]
+    summary: tuple[Text, ...]
+    changed: tuple[Table, ...] = ()
+    details: tuple[Text | Table, ...] = ()
+    headline: Text | None = None
+    messages: Sequence[GovcloudError] = field(default=())
+
+    @property
+    def findings(self) -> tuple[Finding, ...]:
+        """The findings of all checked topologies, without duplicates, in the order of their JUnit test cases."""
+        return tuple(dict.fromkeys(one for suite in self.suites for case in suite.cases for one in case.findings))
+
+
+def as_json(result: AnalysisResult, _lang: str) -> str:
+    return json.dumps(result.document, ensure_ascii=False, indent=2, default=str)
+
+
+def as_sarif(result: AnalysisResult, lang: str) -> str:
+    from topology.formats.sarif import render_sarif
+
+    return render_sarif(result.command, result.findings, result.rules, lang)
+
+
+def as_junit(result: AnalysisResult, lang: str) -> str:
+    from topology.formats.junit import render_junit
+
+    return render_junit(result.command, result.suites, result.failing_severities, lang)
+
+
+def as_markdown(result: AnalysisResult, lang: str) -> str:
+    from commands.assess.comment import render_comment
+
+    return render_comment(result, lang)
+
+
+FORMATS: dict[Format, Callable[[AnalysisResult, str], str]] = {
+    Format.JSON: as_json,
+    Format.SARIF: as_sarif,
+    Format.JUNIT: as_junit,
+    Format.MARKDOWN: as_markdown,
+}
+FORMAT_BY_EXTENSION = {".json": Format.JSON, ".sarif": Format.SARIF, ".xml": Format.JUNIT, ".md": Format.MARKDOWN}
+
+
+@dataclass(frozen=True)
+class OutputOptions:
+    """The requested outputs: the format on stdout, additional files, and whether to write or open an HTML report."""
+
+    stdout_format: Format = Format.TEXT
+    files: tuple[Path, ...] = ()
+    page: Path | None = None
+    open_browser: bool = False
+
+    def __post_init__(self) -> None:
+        for file in self.files:
+            if file.suffix not in FORMAT_BY_EXTENSION:
+                known = ", ".join(FORMAT_BY_EXTENSION)
+                what = Text(
+                    f"unknown output file extension; use one of {known}", f"未知的输出文件后缀；请使用 {known} 之一"
+                )
+                raise WrongUsage(what, code="output-format-unknown", where=str(file))
+
+
+def emit_result(console: Console, result: AnalysisResult, output: OutputOptions) -> int:
+    """Write the result of `validate` or `assess` to the requested files, print it and return its exit code."""
+    write_result(result, output.files, console.lang)
+    output_format = Format.JSON if console.as_json else output.stdout_format
+    if output_format in FORMATS:
+        console.print_json_text(FORMATS[output_format](result, console.lang))
+    else:
+        _print_parts(console, result.terminal_output)
+    for error in result.messages:
+        console.note(error.say(console.lang))
+    return result.exit_code
+
+
+def write_result(result: AnalysisResult, files: Iterable[Path], lang: str) -> None:
+    """Write the result of `validate` or `assess` to files, each in the format that its extension selects."""
+    for file in files:
+        file.write_text(f"{FORMATS[FORMAT_BY_EXTENSION[file.suffix]](result, lang)}\n", encoding="utf-8")
+
+
+def _print_parts(console: Console, parts: Iterable[Text | Table]) -> None:
+    for part in parts:
+        if isinstance(part, Table):
+            console.print_table(part)
+        else:
+            console.say(part)

@@ -1,0 +1,1 @@
+"""`govcloud plan` and `govcloud deploy`, and the commands that prepare or extend a deployment."""

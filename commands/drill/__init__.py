@@ -1,0 +1,1 @@
+"""`govcloud drill`, and the reports and documents that are made from drills."""

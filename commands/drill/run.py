@@ -1,0 +1,238 @@
+"""Implementation of the `govcloud drill` commands: show, plan, run, approve, vouch, resume, heal, history."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from commands.drill.applications import build_application_tables
+from commands.drill.live import DrillProgressPrinter
+from commands.drill.summary import summarize_run, summary_table
+from commands.drill.tables import (
+    build_failover_table,
+    planned_steps_table,
+    run_rows,
+    run_table,
+    timeline_table,
+)
+from commands.injector import find_lab
+from govcloud.console import Console
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown
+from govcloud.text import Text
+
+if TYPE_CHECKING:
+    from dr_drills.drills.active_run import ActiveRun, DrillResult
+    from dr_drills.drills.planning import DrillOptions, PlannedDrill
+
+VERDICT_ERRORS: dict[str, GovcloudError | None] = {
+    "pass": None,
+    "fail": AnswerNo(Text("the drill failed", "演练未通过"), code="drill-failed"),
+    "unknown": OutcomeUnknown(
+        Text("the drill was inconclusive: its verdict is unknown", "演练未能得出结论：结果未知"),
+        code="drill-inconclusive",
+    ),
+}
+
+
+def show_scenario(console: Console, name: str) -> int:
+    from dr_drills.drills.scenarios.catalogue import find_scenario_file, load_named_scenario
+
+    scenario = load_named_scenario(name)
+    console.print_document({"ok": True, "exit_code": 0, "scenario": scenario.model_dump(mode="json")})
+    console.say(find_scenario_file(name).read_text(encoding="utf-8").rstrip("\n"))
+    return 0
+
+
+def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+    """Show a drill's steps and predicted times without changing anything."""
+    from dr_drills.drills.planning import plan_drill
+
+    planned = plan_drill(path, name, options, find_lab, console.note)
+    obstacle, warnings = _check_production_plan(planned, options)
+    code = GateRefused.exit_code if obstacle or any(one.refused for one in planned.steps) else 0
+    environment = planned.describe_environment()
+    console.print_document(
+        {
+            "ok": not code,
+            "exit_code": code,
+            "plan_sha256": planned.digest,
+            "approvers_sha256": planned.approvers_sha256 or None,
+            "script": planned.resolved.document(),
+            "steps": [one.document() for one in planned.steps],
+            "predicted_s": round(planned.predicted_s, 1),
+            **environment,
+            "refusals": [error.document(console.lang) for error in warnings],
+            **({"error": obstacle.document(console.lang)} if obstacle else {}),
+        }
+    )
+    console.print_table(timeline_table(planned.steps, planned.resolved))
+    console.print_table(planned_steps_table(planned.steps))
+    _note_untested(console, environment["not_tested"])
+    for error in warnings:
+        en, zh = error.say("en"), error.say("zh")
+        console.note(Text(f"`drill run` would be refused: {en}", f"`drill run` 将被拒绝：{zh}"))
+    console.say(Text(f"plan {planned.digest}", f"计划 {planned.digest}"))
+    return code
+
+
+def _check_production_plan(
+    planned: PlannedDrill, options: DrillOptions
+) -> tuple[GateRefused | None, list[GateRefused]]:
+    """Return the error if a drill can only run in the lab, and all reasons why production would refuse it now.
+
+    Only the first makes `drill plan` fail, because a plan is usually reviewed outside the drill's time window. Tabletop
+    exercises inject no faults and are never refused.
+
+    Only the former fails the plan, because a plan is usually reviewed outside the window. A tabletop exercise injects
+    nothing, so any scenario will do.
+    """
+    from dr_drills.drills.fault_environment import FaultEnvironment, find_lab_only_refusal, find_production_refusal
+    from dr_drills.drills.guards.policy import list_refusals
+
+    is_exempt = options.level == "tabletop" or planned.resolved.scenario.is_recovery
+    if is_exempt or planned.environment is FaultEnvironment.LAB:
+        return None, []
+    obstacle = find_lab_only_refusal(planned.connection.cloud, planned.resolved)
+    refusal = obstacle or find_production_refusal(planned.connection, planned.resolved)
+    return obstacle, [refusal] if refusal else list_refusals(planned)
+
+
+def _note_untested(console: Console, untested: Iterable[Mapping[str, str]]) -> None:
+    for row in untested:
+        console.note(Text(f"limitation of this drill: {row['en']}", f"本次演练的局限：{row['zh']}"))
+
+
+def run_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+    """Run a drill and write its report. Return 0 only if the drill passed."""
+    from dr_drills.drills.drill import start_run
+    from dr_drills.drills.planning import plan_drill
+    from dr_drills.drills.scenarios.catalogue import load_named_scenario
+    from operations.isolated_failover.removal import remove_overdue_tests
+    from topology.load import load_cloud
+
+    if options.level == "tabletop":
+        return show_drill_plan(console, path, name, options)
+    if not load_named_scenario(name).is_recovery:
+        remove_overdue_tests(path, load_cloud(path), console.note)
+    with start_run(plan_drill(path, name, options, find_lab, console.note), options, console.note) as open_run:
+        return _execute_run(console, open_run)
+
+
+def write_approval(console: Console, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
+    """Sign a plan that may lose data, as the approver (someone other than the operator); write the approval file."""
+    from dr_drills.drills.run_approvals import approve_plan
+
+    file, made = approve_plan(path, plan, who, key, to, console.note)
+    console.print_document({"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement})
+    console.say(Text(f"approval: {file}", f"批准文件：{file}"))
+    return 0
+
+
+def write_attestation(console: Console, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:
+    """Sign and write an attestation that the databases of a lost site are powered off."""
+    from dr_drills.drills.attestation import sign_attestation
+
+    file = sign_attestation(path, site, who, key, to)
+    console.print_document({"ok": True, "exit_code": 0, "vouched": str(file)})
+    console.say(Text(f"power-off attestation: {file}", f"断电确认文件：{file}"))
+    return 0
+
+
+def resume_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+    """Resume a drill that was interrupted because the govcloud process running it died."""
+    from dr_drills.drills.drill import resume_run
+
+    with resume_run(path, name, options, find_lab, console.note) as open_run:
+        return _execute_run(console, open_run)
+
+
+def heal_drill(console: Console, path: Path, name: str) -> int:
+    """Undo the faults of one drill run, or of all unfinished runs. Report faults that remain or cannot be checked."""
+    from dr_drills.drills.drill import heal_runs
+
+    healed = heal_runs(path, name, find_lab, DrillProgressPrinter(console, lambda: None).print_event, console.note)
+    code = 5 if healed.active_faults or healed.etcd_unavailable else 0
+    rows = [fault._asdict() for fault in healed.active_faults]
+    console.print_document({"ok": not code, "exit_code": code, "runs": list(healed.runs), "left": rows})
+    for fault in healed.active_faults:
+        label = f"{fault.fault} {fault.kind} {fault.name}"
+        console.note(Text(f"fault still active: {label}", f"仍未撤除：{label}"))
+    if healed.etcd_unavailable:
+        console.note(healed.etcd_unavailable.build_error().say(console.lang))
+    if not code:
+        number = len(healed.runs)
+        console.say(Text(f"no faults remain ({number} run(s))", f"没有残留故障（{number} 次演练）"))
+    return code
+
+
+def warn_active_faults(console: Console, path: Path) -> None:
+    """Warn about injected faults that are still active. Topology errors are left for the calling command to report."""
+    from dr_drills.drills.runs import describe_runs_with_faults, get_drills_directory
+    from govcloud.home import get_state_directory
+    from topology.load import load_cloud
+
+    with suppress(GovcloudError):
+        for line in describe_runs_with_faults(
+            get_drills_directory(get_state_directory(load_cloud(path).name, os.environ)), path
+        ):
+            console.note(line)
+
+
+def show_history(console: Console, path: Path) -> int:
+    """Show a cloud's past drill runs, and the automatic failovers that its failover agents have recorded in etcd."""
+    from dr_drills.drills.remote_journals import fetch_failovers
+    from dr_drills.drills.runs import get_drills_directory, list_runs
+    from govcloud.home import get_state_directory
+    from topology.load import load_cloud
+
+    cloud = load_cloud(path)
+    found = list_runs(get_drills_directory(get_state_directory(cloud.name, os.environ)))
+    failovers = fetch_failovers(cloud, path, console.note)
+    console.print_document({"ok": True, "exit_code": 0, "runs": run_rows(found), "failovers": failovers})
+    console.print_table(run_table(found))
+    if failovers:
+        console.print_table(build_failover_table(failovers))
+    return 0
+
+
+def create_progress_printer(console: Console, run: ActiveRun) -> DrillProgressPrinter:
+    """Return the printer of a run's events, and of the status of its test clients and applications."""
+    connection = run.connection
+    return DrillProgressPrinter(
+        console, lambda: connection.workload_runner, watch_applications=lambda: connection.application_workload
+    )
+
+
+def _execute_run(console: Console, open_run: ActiveRun) -> int:
+    try:
+        with create_progress_printer(console, open_run) as timeline:
+            ended = open_run.execute(timeline.print_event, console.note)
+    except OutcomeUnknown:
+        open_run.publish_results(console.note)
+        raise
+    open_run.publish_results(console.note)
+    return _finish_run(console, ended)
+
+
+def _finish_run(console: Console, ended: DrillResult) -> int:
+    """Print the result of a drill and return the exit code for its verdict (pass, fail or unknown)."""
+    failure = VERDICT_ERRORS[ended.verdict]
+    code = failure.exit_code if failure else 0
+    console.print_document({"ok": failure is None, "exit_code": code, **report_run(console, ended)})
+    if failure:
+        console.note(failure.say(console.lang))
+    return code
+
+
+def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
+    """Print a drill's objectives (RTO, RPO) next to the measured outage and data loss; return them as JSON values."""
+    summary = summarize_run(ended.report, ended.verdict, str(ended.page))
+    for table in (*build_application_tables(summary.get("applications", ())), summary_table(summary)):
+        console.print_table(table)
+    _note_untested(console, summary.get("not_tested", ()))
+    for row in ended.reasons:
+        console.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))
+    return {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}

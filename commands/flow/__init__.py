@@ -1,0 +1,1 @@
+"""`govcloud flow` and `govcloud wave`."""

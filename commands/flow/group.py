@@ -1,0 +1,68 @@
+"""The commands under `govcloud flow`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from commands import options as o
+from commands.flow.wave_group import waves
+from commands.help.command_help import CommandHelp
+from commands.registration import LANG, command, create_group
+from govcloud.console import Console
+from govcloud.text import Text
+
+_EXAMPLE = "topology/quanzhou-data.yaml"
+_COMPARE = CommandHelp(
+    Text(
+        "Compare all rows at both ends of the data flows. A flow whose rows differ is stopped.",
+        "比对数据流两端的全部行；行不一致的数据流将被停止。",
+    ),
+    (f"govcloud flow compare {_EXAMPLE}",),
+)
+_RESYNC = CommandHelp(
+    Text(
+        "Make the target of a data flow equal to its source, and restart the flow.",
+        "使数据流的目标与源一致并恢复复制。",
+    ),
+    (f"govcloud flow resync {_EXAMPLE} handed-down",),
+)
+_PASSWORD = CommandHelp(
+    Text("Store the password for an external PostgreSQL server.", "保存外部 PostgreSQL 服务器的密码。"),
+    (f"govcloud flow password {_EXAMPLE} province --from-file password.txt",),
+)
+FlowName = Annotated[str, typer.Argument(help=Text("the name of a data flow", "数据流名称").say(LANG))]
+SystemName = Annotated[str, typer.Argument(help=Text("the name of an external system", "外部系统名称").say(LANG))]
+PasswordFile = Annotated[
+    Path, typer.Option(help=Text("the file with the password, or - for stdin", "密码文件；- 表示标准输入").say(LANG))
+]
+
+flows = create_group("flow", CommandHelp(Text("Operate the data flows.", "管理数据流。"), _COMPARE.examples))
+
+
+def register_flow_commands(app: typer.Typer) -> None:
+    app.add_typer(flows)
+    app.add_typer(waves)
+
+
+@command(flows, "compare", about=_COMPARE)
+def compare(console: Console, path: o.Topology, flow: FlowName = "") -> int:
+    from commands.flow.actions import compare_flows
+
+    return compare_flows(console, path, flow)
+
+
+@command(flows, "resync", about=_RESYNC)
+def resync(console: Console, path: o.Topology, flow: FlowName, approval: o.ApprovalFile = None) -> int:
+    from commands.flow.actions import resynchronise_flow
+
+    return resynchronise_flow(console, path, flow, approval)
+
+
+@command(flows, "password", about=_PASSWORD)
+def password(console: Console, path: o.Topology, system: SystemName, from_file: PasswordFile) -> None:
+    from commands.flow.actions import store_password
+
+    store_password(console, path, system, from_file)

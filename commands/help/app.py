@@ -1,0 +1,53 @@
+"""The help texts of the commands under `govcloud app`."""
+
+from __future__ import annotations
+
+from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
+from govcloud.text import Text
+
+_ADD = f"govcloud app add {EXAMPLE_TOPOLOGY} justice cases --template small-app --tier standard"
+_HOTLINE = f"{EXAMPLE_TOPOLOGY} petitions-hotline"
+
+APP_COMMAND_HELP: dict[str, CommandHelp] = {
+    "app add": CommandHelp(
+        Text(
+            "Add an application to the topology file, after checking quota, site capacity and database connections.",
+            "将新应用写入拓扑文件；须通过校验，且配额、中心容量与数据库连接数均足够。",
+        ),
+        (
+            f"{_ADD} --from redmine",
+            f"{_ADD} --database citizen-db",
+        ),
+    ),
+    "app list": CommandHelp(
+        Text(
+            "List the applications, whether each is managed or self-managed, and whether its data is protected.",
+            "列出各应用、其运行方式及数据是否受到保护。",
+        ),
+        (f"govcloud app list {EXAMPLE_TOPOLOGY}",),
+    ),
+    "app credentials": CommandHelp(
+        Text(
+            "Print an application's connection details, including its passwords and secrets.",
+            "输出应用的连接信息，包括口令与密钥。",
+        ),
+        (f"govcloud app credentials {_HOTLINE}", f"govcloud app credentials {_HOTLINE} --output hotline-access"),
+    ),
+    "app secret": CommandHelp(
+        Text(
+            "Set or rotate an application's secret, database password or S3 key. The next deploy applies it.",
+            "设置或轮换应用的某个密钥、数据库口令或 S3 密钥；下次部署时生效。",
+        ),
+        (
+            f"govcloud app secret {_HOTLINE} sms_token --from-file token.txt",
+            f"govcloud app secret {_HOTLINE} db --rotate",
+        ),
+    ),
+    "app certificate": CommandHelp(
+        Text(
+            "Set the TLS certificate for a managed application's own domain. The next deploy applies it.",
+            "设置托管应用自有域名的 TLS 证书；下次部署时生效。",
+        ),
+        (f"govcloud app certificate {_HOTLINE} --certificate chain.pem --key key.pem",),
+    ),
+}

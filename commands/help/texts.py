@@ -1,0 +1,350 @@
+"""The help text of every command, with examples that can be run as shown."""
+
+from __future__ import annotations
+
+from commands.help.app import APP_COMMAND_HELP
+from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
+from commands.help.lab import LAB_COMMAND_HELP
+from commands.help.state import STATE_BACKEND_COMMAND_HELP
+from commands.help.usage import USAGE_COMMAND_HELP, USAGE_GROUP_HELP
+from govcloud.text import Text
+
+_EXAMPLE = EXAMPLE_TOPOLOGY
+_SIGNER = "--as li.na --key ~/.ssh/id_ed25519"
+
+ROOT_HELP = CommandHelp(
+    Text(
+        "Deploy, monitor and test a government cloud: two same-city active sites and one remote DR site.",
+        "部署、监控和演练“同城双活、异地灾备”的政务云。",
+    ),
+    ("govcloud init mycity", f"govcloud deploy {_EXAMPLE}", f"govcloud status {_EXAMPLE} --json"),
+)
+
+GROUP_HELP: dict[str, CommandHelp] = {
+    "app": CommandHelp(
+        Text(
+            "Add and list the departments' applications, and manage their credentials.",
+            "添加、列出各部门的应用，并管理其凭据。",
+        ),
+        (f"govcloud app list {_EXAMPLE}",),
+    ),
+    "usage": USAGE_GROUP_HELP,
+    "state": CommandHelp(
+        Text(
+            "List, export, import and verify the deployment state, and repair or move its backend.",
+            "列出、导出、导入和校验部署状态，修复或迁移状态后端。",
+        ),
+        (f"govcloud state list {_EXAMPLE}",),
+    ),
+    "secrets": CommandHelp(
+        Text("List and renew certificates, passwords and keys.", "查看并轮换证书、口令与密钥。"),
+        (f"govcloud secrets list {_EXAMPLE}",),
+    ),
+    "drill": CommandHelp(
+        Text(
+            "Run failure drills: inject faults, measure from the clients, always undo the faults, and write a report.",
+            "演练各类故障：从外部测量，无论如何都会撤除故障，并出具报告。",
+        ),
+        (f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",),
+    ),
+    "lab": CommandHelp(
+        Text(
+            "Run the sites of a topology as real OpenStack clouds on this machine.",
+            "在本机上将拓扑中的数据中心运行为真实的 OpenStack 云。",
+        ),
+        (f"govcloud lab up {_EXAMPLE}",),
+    ),
+    "report": CommandHelp(
+        Text(
+            "Show drill reports and verify that their evidence is unmodified.", "查看演练报告，并校验其证据未被篡改。"
+        ),
+        ("govcloud report show site-network-loss-20261122T020000Z",),
+    ),
+}
+
+COMMAND_HELP: dict[str, CommandHelp] = {
+    "init": CommandHelp(
+        Text("Create a commented starter topology.", "生成带注释的新拓扑文件。"),
+        ("govcloud init mycity",),
+    ),
+    "schema": CommandHelp(
+        Text(
+            "Print the JSON Schema of the topology file, for editor completion.",
+            "输出拓扑文件的 JSON Schema，供编辑器补全。",
+        ),
+        ("govcloud schema > topology.schema.json",),
+    ),
+    "validate": CommandHelp(
+        Text(
+            "Validate topologies: report all errors at once, then warn about risky design choices.",
+            "校验拓扑文件：一次列出全部错误，再对有风险的设计给出警告。",
+        ),
+        (
+            f"govcloud validate {_EXAMPLE} --strict",
+            f"govcloud validate {_EXAMPLE} --strict --base origin/main",
+            f"govcloud validate {_EXAMPLE} --to findings.sarif --to tests.xml",
+        ),
+    ),
+    "assess": CommandHelp(
+        Text(
+            "Report which failures the design survives, which it does not and why, without deploying anything.",
+            "在建设之前说明各中心能承受哪些故障、不能承受哪些及其原因。",
+        ),
+        (f"govcloud assess {_EXAMPLE} --open", f"govcloud assess {_EXAMPLE} --base origin/main --to comment.md"),
+    ),
+    "plan": CommandHelp(
+        Text(
+            "Show what deploy would change in each stack, without changing anything.",
+            "逐个堆栈显示部署将做的变更；不做任何修改。",
+        ),
+        (f"govcloud plan {_EXAMPLE}",),
+    ),
+    "preflight": CommandHelp(
+        Text(
+            "Check that the sites meet the requirements for deploying the cloud.",
+            "在首次变更之前，检查各数据中心是否具备建设条件。",
+        ),
+        (f"govcloud preflight {_EXAMPLE}", f"govcloud preflight {_EXAMPLE} --site donghai --json"),
+    ),
+    "bundle": CommandHelp(
+        Text(
+            "Download all packages that hosts without internet access need. Run it on a machine that is online.",
+            "在联网机器上收集无法访问互联网的主机所需的全部软件包。",
+        ),
+        (f"govcloud bundle {_EXAMPLE}", f"govcloud bundle {_EXAMPLE} --refresh"),
+    ),
+    "deploy": CommandHelp(
+        Text(
+            "Create the cloud's resources, configure its hosts and smoke-test every service.",
+            "部署整个云：创建资源、配置主机，并验证每项服务。",
+        ),
+        (
+            f"govcloud deploy {_EXAMPLE}",
+            f"govcloud deploy {_EXAMPLE} --site donghai --until build --yes",
+            f"govcloud deploy {_EXAMPLE} --limit quorum --refresh",
+        ),
+    ),
+    "status": CommandHelp(
+        Text(
+            "Show the health of sites, services and WAN links. Anything unreachable is reported as unknown.",
+            "显示数据中心、服务与线路的健康状态；不可达的对象显示为未知。",
+        ),
+        (f"govcloud status {_EXAMPLE}", f"govcloud status {_EXAMPLE} --watch"),
+    ),
+    "recover": CommandHelp(
+        Text(
+            "Diagnose failures and their client impact; after confirmation, repair them or run the recovery plan.",
+            "指出故障组件及其对客户端的影响；确认后执行修复或恢复方案。",
+        ),
+        (f"govcloud recover {_EXAMPLE} --plan-only", f"govcloud recover {_EXAMPLE}"),
+    ),
+    "switchover": CommandHelp(
+        Text(
+            "Move the database primary to another site without data loss, for planned maintenance.",
+            "计划内切换：由另一数据中心接替主库，不丢失数据。",
+        ),
+        (f"govcloud switchover {_EXAMPLE} --to anxi",),
+    ),
+    "restore": CommandHelp(
+        Text(
+            "Point-in-time restore (PITR) of a cluster, database or table into a temporary instance. "
+            "Compares the result with the live data, and can replace the live data with it.",
+            "将集群、数据库或单个表按时间点恢复到临时实例，与现网比对，并可回写到现网。",
+        ),
+        (
+            f"govcloud restore {_EXAMPLE}",
+            f"govcloud restore {_EXAMPLE} --at '10m ago' --table applications --put-back",
+            f"govcloud restore {_EXAMPLE} --rebuild",
+            f"govcloud restore {_EXAMPLE} --rehearse",
+        ),
+    ),
+    "migrate": CommandHelp(
+        Text(
+            "Move an application's data to another database service, such as the next major version.",
+            "将应用的数据迁移到另一个数据库服务，例如下一个主版本。",
+        ),
+        (f"govcloud migrate {_EXAMPLE} certificates --to citizen-db-17",),
+    ),
+    "drift": CommandHelp(
+        Text(
+            "Compare the deployed resources with the topology, and check that each department matches across sites.",
+            "比对现网与拓扑，以及各数据中心之间部门的一致性。",
+        ),
+        (f"govcloud drift {_EXAMPLE}",),
+    ),
+    "destroy": CommandHelp(
+        Text("Delete all resources that were deployed for this cloud.", "删除为该云部署的全部资源。"),
+        (f"govcloud destroy {_EXAMPLE}", f"govcloud destroy {_EXAMPLE} --site changle --yes"),
+    ),
+    "inventory": CommandHelp(
+        Text(
+            "Print the Ansible dynamic inventory: groups, hosts and their variables as JSON.",
+            "按 Ansible 动态清单协议输出主机组、主机及其变量（JSON）。",
+        ),
+        (
+            f"govcloud inventory {_EXAMPLE} --list",
+            f"govcloud inventory {_EXAMPLE} --host quorum-donghai-1",
+            f"govcloud inventory {_EXAMPLE} --out by-hand",
+        ),
+    ),
+    "routes": CommandHelp(
+        Text(
+            "List the department subnets and their next hops, for the network team to configure routes.",
+            "列出各部门子网及其下一跳，供网络管理方配置路由。",
+        ),
+        (f"govcloud routes {_EXAMPLE}", f"govcloud routes {_EXAMPLE} --site donghai --json"),
+    ),
+    "secrets list": CommandHelp(
+        Text("List the certificates and their expiry dates.", "列出各证书的到期日。"),
+        (f"govcloud secrets list {_EXAMPLE}",),
+    ),
+    "secrets authority": CommandHelp(
+        Text("Print the CA certificates that clients must trust.", "输出客户端须信任的 CA 证书。"),
+        (f"govcloud secrets authority {_EXAMPLE} > ca.crt",),
+    ),
+    "secrets renew": CommandHelp(
+        Text("Rotate secrets while the services keep running.", "在服务运行期间轮换密钥。"),
+        (f"govcloud secrets renew {_EXAMPLE}", f"govcloud secrets renew {_EXAMPLE} all"),
+    ),
+    "secrets schedule": CommandHelp(
+        Text("Write a daily systemd timer that renews expiring certificates.", "生成每日续期到期证书的定时器。"),
+        (f"govcloud secrets schedule {_EXAMPLE} --to timers",),
+    ),
+    "state list": CommandHelp(
+        Text("List the stacks of one cloud or of all clouds.", "列出某个云或所有云的堆栈。"),
+        ("govcloud state list", f"govcloud state list {_EXAMPLE}"),
+    ),
+    "state export": CommandHelp(
+        Text(
+            "Print the state of one stack as a Pulumi deployment (version 3). Secrets stay encrypted.",
+            "以 Pulumi 部署格式（第 3 版）输出一个堆栈的状态；密文保持加密。",
+        ),
+        ("govcloud state export quanzhou.donghai.foundation > foundation.json",),
+    ),
+    "state import": CommandHelp(
+        Text("Replace the state of one stack with a Pulumi deployment file.", "用 Pulumi 部署文件替换一个堆栈的状态。"),
+        ("govcloud state import quanzhou.donghai.foundation foundation.json",),
+    ),
+    "state recover": CommandHelp(
+        Text(
+            "Rebuild lost state from the resources that exist at the sites.",
+            "在没有状态的机器上，依据现网重建状态。",
+        ),
+        (
+            f"govcloud state recover {_EXAMPLE}",
+            f"govcloud state recover {_EXAMPLE} --site donghai --key ~/.ssh/id_ed25519",
+        ),
+    ),
+    "state verify": CommandHelp(
+        Text(
+            "Check that every stack's state is readable, complete and has no pending operations.",
+            "校验所有状态可读、完整且没有未完成的操作。",
+        ),
+        ("govcloud state verify", f"govcloud state verify {_EXAMPLE}"),
+    ),
+    **STATE_BACKEND_COMMAND_HELP,
+    "join": CommandHelp(
+        Text(
+            "Set up this machine from a shared state backend: fetch the state and the last deployed topologies.",
+            "让本机接入共享的状态后端：取得状态和最近部署的拓扑文件。",
+        ),
+        ("govcloud join s3://govcloud/state", "govcloud join file:///mnt/shared --to cities"),
+    ),
+    "drill list": CommandHelp(
+        Text(
+            "List the drill scenarios and, for a topology, when each service was last drilled and which are overdue.",
+            "列出全部演练场景；指定拓扑时，还列出各项最近一次演练及逾期情况。",
+        ),
+        ("govcloud drill list", f"govcloud drill list {_EXAMPLE}"),
+    ),
+    "drill show": CommandHelp(
+        Text("Print the YAML source of a scenario.", "显示一个场景的 YAML 原文。"),
+        ("govcloud drill show site-network-loss",),
+    ),
+    "drill plan": CommandHelp(
+        Text(
+            "Show the steps and predicted times of a drill without running it (tabletop exercise).",
+            "显示演练将执行的步骤与预计时间；不做任何操作（桌面推演）。",
+        ),
+        (f"govcloud drill plan {_EXAMPLE} site-network-loss --site donghai",),
+    ),
+    "drill run": CommandHelp(
+        Text(
+            "Run a drill: check health, measure a baseline, inject faults, recover, check stability, undo the faults, "
+            "count lost writes and write the report.",
+            "执行演练：门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
+        ),
+        (
+            f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",
+            f"govcloud drill run {_EXAMPLE} both-active-lost --approval li.na.approval --allow-data-loss",
+            f"govcloud drill run {_EXAMPLE} failback --site donghai",
+        ),
+    ),
+    "drill approve": CommandHelp(
+        Text(
+            "Sign, as the second approver, a plan that may lose data. Your key must be in the approvers file.",
+            "作为第二人对可能丢失数据的计划签名；执行时依据批准人文件核验。",
+        ),
+        (f"govcloud drill approve {_EXAMPLE} --plan SHA256 {_SIGNER} --to li.na.approval",),
+    ),
+    "drill vouch": CommandHelp(
+        Text(
+            "Sign an attestation that the databases of a lost site are powered off. "
+            "Needed when both the site's hosts and its OpenStack API are unreachable.",
+            "签署断电确认，证明失效中心的数据库已关闭；在其主机与云平台均不可达时使用。",
+        ),
+        (f"govcloud drill vouch {_EXAMPLE} --site donghai {_SIGNER} --to donghai.off",),
+    ),
+    "drill resume": CommandHelp(
+        Text(
+            "Resume a drill whose govcloud process died, first checking whether its interrupted steps took effect.",
+            "继续执行因控制程序终止而中断的演练；结果未知的步骤会先到现网核实。",
+        ),
+        (f"govcloud drill resume {_EXAMPLE}",),
+    ),
+    "drill heal": CommandHelp(
+        Text(
+            "Undo the faults injected by one drill, or by all unfinished drills. Safe to repeat.",
+            "撤除一次或所有未结束演练的全部故障；可重复执行。",
+        ),
+        (f"govcloud drill heal {_EXAMPLE}",),
+    ),
+    "drill history": CommandHelp(
+        Text("List the drill runs and automatic failovers of a cloud.", "列出某个云的历次演练与自动切换记录。"),
+        (f"govcloud drill history {_EXAMPLE}",),
+    ),
+    "drill schedule": CommandHelp(
+        Text(
+            "Write systemd timers for the topology's drills. A missed drill runs late only within its time window.",
+            "为拓扑中的演练生成 systemd 定时器；错过的演练仅在时间窗口内补做。",
+        ),
+        (f"govcloud drill schedule {_EXAMPLE} --to timers",),
+    ),
+    **APP_COMMAND_HELP,
+    **USAGE_COMMAND_HELP,
+    **LAB_COMMAND_HELP,
+    "report show": CommandHelp(
+        Text(
+            "Regenerate a drill's report from its journal and show it. The exit code reflects the verdict.",
+            "依据日志重新生成并显示演练报告；退出码为其判定。",
+        ),
+        (
+            "govcloud report show site-network-loss-20261122T020000Z",
+            "govcloud report show site-network-loss-20261122T020000Z --html report.html",
+        ),
+    ),
+    "report metrics": CommandHelp(
+        Text(
+            "Print the latest drill and restore test results as Prometheus metrics.",
+            "以 Prometheus 格式输出最近的演练与恢复测试结果。",
+        ),
+        (f"govcloud report metrics {_EXAMPLE} > drills.prom",),
+    ),
+    "report verify": CommandHelp(
+        Text(
+            "Verify offline that a drill's journal, client attempt log and report are unmodified.",
+            "离线校验演练的日志、客户端请求记录与报告未被篡改。",
+        ),
+        ("govcloud report verify drills/site-network-loss-20261122T020000Z --head changle/head.json",),
+    ),
+}

@@ -1,0 +1,1 @@
+"""`govcloud lab`, and `make quickstart`."""

@@ -1,0 +1,1 @@
+"""`govcloud recover` and `govcloud switchover`."""

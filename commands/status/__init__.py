@@ -1,0 +1,1 @@
+"""`govcloud status`."""

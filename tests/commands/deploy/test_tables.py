@@ -1,0 +1,155 @@
+"""Tests of the phases of `deploy` and their combined result."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from commands.deploy.plays import PlayTerminal
+from govcloud.console import Console
+from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.text import Text
+from operations.deploy import DeployReport, HostOptions, deploy
+from operations.maintenance.rollout import HostRollout
+from playbooks.controller.report import ConfigureReport, HostResult, HostVerdict
+from stacks.rollout.options import RunOptions
+from stacks.rollout.plan import StackPlan, StackStatus
+from stacks.rollout.report import RunReport
+from stacks.rollout.run import JobResult, JobVerdict
+
+BUILT = RunReport("city", "deploy", ("east",), (), (), 1.0)
+DONE = ConfigureReport("city", (HostResult("a", "east", HostVerdict.CONFIGURED),), (), 1.0)
+FAILED = ConfigureReport(
+    "city", (HostResult("a", "east", HostVerdict.FAILED, error=OutsideFailed(Text("no room", "没有空间"))),), (), 1.0
+)
+EMPTY = ConfigureReport("city", (), (), 0.0)
+
+
+@pytest.fixture
+def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+    """Replace each phase with a stub that returns a configurable result and records the call."""
+    answers: dict[str, Any] = {"build": BUILT, "configure": DONE, "called": []}
+
+    def stub_phase(phase: str) -> Any:
+        def stub(*_: Any, **__: Any) -> Any:
+            answers["called"].append(phase)
+            return answers.get(phase)
+
+        return stub
+
+    monkeypatch.setattr("stacks.rollout.deploy.deploy", stub_phase("build"))
+    monkeypatch.setattr("playbooks.controller.configure.configure", stub_phase("configure"))
+    monkeypatch.setattr("operations.deploy.run_smoke_tests", stub_phase("verify"))
+    monkeypatch.setattr("operations.deploy.Maintenance.patch", stub_phase("patch"))
+    return answers
+
+
+def test_deploy_that_cannot_configure_also_reports_build_errors(
+    phases: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The build error is usually the cause of the later one."""
+
+    def refuse(*_: Any) -> Any:
+        raise InputInvalid(Text("no line between them", "没有线路"))
+
+    monkeypatch.setattr("playbooks.controller.configure.configure", refuse)
+    with pytest.raises(InputInvalid):
+        run_deploy()
+    busy = OutsideFailed(Text("network answers 503", "network 应答 503"))
+    stack = StackPlan("city.east.foundation", "east", "foundation", StackStatus.NEW)
+    phases["build"] = replace(BUILT, ended=(JobResult(stack, JobVerdict.FAILED, error=busy),))
+    report = run_deploy()
+    assert [message.what.en for message in report.messages] == ["network answers 503", "no line between them"]
+    assert report.exit_code == 5
+    assert [error["what"] for error in report.document()["errors"]] == [message.what.en for message in report.messages]
+
+
+def run_deploy(until: str = "verify") -> DeployReport:
+    return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), HostOptions(), PlayTerminal(Console()))
+
+
+@pytest.mark.parametrize(
+    ("until", "expected_phases"),
+    [
+        ("build", ["build"]),
+        ("configure", ["build", "configure", "patch"]),
+        ("verify", ["build", "configure", "patch", "verify"]),
+    ],
+)
+def test_deploy_stops_after_the_until_phase(phases: dict[str, Any], until: str, expected_phases: list[str]) -> None:
+    """--until names the last phase that runs."""
+    assert run_deploy(until).exit_code == 0
+    assert phases["called"] == expected_phases
+
+
+def test_deploy_with_failed_host_skips_smoke_tests(phases: dict[str, Any]) -> None:
+    """The exit code is 5, and unconfigured services are not tested."""
+    phases["configure"] = FAILED
+
+    report = run_deploy()
+    assert report.exit_code == 5
+    assert phases["called"] == ["build", "configure"]
+    assert report.document()["ok"] is False
+
+
+def test_deploy_interrupted_during_build_stops(phases: dict[str, Any]) -> None:
+    """No further phase starts after Ctrl-C."""
+    phases["build"] = RunReport("city", "deploy", ("east",), (), (), 1.0, interrupted=True)
+
+    assert run_deploy().exit_code == 130
+    assert phases["called"] == ["build"]
+
+
+def test_deploy_without_hosts_succeeds_without_smoke_tests(phases: dict[str, Any]) -> None:
+    """A cloud without services has nothing to patch or test."""
+    phases["configure"] = EMPTY
+
+    assert run_deploy().exit_code == 0
+    assert phases["called"] == ["build", "configure"]
+
+
+def test_deploy_prints_build_result_before_configuring(
+    phases: dict[str, Any], capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The table of sites goes to stderr after the build, unless nothing was built."""
+    run_deploy()
+    assert capsys.readouterr() == ("", "")
+
+    stack = StackPlan("city.east.parks", "east", "department", StackStatus.NEW)
+    phases["build"] = RunReport("city", "deploy", ("east",), (JobResult(stack, JobVerdict.DONE),), (), 1.0)
+    run_deploy()
+    out, err = capsys.readouterr()
+    assert out == ""
+    assert [line.split()[0] for line in err.splitlines()] == ["city:", "site", "east"]
+
+
+def test_deploy_with_failed_patch_lists_pending_hosts(phases: dict[str, Any]) -> None:
+    """Smoke tests do not run after a failed patch."""
+    phases["patch"] = HostRollout(["a"], messages=(OutsideFailed(Text("undone", "已回退")),))
+
+    report = run_deploy().document()
+    assert (report["exit_code"], report["patch"]["waiting"], phases["called"][-1]) == (5, ["a"], "patch")
+
+
+@pytest.mark.usefixtures("phases")
+@pytest.mark.parametrize(("department", "expected"), [("finance", [("treasury", "budget")]), ("archives", [])])
+def test_department_deploy_configures_only_its_own_hosts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, department: str, expected: list[tuple[str, ...]]
+) -> None:
+    """An empty limit would select every host, and pruning would cover every department."""
+    path, limits = tmp_path / "city.yaml", []
+    hangzhou = (Path(__file__).parents[3] / "topology" / "hangzhou.yaml").read_text(encoding="utf-8")
+    added = "\ndepartments:\n  archives: {quota: {vcpus: 1, ram_gb: 1, disk_gb: 1}}\n"
+    path.write_text(hangzhou.replace("\ndepartments:\n", added), encoding="utf-8")
+    monkeypatch.setattr(
+        "playbooks.controller.configure.configure", lambda *given: limits.append(given[1].limit) or DONE
+    )
+    monkeypatch.setattr("stacks.rollout.prune.prune", lambda *_: pytest.fail("pruned the whole site"))
+    options = RunOptions(refresh=True, until="verify", departments=(department,))
+
+    deploy(path, options, HostOptions(), PlayTerminal(Console("en")))
+
+    assert limits == expected

@@ -1,0 +1,169 @@
+"""Tests of how `status` collects and prints the health of a cloud."""
+
+from __future__ import annotations
+
+import io
+import json
+from collections import Counter
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import health.status.report
+import stacks.rollout.status
+from commands.status.health import CloudStatus, cloud_tables, collect_status
+from govcloud.console import Console
+from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
+from govcloud.home import get_state_directory
+from govcloud.text import Text
+from health.probes.patroni import read_patroni
+from health.status.readings import Readings
+from health.status.report import evaluate_health
+from inventories.credentials import refresh_secrets
+from inventories.hosts import build_host_registry
+from inventories.operator_credentials import _open_vault_in
+from stacks.rollout.status import SiteObservation, SiteStatus, StatusReport, workspace_status
+from tests.dr_drills import city
+from tests.dr_drills.city import NAME
+from tests.dr_drills.pretence import NOW
+from topology.addressing.ledger import load_address_plan
+from topology.derived.links import link_names
+from topology.derived.protection import list_protection
+
+PHRASE = "a phrase of the tests"
+
+
+def sites(*dark: str) -> StatusReport:
+    rows = [
+        SiteStatus(
+            site=site,
+            role="active",
+            observation=SiteObservation(),
+            error=SiteUnreachable(Text("silent", "无应答"), where=site) if site in dark else None,
+            stacks=Counter(),
+            departments=0,
+            deployed="",
+        )
+        for site in ("donghai", "anxi", "changle")
+    ]
+    return StatusReport("quanzhou", tuple(rows))
+
+
+def seen(readings: Readings, *dark: str) -> CloudStatus:
+    health = evaluate_health(city.everyone(), readings, link_names(city.cloud()), list_protection(city.cloud()))
+    return CloudStatus(sites(*dark), health, applications=health.applications)
+
+
+def printed(report: CloudStatus, lang: str) -> str:
+    out = io.StringIO()
+    Console(lang, out=out, err=io.StringIO()).print_report(report, cloud_tables)
+    return " ".join(out.getvalue().split())
+
+
+def test_healthy_status_prints_services_and_exits_0() -> None:
+    """The output shows the primary and the failures tolerated, with no findings."""
+    report = seen(city.well())
+
+    assert report.exit_code == 0
+    text = printed(report, "en")
+    assert "citizen-db postgresql healthy 1 primary" in text
+    assert "UNHEALTHY" not in text
+    assert "rule" not in text
+
+
+def test_status_with_a_failure_exits_one_and_says_why_in_both_languages() -> None:
+    """The finding and its rule are printed below the table."""
+    report = seen(city.swapped(read_patroni, {city.PRIMARY: city.patroni(city.PRIMARY, followers=())}))
+
+    assert report.exit_code == 1
+    assert "S02 UNHEALTHY citizen-db" in printed(report, "en")
+    assert "同步备库" in printed(report, "zh")
+    assert [error.code for error in report.messages] == ["services-unhealthy"]
+
+
+def test_status_with_unreachable_site_is_unknown() -> None:
+    """Hosts with the same finding share a line, and the exit code reports an external failure."""
+    report = seen(city.dark("anxi"), "anxi")
+
+    assert report.exit_code == 5
+    hosts = [row for table in cloud_tables(report) for row in table.rows if row[0] == "S71"]
+    assert len(hosts) == 1
+    assert str(hosts[0][3]).count("anxi") == sum(host.site == "anxi" for host in city.everyone().hosts)
+
+
+def test_status_document_extends_the_site_document() -> None:
+    """The keys for sites are unchanged, and services and findings are added."""
+    found = json.loads(json.dumps(seen(city.well()).document()))
+
+    assert set(found["sites"]) == {"donghai", "anxi", "changle"}
+    assert found["things"]["dns"][NAME]["facts"]["anxi"]["ttl"] == 5
+    assert (found["ok"], found["exit_code"], found["remarks"]) == (True, 0, [])
+
+
+def test_status_names_every_application_in_a_short_table() -> None:
+    """Applications that are not protected share rows, are never healthy, and leave the exit code at 0."""
+    report, protection = seen(city.well()), list_protection(city.cloud())
+    (table,) = (table for table in cloud_tables(report) if table.columns[0].en == "application")
+    cells = " ".join(cell.zh for row in table.rows for cell in row if isinstance(cell, Text))
+    found = json.loads(json.dumps(report.document()))["applications"]
+
+    assert len(table.rows) < 8 < len(protection)
+    assert all(one.application.title.zh in cells for one in protection)
+    assert {name: one["protection"] for name, one in found.items()} == {
+        one.application.name: one.state for one in protection
+    }
+    assert {one["status"] == "healthy" for one in found.values() if one["protection"] != "protected"} == {False}
+    assert (found["petitions-hotline"]["status"], report.exit_code) == ("healthy", 0)
+
+
+@pytest.fixture
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Provide an empty state directory, sites that return nothing and hosts that are not probed."""
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", PHRASE)
+
+    def silent(entries: Mapping[str, str], *_: Any) -> Mapping[str, bool | GovcloudError]:
+        return {site: SiteUnreachable(Text("silent", "无应答"), where=site) for site in entries}
+
+    monkeypatch.setattr(stacks.rollout.status, "workspace_status", lambda space: workspace_status(space, silent))
+    monkeypatch.setattr(health.status.report, "probe_fleet", lambda *_: city.well())
+    return tmp_path
+
+
+def test_status_before_first_configuration_omits_services(home: Path) -> None:
+    """Without credentials no host has been configured, so only sites are reported."""
+    report = collect_status(city.QUANZHOU)
+
+    assert report.services is None
+    assert report.document()["things"] is None
+    assert report.exit_code == 5
+
+
+@pytest.mark.slow
+def test_status_after_configuration_uses_stored_credentials(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The CA and passwords come from the encrypted file; a wrong passphrase is reported as an error."""
+    keys: list[Any] = []
+    environ = {"GOVCLOUD_HOME": str(home), "PULUMI_CONFIG_PASSPHRASE": PHRASE}
+    place = get_state_directory("quanzhou", environ)
+    vault = _open_vault_in(place, environ, lambda _: None)
+    vault.write(
+        refresh_secrets(build_host_registry(city.cloud(), load_address_plan(city.cloud(), city.QUANZHOU)), None, NOW)
+    )
+    monkeypatch.setattr(health.status.report, "ProbeClient", lambda found, *_: keys.append(found))
+
+    report = collect_status(city.QUANZHOU)
+
+    assert report.services
+    assert report.services.findings == ()
+    assert keys[0].ca_certificate.startswith("-----BEGIN CERTIFICATE")
+    assert keys[0].passwords["certificates"]
+
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "another phrase")
+    wrong = collect_status(city.QUANZHOU)
+
+    assert wrong.trouble
+    assert keys[1] is None
+    assert isinstance(wrong.trouble, GovcloudError | GateRefused)
+    assert wrong.trouble in wrong.messages
