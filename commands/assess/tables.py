@@ -11,6 +11,7 @@ from govcloud.text import Text
 from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_names, abbreviate_titles, label_component
 from topology.derived.protection import ProtectionState
+from topology.derived.service_kind import get_kind_spec
 
 if TYPE_CHECKING:
     from topology.assess.report import AssessmentReport
@@ -114,7 +115,7 @@ def label_failures(failures: Sequence[Sequence[JSON]], titles: Titles) -> Text:
 
 
 def _failure_cells(row: JSON, kinds: Mapping[str, str]) -> Iterator[Cell]:
-    databases = [one for one in row["outcomes"] if kinds[one["subject"]] == "postgresql"]
+    databases = [one for one in row["outcomes"] if get_kind_spec(kinds[one["subject"]]).is_database]
     leaders = dict.fromkeys(site for one in databases for site in one["leaders"])
     longest = max(row["outcomes"], key=lambda one: one["seconds"] or 0, default={"seconds": 0})
     losses = ["volume" if one["volume_lost"] else one["loss"] for one in row["outcomes"]]

@@ -17,6 +17,7 @@ from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, Scenario
 from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import find_application, list_applications
 from topology.derived.links import link_names
+from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.model import Cloud, Drill
 
@@ -27,7 +28,7 @@ def list_declared_coverage(cloud: Cloud, drill: Drill) -> set[tuple[Subject, str
         return set()
     if drill.scenario == TEST_FAILOVER:
         return {(Subject("application", name), TEST_FAILOVER) for name in _list_tested_applications(cloud, drill)}
-    scenario, databases = load_named_scenario(drill.scenario), list(cloud.of_kind("postgresql"))
+    scenario, databases = load_named_scenario(drill.scenario), list(list_databases(cloud))
     services = [drill.service] if drill.service else databases[: 1 if drill.level == "functional" else None]
     measured = {Subject("database", name) for name in services} | {
         Subject("application", one.name)

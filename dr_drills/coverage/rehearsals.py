@@ -14,6 +14,7 @@ from dr_drills.evidence.report.record import RunRecord
 from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import DeclaredApplication, find_application, list_applications
 from topology.derived.hostnames import server_name
+from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.model import Cloud
 from topology.planning.steps import PlanKind
@@ -114,7 +115,7 @@ def classify_failures(
 def list_dependent_subjects(cloud: Cloud, services: Collection[str]) -> set[Subject]:
     """Return the databases and applications among `services`, and the applications that need one of `services`."""
     return {
-        *(Subject("database", name) for name in cloud.of_kind("postgresql") if name in services),
+        *(Subject("database", name) for name in list_databases(cloud) if name in services),
         *(
             Subject("application", application.name)
             for application in list_applications(cloud)

@@ -12,6 +12,7 @@ from dr_drills.coverage.rehearsals import FAILURE_KINDS, PRODUCTION, Rehearsal, 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.rehearsal_intervals import get_rehearsal_interval_s
+from topology.derived.service_kind import list_databases
 from topology.language.model_rehearsals import DrillConsent
 from topology.model import Cloud
 
@@ -100,7 +101,7 @@ def compute_coverage(cloud: Cloud, rehearsals: Iterable[Rehearsal], now: datetim
 
 
 def _list_subjects(cloud: Cloud) -> Iterator[tuple[Subject, str, Text, str | None, DrillConsent | None]]:
-    for name, service in cloud.of_kind("postgresql").items():
+    for name, service in list_databases(cloud).items():
         title = Text(service.title.en or service.title.zh or name, service.title.zh or service.title.en or name)
         yield Subject("database", name), name, title, service.tier, service.drills
     for one in list_applications(cloud):

@@ -15,6 +15,7 @@ from stacks.access import read_site_access
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from topology.derived.production_faults import find_fault_support, find_production_obstacle, list_uncut_applications
 from topology.derived.rehearsals import list_target_services
+from topology.derived.service_kind import list_databases
 from topology.model import Cloud
 
 ENVIRONMENT_VARIABLE = "GOVCLOUD_FAULTS"
@@ -112,7 +113,7 @@ def find_production_refusal(connection: CloudConnection, resolved: ResolvedScena
 def _find_unwatched_databases(cloud: Cloud, resolved: ResolvedScenario) -> GateRefused | None:
     """Return an error if the faults affect a database without test clients, whose outage would go unnoticed."""
     hit = {name for fault in resolved.faults for name in list_target_services(cloud, fault.kind, fault.name)}
-    names = ", ".join(name for name in cloud.of_kind("postgresql") if name in hit and name not in resolved.services)
+    names = ", ".join(name for name in list_databases(cloud) if name in hit and name not in resolved.services)
     if not names:
         return None
     return GateRefused(

@@ -16,6 +16,7 @@ from govcloud.text import Text
 from topology.checks.rehearsals import compute_declared_impact, list_production_refusals
 from topology.derived.rehearsal_windows import find_window_ends
 from topology.derived.rehearsals import add_dependents, find_blackout
+from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.time_zones import to_local_time
 from topology.model import Cloud, Drill
@@ -139,7 +140,7 @@ def _list_departments(cloud: Cloud, drill: Drill) -> list[Text]:
     """Return the departments that a drill affects. A tabletop drill is treated as if it really ran."""
     impact = compute_declared_impact(cloud, drill.model_copy(update={"level": "full"}))
     if not impact:
-        databases = list(cloud.of_kind("postgresql"))
+        databases = list(list_databases(cloud))
         moved = [drill.service] if drill.service else databases[: 1 if drill.level == "functional" else None]
         impact = add_dependents(cloud, {"service": moved})
     return list_owning_departments(cloud, {name for names in impact.values() for name in names})

@@ -22,6 +22,7 @@ from topology.derived.applications import (
     list_applications,
 )
 from topology.derived.hostnames import server_name
+from topology.derived.service_kind import is_database
 from topology.kinds import object_store
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.model import Cloud, SiteRole
@@ -171,7 +172,7 @@ def _plan_at_site(
         for number, (service, kind) in enumerate(kinds.items(), FIRST_HOST_NUMBER + 1)
     )
     local = [host for host in registry.hosts if host.site == site]
-    neighbor = min(local, key=lambda host: registry.service(host).kind != "postgresql")
+    neighbor = min(local, key=lambda host: not is_database(registry.service(host)))
     return IsolatedFailoverPlan(site, source, applications, cidr, copies, neighbor)
 
 

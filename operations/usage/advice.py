@@ -14,6 +14,7 @@ from operations.usage.readings import MIB_PER_GIB, build_load_key
 from operations.usage.store import DAY_S, ServerLoad, UsageStore
 from topology.derived.hostnames import server_name
 from topology.derived.prices import compute_yearly_cost, find_prices
+from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import Path
 from topology.model import Cloud, FlavorSize, SiteRole
 from topology.review.context import ReviewContext, ServerSet
@@ -119,7 +120,7 @@ def _count_survivors(cloud: Cloud, sets: Sequence[ServerSet]) -> int:
 
 def _find_minimum_ram_gb(cloud: Cloud, servers: ServerSet) -> int:
     if service := cloud.services.get(servers.service):
-        if service.kind == "postgresql":  # It depends on the page cache, which the kernel reports as available.
+        if is_database(service):  # It depends on the page cache, which the kernel reports as available.
             return servers.flavor.ram_gb
         image = service.image
     else:

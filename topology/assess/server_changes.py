@@ -9,6 +9,7 @@ from typing import NamedTuple
 from govcloud.text import Text
 from topology.assess.outage_phases import STANDBY_LOSS_S
 from topology.derived.hostnames import server_name
+from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import Path, format_path
 from topology.model import Cloud, SiteRole
 from topology.planning.city_rules import SWITCH
@@ -118,7 +119,7 @@ def predict_write_pause(cloud: Cloud, service: str) -> WritePause | None:
     A single server has no standby to switch over to, and a strict tier blocks writes while its only standby is down.
     """
     one = cloud.services[service]
-    if one.kind != "postgresql":
+    if not is_database(one):
         return None
     copies = sum(count for site, count in one.placement.items() if cloud.sites[site].role is SiteRole.ACTIVE) - 1
     strict = bool(one.tier and cloud.tiers[one.tier].strict)

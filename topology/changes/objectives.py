@@ -11,9 +11,10 @@ from topology.changes.change import Harm, TopologyChange, WorkloadChange, pair_e
 from topology.changes.rules import UNKNOWN_OUTCOME, WEAKER_BACKUPS, WEAKER_OBJECTIVE, WEAKER_REPLICATION
 from topology.derived.applications import DeclaredApplication
 from topology.derived.backup_space import DEFAULT_DAYS
+from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import ValidationRule
 from topology.language.values import duration
-from topology.model import Tier
+from topology.model import Service, Tier
 
 _BACKUP_WORDS = re.compile("backup|dump", re.IGNORECASE)
 
@@ -60,7 +61,7 @@ def find_weaker_objectives(change: TopologyChange) -> Iterator[Harm]:
     for pair in change.workloads:
         yield from _find_lower_tier(change, pair)
     for name, old_service, new_service in change.pair_services():
-        if old_service.kind == "postgresql" and (old_service.sync, new_service.sync) == ("city", "none"):
+        if is_database(old_service) and (old_service.sync, new_service.sync) == ("city", "none"):
             message = Text(
                 f"{name} no longer replicates synchronously, so a failover can lose acknowledged writes",
                 f"{name} 不再同步复制，故障切换可能丢失已确认的写入",
@@ -92,7 +93,7 @@ def _find_lower_tier(change: TopologyChange, pair: WorkloadChange) -> Iterator[H
     weaker = [
         f"{setting.key} {setting.show(was)} → {setting.show(now)}"
         for setting in _list_weaker_settings(was, now)
-        if setting.rule is WEAKER_OBJECTIVE or pair.new.kind == "postgresql"
+        if setting.rule is WEAKER_OBJECTIVE or (isinstance(pair.new.spec, Service) and is_database(pair.new.spec))
     ]
     if weaker:
         message = Text(

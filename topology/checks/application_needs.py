@@ -10,6 +10,7 @@ from topology.checks.application_rules import build_application_check, list_desc
 from topology.derived.applications import NEED_KINDS, DeclaredApplication, NeedKind, count_reserved_connections
 from topology.derived.need_values import APPLICATION_VALUE, MARK_VALUE
 from topology.derived.program_files import is_reserved_path, is_system_directory
+from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.kinds.app import RESERVED_NAMES
 from topology.language.model_applications import Need
@@ -187,7 +188,7 @@ def _find_data_contradictions(_cloud: Cloud, application: DeclaredApplication) -
 
 def _find_overcommitted_connections(cloud: Cloud) -> Iterator[Problem]:
     reserved = count_reserved_connections(cloud)
-    for name, service in cloud.of_kind("postgresql").items():
+    for name, service in list_databases(cloud).items():
         if (total := reserved[name]) > service.connections:
             message = Text(
                 f"the applications' databases may open {total} connections, but {name} accepts {service.connections}",

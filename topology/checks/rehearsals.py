@@ -17,6 +17,7 @@ from topology.derived.rehearsals import (
     list_test_failover_subjects,
     map_host_services,
 )
+from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.model_rehearsals import DrillKind
 from topology.model import Cloud, Drill, SiteRole
@@ -36,7 +37,7 @@ def _list_faults(cloud: Cloud, drill: Drill) -> Iterator[tuple[str, str, str]]:
     """Yield (fault, target kind, target name) for every possible target of a drill, for any primary location."""
     active, links, hosts = _list_sites(cloud, SiteRole.ACTIVE), link_names(cloud), map_host_services(cloud)
     direct = [name for name, link in links.items() if {*link.between} <= {*active}]
-    database = drill.service or next(iter(cloud.of_kind("postgresql")), "")
+    database = drill.service or next(iter(list_databases(cloud)), "")
     targets = {
         "site": ("site", [drill.site] if drill.site else active),
         "other-site": ("site", [name for name in active if name != drill.site]),

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from topology.assess.failure_state import ServerSlot
     from topology.assess.hosts import HostGroup
     from topology.diagnostics.rules import TopologyCheck
-    from topology.model import Cloud
+    from topology.model import Cloud, Service
     from topology.review.context import ReviewRule
 
 ANY = "any"
@@ -70,6 +70,10 @@ class ServiceKindSpec:
     `shape` returns the failure model. Without one, a service survives while any server is left, and `down` is the
     reason given for its outage. Drills measure the kinds with `drilled`. `checks` find errors that prevent deployment;
     `reviews` find risky design choices.
+
+    `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
+    `replicates_data` means that `shape` models a live copy of its data at other sites. Without that, a kind with
+    `keeps_data` meets no GB/T requirement on replication.
     """
 
     needs: tuple[ServiceDependency, ...] = ()
@@ -77,6 +81,8 @@ class ServiceKindSpec:
     ingress_of: Callable[[Cloud, str], Iterable[KindIngressRule]] = lambda _cloud, _service: ()
     ingress_at: Callable[[Cloud, str], Iterable[KindIngressRule]] = lambda _cloud, _service: ()
     keeps_data: bool = False
+    replicates_data: bool = False
+    is_database: bool = False
     drilled: bool = False
     shape: Callable[[Cloud, str], tuple[FailureModel, Mapping[ServerSlot, HostGroup]]] | None = None
     down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
@@ -89,6 +95,15 @@ def list_ingress_rules(cloud: Cloud, service: str) -> tuple[KindIngressRule, ...
     kind = get_kind_spec(cloud.services[service].kind)
     others = (rule for name in SERVICE_KIND_NAMES for rule in get_kind_spec(name).ingress_at(cloud, service))
     return (*kind.ingress, *kind.ingress_of(cloud, service), *others)
+
+
+def is_database(service: Service) -> bool:
+    return get_kind_spec(service.kind).is_database
+
+
+def list_databases(cloud: Cloud) -> dict[str, Service]:
+    """Return the database services of every engine, in the order of the file."""
+    return {name: service for name, service in cloud.services.items() if is_database(service)}
 
 
 def import_kind_module(package: str, kind: str) -> Any:

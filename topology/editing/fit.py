@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from topology.derived.applications import DeclaredApplication, count_reserved_connections
+from topology.derived.service_kind import list_databases
 from topology.model import Cloud
 from topology.review.capacity import GIB_PER_TIB
 from topology.review.context import ReviewContext, sum_resources
@@ -33,7 +34,7 @@ def list_resource_use(before: Cloud, after: Cloud, application: DeclaredApplicat
     old, new = count_reserved_connections(before), count_reserved_connections(after)
     connections = (
         ResourceUse("connections", name, "connections", old[name], new[name], service.connections)
-        for name, service in after.of_kind("postgresql").items()
+        for name, service in list_databases(after).items()
     )
     uses = (*_list_server_use(ReviewContext(before), ReviewContext(after), application.department), *connections)
     return tuple(use for use in uses if use.after > use.before)

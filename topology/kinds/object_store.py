@@ -58,6 +58,7 @@ KIND = ServiceKindSpec(
     ),
     ingress_of=_list_ingress,
     keeps_data=True,
+    replicates_data=True,
     drilled=True,
     shape=_build_failure_model,
     down=Text("too few of its replicas are left", "剩余副本不足"),

@@ -209,6 +209,8 @@ KIND = ServiceKindSpec(
     ),
     ingress_of=_list_ingress,
     keeps_data=True,
+    replicates_data=True,
+    is_database=True,
     drilled=True,
     shape=build_database_model,
     down=Text("no remaining server has all writes and can be promoted", "没有既具备全部写入又能担任主库的服务器"),

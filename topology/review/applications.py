@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.derived.applications import HTTPS_PORT, list_applications
 from topology.derived.network_flows import list_flow_ingress
 from topology.derived.protection import ProtectionCause, ProtectionState, list_data_needs
+from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Problem
 from topology.model import Cloud
 from topology.review.context import ReviewContext, get_data_capacity_gb, warning_rule
@@ -30,7 +31,7 @@ def _find_unprotected_volumes(context: ReviewContext) -> Iterator[Problem]:
 
 def _suggest_data_keys(cloud: Cloud) -> Text:
     """Return the suggested fix for an application with an unreplicated volume: how to set `data` and `needs`."""
-    database = next(iter(cloud.of_kind("postgresql")), "SERVICE")
+    database = next(iter(list_databases(cloud)), "SERVICE")
     keys = f"`data: needs, needs: {{db: {{database: {database}}}}}`"
     return Text(
         f"keep the application's data in a replicated service and write {keys}; or write `data: "

@@ -9,6 +9,7 @@ from ipaddress import IPv4Address, IPv4Network
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Problem
 from topology.review.capacity import FULL_STANDBY_LEVEL
 from topology.review.context import ReviewContext, warning_rule
@@ -108,7 +109,7 @@ def _find_hosts_in_city(context: ReviewContext) -> Iterator[Problem]:
 def _find_services_in_city(context: ReviewContext) -> Iterator[Problem]:
     cloud, remote = context.cloud, set(_list_remote_sites(context))
     standing_by = {one.path for one in context.server_sets if one.site in remote}
-    databases = (("services", name) for name in cloud.of_kind("postgresql"))
+    databases = (("services", name) for name in list_databases(cloud))
     for kind in ("dns", "repository") if standing_by.intersection(databases) else ():
         services = cloud.of_kind(kind)
         sites = {site for service in services.values() for site in context.sites_of(service)}

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from itertools import islice, pairwise
 
 from govcloud.text import Text
+from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import Problem
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.language.time_zones import to_local_time
@@ -133,7 +134,7 @@ def _find_short_windows(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_non_database_targets(context: ReviewContext) -> Iterator[Problem]:
     for name, drill in context.cloud.drills.items():
-        if drill.service and context.cloud.services[drill.service].kind != "postgresql":
+        if drill.service and not is_database(context.cloud.services[drill.service]):
             message = Text(f"{drill.service} is not a database", f"{drill.service} 不是数据库")
             fix = Text("name a service of kind postgresql, or leave it out", "请填写 postgresql 类型的服务，或省略")
             yield Problem(("drills", name, "service"), message, fix)

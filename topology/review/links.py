@@ -8,7 +8,7 @@ from heapq import nlargest
 from itertools import combinations, islice
 
 from govcloud.text import Text
-from topology.derived.service_kind import get_kind_spec
+from topology.derived.service_kind import get_kind_spec, is_database
 from topology.diagnostics.rules import Path, Problem
 from topology.kinds import SERVICE_KIND_NAMES
 from topology.language.suggestions import are_near_duplicates
@@ -104,7 +104,7 @@ def list_sync_site_pairs(context: ReviewContext) -> list[tuple[str, str]]:
     pairs = {
         pair: None
         for service in context.cloud.services.values()
-        if service.kind == "postgresql" and service.sync == "city"
+        if is_database(service) and service.sync == "city"
         for pair in combinations([site for site in context.sites_of(service) if site in context.active_sites], 2)
         if len(context.cities(pair)) == 1
     }

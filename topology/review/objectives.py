@@ -7,7 +7,7 @@ from itertools import combinations
 
 from govcloud.text import Text
 from topology.derived.applications import DeclaredApplication, find_dns_service, list_applications
-from topology.derived.service_kind import get_kind_spec
+from topology.derived.service_kind import get_kind_spec, is_database
 from topology.diagnostics.rules import Problem
 from topology.language.values import duration
 from topology.model import Tier
@@ -23,7 +23,7 @@ def _find_zero_rpo_without_sync(context: ReviewContext) -> Iterator[Problem]:
         tier = context.tier(service.tier)
         if tier is None or tier.rpo:
             continue
-        if service.kind == "postgresql" and service.sync == "none":
+        if is_database(service) and service.sync == "none":
             message = Text(
                 f"tier {service.tier} has an RPO of 0, but commits do not wait for a synchronous standby",
                 f"{service.tier} 不允许丢失数据，但提交并不等待第二份副本",
@@ -91,7 +91,7 @@ def _find_weaker_dependencies(context: ReviewContext) -> Iterator[Problem]:
             service = cloud.services[other]
             path, keeps_data = ("services", other), get_kind_spec(service.kind).keeps_data
             theirs = service.tier or ""
-        if not theirs and cloud.services[other].kind == "postgresql":
+        if not theirs and is_database(cloud.services[other]):
             message = Text(
                 f"{other} has no tier, but {name} depends on it and has tier {tier}",
                 f"它未设等级，而依赖它的 {name} 等级为 {tier}",
@@ -131,7 +131,7 @@ def _is_weaker(mine: Tier, theirs: Tier, *, data: bool) -> bool:
 
 def _find_ineffective_sync(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.services.items():
-        if service.sync != "none" and service.kind != "postgresql":
+        if service.sync != "none" and not is_database(service):
             message = Text(
                 f"sync has no effect on a service of kind {service.kind}", f"sync 对 {service.kind} 类型的服务不起作用"
             )

@@ -7,6 +7,7 @@ from topology.assess.failure_models import ObjectStoreModel
 from topology.assess.grading import GradedOutcome
 from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.derived.protection import ProtectionCause
+from topology.derived.service_kind import get_kind_spec
 from topology.planning.cluster_state import Tristate, to_tristate
 
 
@@ -18,13 +19,8 @@ def has_standby_servers(_subject: AssessedSubject, graded: GradedOutcome) -> Tri
 
 def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether a workload's data is replicated to another site in real time; yes if it stores no data."""
-    if subject.kind == "postgresql":
-        return has_standby_servers(subject, graded)
-    if isinstance(subject.failure_model, ObjectStoreModel):
-        # A store at one site has no remote replica, even if the loss under evaluation does not affect that site.
-        return has_standby_servers(subject, graded) if len(subject.failure_model.servers) > 1 else Tristate.NO
     if subject.protection is None:
-        return Tristate.YES
+        return _is_service_replicated(subject, graded)
     # What an application without a declaration keeps is not known. Any other unprotected data has no replica.
     if subject.protection.cause in {ProtectionCause.VOLUME, ProtectionCause.SINGLE_SITE}:
         return Tristate.NO
@@ -34,9 +30,21 @@ def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     return to_tristate(None if data is Survival.UNKNOWN else data is not Survival.NOT)
 
 
+def _is_service_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
+    kind = get_kind_spec(subject.kind)
+    if not kind.keeps_data:
+        return Tristate.YES
+    if not kind.replicates_data:
+        return Tristate.UNKNOWN
+    # A store at one site has no remote replica, even if the loss under evaluation does not affect that site.
+    if isinstance(subject.failure_model, ObjectStoreModel) and len(subject.failure_model.servers) < 2:
+        return Tristate.NO
+    return has_standby_servers(subject, graded)
+
+
 def has_no_data_loss(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether every acknowledged write of a service or application is on a replica that survives the loss."""
-    holds_data = subject.kind in {"postgresql", "object-store", APPLICATION}
+    holds_data = subject.kind == APPLICATION or get_kind_spec(subject.kind).keeps_data
     if holds_data and graded.prediction.loss in {DataLoss.UNSENT, DataLoss.UNREPLICATED}:
         return Tristate.NO
     return is_replicated(subject, graded)

@@ -10,6 +10,7 @@ from health.verdicts import CheckResult
 from topology.assess.capacity import CloudCapacity
 from topology.derived.applications import list_applications
 from topology.derived.rehearsals import PLATFORM_KINDS, classify_fault, map_host_services
+from topology.derived.service_kind import list_databases
 from topology.model import Cloud, SiteRole
 from topology.planning.cluster_state import NO_SITE, UNKNOWN_SITE, ClusterState, Tristate
 
@@ -55,7 +56,7 @@ def list_shortages(cloud: Cloud, faults: Sequence[PlannedFault]) -> Iterator[Tex
 
 def list_stale_replicas(cloud: Cloud, states: Mapping[str, ClusterState], affected: Collection[str]) -> Iterator[Text]:
     """Yield a message for each replica of an `affected` database that is not confirmed to be in sync."""
-    for name in (name for name in cloud.of_kind("postgresql") if name in affected):
+    for name in (name for name in list_databases(cloud) if name in affected):
         state = states.get(name)
         if state is None or state.holder in {NO_SITE, UNKNOWN_SITE} or state.quorum is not Tristate.YES:
             yield Text(f"{name} has no known primary with an etcd quorum", f"无法确认 {name} 有主库且 etcd 有多数派")
