@@ -1,12 +1,18 @@
-# make demo: three data centres on this machine · make test: what CI runs · make check: lint, types and unit tests
+# make quickstart: a small city and its first drill · make demo: the full Quanzhou · make test: what CI runs · make check: lint, types and unit tests
 TOPOLOGY := topology/quanzhou.yaml
+QUICKSTART := quickstart
 BIN := .venv/bin
 
 # Container images often disable bytecode caching, which delays the start of every test worker by 6 s.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo clouds bundle test check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
+.PHONY: quickstart demo clouds bundle test check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
 .DEFAULT_GOAL := check
+
+quickstart:
+	@lab/require_namespaces.sh
+	@./install.sh </dev/null
+	@$(BIN)/python -m commands.lab.quickstart $(QUICKSTART) </dev/null
 
 demo:
 	@$(MAKE) --no-print-directory -j2 clouds bundle
@@ -90,3 +96,4 @@ docs: install
 
 clean:
 	$(BIN)/govcloud lab down $(TOPOLOGY) </dev/null
+	[ ! -e $(QUICKSTART)/quickstart.yaml ] || $(BIN)/govcloud lab down $(QUICKSTART)/quickstart.yaml </dev/null

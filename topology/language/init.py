@@ -14,7 +14,7 @@ DEFAULT_NAME = "mycity"
 IMAGE = "debian-12.yaml"
 
 
-def write_template(directory: Path, name: str | None = None) -> list[Path]:
+def write_template(directory: Path, name: str | None = None, template: str = "new") -> list[Path]:
     """Write a starter topology, `<name>.yaml`, and its image build recipe into `directory`; return the new files.
 
     Without a name, the cloud is named after the folder. A recipe that is already there is kept.
@@ -26,7 +26,7 @@ def write_template(directory: Path, name: str | None = None) -> list[Path]:
     chosen = _choose_name(directory, name)
     target, image = directory / f"{chosen}.yaml", directory / "images" / IMAGE
     package = files("topology")
-    text = (package / "templates" / "new.yaml").read_text(encoding="utf-8")
+    text = (package / "templates" / f"{template}.yaml").read_text(encoding="utf-8")
     text = text.replace("@NAME@", chosen).replace("@FILE@", target.name)
     recipe = (package / "images" / IMAGE).read_text(encoding="utf-8")
     try:
