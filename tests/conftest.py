@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import sys
+from collections.abc import Generator
 from pathlib import Path
 
 import pytest
@@ -22,6 +23,21 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 # What tests/tools.sh has unpacked.
 os.environ["PATH"] += os.pathsep + str(Path(sys.prefix, "tools"))
+
+ALLOWED_SKIPS = {
+    "tests/lab/test_pulumi_cli.py": "Pulumi's OpenStack plug-in is in no package registry",
+}
+"""The prefixes of the tests that CI may skip, each with its reason."""
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """In CI, fail a test that is skipped without being listed: a skip would let untested changes pass."""
+    report = yield
+    is_ci = os.environ.get("CI", "").lower() in {"true", "1"}
+    if is_ci and report.skipped and not item.nodeid.startswith(tuple(ALLOWED_SKIPS)):
+        report.outcome, report.longrepr = "failed", f"skipped, but not listed in ALLOWED_SKIPS: {report.longrepr}"
+    return report
 
 
 @pytest.fixture(scope="session")

@@ -12,22 +12,25 @@ apt_get() {
         -o APT::Install-Recommends=false -o APT::Sandbox::User=root "$@" >/dev/null
 }
 
-# Debian has no MinIO. A conda package is a zip file around a tar archive, so unpacking it needs no conda client.
-minio_package=minio-server-2025.01.20.14.49.07-hbcca054_1
-minio_sha256=64ec235861580506d91aea596e7459afe2587322567246a35b247318606db43b
-needs_minio() {
-    ! has minio && [ "$(uname -sm)" = "Linux x86_64" ]
+# The programs that Debian lacks, each with its package and checksum.
+CONDA_PROGRAMS='minio minio-server-2025.01.20.14.49.07-hbcca054_1 64ec235861580506d91aea596e7459afe2587322567246a35b247318606db43b
+actionlint actionlint-1.7.12-h8bc977c_0 1fff5ee0d83045ef90104ca83f52b4c44feb4ab2036fc7903fe9733f50721209'
+needs_conda() {
+    ! { has minio && has actionlint; } && [ "$(uname -sm)" = "Linux x86_64" ]
 }
-install_minio() (
-    echo "getting MinIO for the tests from conda-forge" >&2
+# A conda package is a zip file around a tar archive, so unpacking it needs no conda client.
+install_from_conda() (
     download=$(mktemp -d)
     trap 'rm -rf "$download"' EXIT
     cd "$download"
-    curl -fsSL --retry 3 --max-time 600 -o minio.conda \
-        "https://conda.anaconda.org/conda-forge/linux-64/$minio_package.conda"
-    echo "$minio_sha256  minio.conda" | sha256sum --check --quiet
-    unzip -p minio.conda "pkg-$minio_package.tar.zst" | tar --zstd -x bin/minio
-    install -D bin/minio "$tools/minio"
+    echo "$CONDA_PROGRAMS" | while read -r program package sha256; do
+        has "$program" && continue
+        echo "getting $program for the tests from conda-forge" >&2
+        curl -fsSL --retry 3 --max-time 600 -o package.conda "https://conda.anaconda.org/conda-forge/linux-64/$package.conda"
+        echo "$sha256  package.conda" | sha256sum --check --quiet
+        unzip -p package.conda "pkg-$package.tar.zst" | tar --zstd -x "bin/$program"
+        install -D "bin/$program" "$tools/$program"
+    done
 )
 
 installed='' unpacked=''
@@ -39,18 +42,21 @@ has rsync || installed="$installed rsync"
 has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"
 has chromium-headless-shell chromium chromium-browser google-chrome chrome || installed="$installed chromium-headless-shell"
+has shellcheck || installed="$installed shellcheck"
+has pre-commit || installed="$installed pre-commit"
 # These packages are only unpacked, because installing them would enable their services.
 has promtool || unpacked="$unpacked prometheus"
+has prometheus-blackbox-exporter || unpacked="$unpacked prometheus-blackbox-exporter"
 has etcd || unpacked="$unpacked etcd-server"
 has pgbackrest || unpacked="$unpacked pgbackrest"
 has pgbouncer || { unpacked="$unpacked pgbouncer" installed="$installed libevent-2.1-7 libc-ares2"; }
-if needs_minio; then
+if needs_conda; then
     has unzip || installed="$installed unzip"
     has zstd || installed="$installed zstd"
     [ -e /etc/ssl/certs/ca-certificates.crt ] || installed="$installed ca-certificates"
 fi
 if [ -z "$installed$unpacked" ]; then
-    if needs_minio; then install_minio; fi
+    if needs_conda; then install_from_conda; fi
     exit 0
 fi
 if [ "$(id -u)" != 0 ] || ! has apt-get; then
@@ -76,7 +82,7 @@ for package in $unpacked; do
     apt_get download "$package"
     dpkg-deb --extract "$package"_*.deb .
 done
-for program in usr/bin/promtool usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
+for program in usr/bin/promtool usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
     [ ! -e "$program" ] || install "$program" "$tools"
 done
-if needs_minio; then install_minio; fi
+if needs_conda; then install_from_conda; fi

@@ -16,7 +16,6 @@ from lab.check import check_basics, check_prerequisites
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
-from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity
 from topology.model import Cloud
 
@@ -74,7 +73,7 @@ def testcity(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCity]:
     )
     lacking = missing(cloud, place)
     if lacking:
-        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
+        pytest.skip(f"this machine cannot raise a lab: {lacking}")
     tear_down_lab(cloud.name, place)  # an earlier session may have been killed
     before = os.environ.get("OS_CLIENT_CONFIG_FILE")
     os.environ["OS_CLIENT_CONFIG_FILE"] = str(place.clouds_yaml)
@@ -148,7 +147,7 @@ def deployed(
         row.what.en for row in check_prerequisites(made.cloud, made.layout) if not row.ok and not row.fixed_by_up
     )
     if lacking:
-        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
+        pytest.skip(f"this machine cannot raise a lab: {lacking}")
     try:
         made.govcloud.run("lab", "up", made.path, *lab_options)
         made.govcloud.run("bundle", made.path)

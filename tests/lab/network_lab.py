@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from lab import network
@@ -22,7 +23,6 @@ from lab.site import LabSite, plan_sites
 from tests.lab.conftest import missing
 from tests.lab.edge.town import small_site
 from tests.lab.neutron import Neutron
-from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.wires import plug, sync
 from topology.model import Cloud
 
@@ -95,7 +95,7 @@ def network_only_lab(home: Path) -> Iterator[NetworkOnlyLab]:
     place = LabLayout(cloud.name, home / "lab" / cloud.name, home / "cache", RUN_DIR / cloud.name, home / "clouds.yaml")
     lacking = missing(cloud, place)
     if lacking:
-        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
+        pytest.skip(f"this machine cannot raise a lab: {lacking}")
     tear_down_lab(cloud.name, place)
     sites = {site.name: site for site in plan_sites(cloud, place, SLOT, {})}
     neutrons = {name: small_site(name, number) for number, name in enumerate(sites, 1)}

@@ -8,8 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.prerequisites import skip_unless_ci
-
 ROOT = Path(__file__).parents[2]
 CONFTEST = """
 from contextlib import contextmanager
@@ -44,14 +42,3 @@ def test_stage_is_raised_once_and_is_down_before_other_tests(tmp_path: Path) -> 
 
     events = [line.split()[1] for line in done.stdout.splitlines() if line.startswith("event")]
     assert events == ["up", *["shared"] * 3, "down", *["other"] * 3]
-
-
-@pytest.mark.parametrize(("ci", "outcome"), [("true", pytest.fail.Exception), ("", pytest.skip.Exception)])
-def test_missing_lab_fails_in_ci_and_skips_elsewhere(monkeypatch: pytest.MonkeyPatch, ci: str, outcome: type) -> None:
-    """CI must not turn green because it could not run the lab."""
-    monkeypatch.setenv("CI", ci)
-
-    with pytest.raises((pytest.fail.Exception, pytest.skip.Exception)) as raised:
-        skip_unless_ci("no root")
-
-    assert raised.type is outcome

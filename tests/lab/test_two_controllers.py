@@ -14,7 +14,6 @@ from tests.lab import town
 from tests.lab.command import Govcloud
 from tests.lab.conftest import missing
 from tests.lab.fault_proxy import Fault
-from tests.lab.prerequisites import skip_unless_ci
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment
@@ -30,7 +29,7 @@ def twin(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment
     city.copy_topology()
     tear_down_lab(city.cloud.name, city.layout)  # an earlier session may have been killed
     if lacking := missing(city.cloud, city.layout):
-        skip_unless_ci(f"this machine cannot raise a lab: {lacking}")
+        pytest.skip(f"this machine cannot raise a lab: {lacking}")
     try:
         city.govcloud.run("lab", "up", city.path, limit=LIMIT_S)
         twin = TwoSiteDeployment(

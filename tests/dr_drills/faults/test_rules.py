@@ -10,8 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.prerequisites import skip_unless_ci
-
 NAMESPACES = ("unshare", "--user", "--map-root-user", "--net")
 EVERYONE = {"controller", "same-site", "other-site", "dr-site", "ipv6", "other-ssh"}
 WORKING = {
@@ -28,7 +26,7 @@ WORKING = {
 def test_cuts_drop_their_traffic_in_both_directions_and_expire() -> None:
     """The controller is inside the site's network here, and still only its one session gets through."""
     if not shutil.which("nft") or subprocess.run([*NAMESPACES, "true"], check=False, timeout=30).returncode:
-        skip_unless_ci("this machine lacks nft or user namespaces")
+        pytest.skip("this machine lacks nft or user namespaces")
     argv = [*NAMESPACES, sys.executable, "-m", "tests.dr_drills.faults.cut_experiment"]
     output = subprocess.check_output(argv, cwd=Path(__file__).parents[3], timeout=120)
 
