@@ -1,5 +1,3 @@
-# The platform that `govcloud bundle` fetches packages for. Each role lists its own in roles/<role>/packages.yml.
-# Releases and their versions: topology/releases.py.
-architecture: amd64
+# Each role lists its packages in roles/<role>/packages.yml. The platforms are in topology/language/releases.py.
 # Published as source only; the bundle has them as wheels.
 build: [python-etcd, ydiff]

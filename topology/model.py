@@ -42,7 +42,7 @@ from topology.language.model_sites import (
     Site,
     SiteRole,
 )
-from topology.language.releases import DEFAULT, RELEASES, Suite
+from topology.language.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Suite
 from topology.language.values import (
     Address,
     CloudEntry,
@@ -216,6 +216,7 @@ class Image(Strict):
     min_ram_mb: Size = 64
     user: Login = "debian"
     release: Suite = DEFAULT
+    architecture: Architecture = DEFAULT_ARCHITECTURE
 
     def path_in(self, folder: Path) -> Path | None:
         """Return the image file's path in the topology's folder, or None if the image already exists at the sites."""
@@ -342,6 +343,12 @@ class Cloud(Strict):
         """The Debian releases of the cloud's boot images, oldest first."""
         declared = {image.release for image in self.images.values()} or {DEFAULT}
         return tuple(suite for suite in RELEASES if suite in declared)
+
+    @property
+    def architecture(self) -> Architecture:
+        """The processor architecture of the services' hosts; T325 checks that they have only one."""
+        images = (self.images[service.image] for service in self.services.values() if service.image in self.images)
+        return next((image.architecture for image in images), DEFAULT_ARCHITECTURE)
 
     def release_of(self, service: str) -> Suite:
         image = self.images.get(self.services[service].image)

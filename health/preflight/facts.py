@@ -151,6 +151,8 @@ class GlanceImage:
     disk_format: str
     min_disk_gb: int = 0
     min_ram_mb: int = 0
+    machine: str = ""
+    """The processor architecture in the image's properties, such as `aarch64`; empty if they name none."""
 
 
 FileKind = Literal["qcow2", "disk", "recipe", "other", "missing"]

@@ -9,7 +9,7 @@ from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.application_traffic import list_floating_host_ranges
 from topology.kinds import MANAGED_APPLICATION
 from topology.kinds.object_store import PEER_PORTS
-from topology.language.releases import RELEASES
+from topology.language.releases import MACHINES, RELEASES
 from topology.model import SiteRole
 from topology.review.parties import is_reserved_account
 
@@ -46,6 +46,7 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
     folder = "" if suite == cloud.releases[0] else f"/{suite}"
     return {
         "base_release": {"suite": suite, "postgresql": RELEASES[suite].postgresql, "folder": folder},
+        "base_machine": MACHINES[cloud.architecture],
         "base_host": host.name,
         "base_address": host.address,
         "base_hosts": [other.peer for other in registry.hosts if _is_named_on(registry, other, host)],

@@ -48,6 +48,7 @@ class ActionModule(ActionBase):
         _, desired = self.validate_argument_spec(
             {
                 "release": {"type": "str", "default": ""},
+                "machine": {"type": "str", "default": ""},
                 "host_package": {"type": "bool", "default": False},
                 "packages": {"type": "list", "elements": "str", "default": []},
                 "folders": {"type": "list", "elements": "dict", "default": []},

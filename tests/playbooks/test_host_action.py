@@ -54,6 +54,7 @@ def test_host_action_writes_a_file_and_reports_the_change(tmp_path: Path) -> Non
     [
         ({"files": [{"path": "/dev/full/a.conf", "content": CANARY}]}, "/dev/full"),
         ({"filez": []}, "filez"),
+        ({"machine": "vax"}, "images.*.architecture"),
     ],
 )
 def test_host_action_that_fails_says_why(tmp_path: Path, wanted: dict[str, Any], reason: str) -> None:

@@ -126,6 +126,12 @@ def _find_incompatible_images(change: TopologyChange, pair: WorkloadChange) -> I
             f"govcloud 将以 {new.user} 登录 {name} 的现有服务器，但其用户是 {old.user}",
         )
         yield Harm(LOST_ACCESS, ("images", image, "user") if is_edited else pair.locate("image"), message)
+    if old.architecture != new.architecture:
+        message = Text(
+            f"the existing servers of {name} are {old.architecture}, and cannot run software for {new.architecture}",
+            f"{name} 的现有服务器为 {old.architecture} 架构，无法运行 {new.architecture} 的软件",
+        )
+        yield Harm(REFUSED_CHANGE, ("images", image, "architecture") if is_edited else pair.locate("image"), message)
     path = ("images", image, "release") if is_edited else pair.locate("image")
     was, now = RELEASES[old.release].postgresql, RELEASES[new.release].postgresql
     if pair.new.kind == "postgresql" and was != now:

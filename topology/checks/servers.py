@@ -59,6 +59,18 @@ def _find_external_image_paths(cloud: Cloud) -> Iterator[Problem]:
             yield Problem(("images", name, "file"), message, fix)
 
 
+def _find_mixed_architectures(cloud: Cloud) -> Iterator[Problem]:
+    used, wanted = {service.image for service in cloud.services.values()}, cloud.architecture
+    for name, image in cloud.images.items():
+        if name in used and image.architecture != wanted:
+            message = Text(
+                f"{name} is for {image.architecture}, but other services run on {wanted}",
+                f"{name} 用于 {image.architecture}，而其他服务运行在 {wanted} 上",
+            )
+            fix = Text(f"give all services an image for {wanted}", f"请让所有服务使用 {wanted} 镜像")
+            yield Problem(("images", name), message, fix)
+
+
 def _find_unplaced_services(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.declared_services.items():
         if not any(service.placement.values()):
@@ -101,5 +113,15 @@ SERVER_CHECKS = (
     TopologyCheck(
         ValidationRule("T324", Text("A service has at least one server.", "服务须至少有一台服务器。")),
         _find_unplaced_services,
+    ),
+    TopologyCheck(
+        ValidationRule(
+            "T325",
+            Text(
+                "All services and managed applications have one processor architecture, because they share a bundle.",
+                "所有服务和托管应用共用一个软件包目录，因此须使用同一种处理器架构。",
+            ),
+        ),
+        _find_mixed_architectures,
     ),
 )

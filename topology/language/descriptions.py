@@ -264,6 +264,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "release": Text(
             "The image's Debian release, which determines the service versions.", "其 Debian 版本，决定各服务的版本。"
         ),
+        "architecture": Text(
+            "The image's processor architecture; `arm64` is for Kunpeng and Phytium servers.",
+            "其处理器架构；鲲鹏、飞腾服务器使用 `arm64`。",
+        ),
         "file": Text(
             "Path relative to the topology, inside its folder; omit it if every site already has the image.",
             "相对于拓扑文件的路径，须在其文件夹之内；各中心均已有该镜像时可省略。",

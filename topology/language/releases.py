@@ -1,4 +1,4 @@
-"""The Debian releases that service hosts can run, oldest first, and the versions that come with each."""
+"""The platforms that service hosts can run: Debian releases, oldest first, with their versions, and processors."""
 
 from __future__ import annotations
 
@@ -17,3 +17,8 @@ RELEASES: dict[Suite, Release] = {
     "bookworm": Release(python="3.11", postgresql=15),
     "trixie": Release(python="3.13", postgresql=17),
 }
+
+Architecture = Literal["amd64", "arm64"]
+DEFAULT_ARCHITECTURE: Architecture = "amd64"
+MACHINES: dict[Architecture, str] = {"amd64": "x86_64", "arm64": "aarch64"}
+"""What Linux, Python's wheels and Glance call each of Debian's architectures."""

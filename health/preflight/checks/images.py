@@ -9,6 +9,7 @@ from health.preflight.check import PreflightCheck, PreflightFinding, failed
 from health.preflight.facts import GlanceImage, ImageFile, SiteFacts, require_fact
 from health.preflight.requirements import SiteRequirements
 from stacks.names import is_uuid
+from topology.language.releases import MACHINES
 from topology.model import Image
 
 FAKE_HYPERVISOR = "fake"
@@ -64,7 +65,21 @@ def _check_glance_image(
             Text("an active image", "状态为 active 的镜像"),
             Text("activate the image in Glance, or upload it again", "请激活或重新上传"),
         )
+    yield from _check_architecture(name, needs.images[name], image)
     yield from _check_flavor_sizes(needs, name, image.min_disk_gb, image.min_ram_mb)
+
+
+def _check_architecture(name: str, declared: Image, image: GlanceImage) -> Iterator[PreflightFinding]:
+    wanted = declared.architecture
+    if image.machine.lower() not in {"", wanted, MACHINES[wanted]}:
+        yield failed(
+            Text(f"the image {image.name} is for {image.machine}", f"镜像 {image.name} 用于 {image.machine}"),
+            Text(f"an image for {wanted}, like the bundle's packages", f"{wanted} 镜像，与软件包目录一致"),
+            fix=Text(
+                f"name an image for {wanted}, or correct images.{name}.architecture",
+                f"请改用 {wanted} 镜像，或修正 images.{name}.architecture",
+            ),
+        )
 
 
 def _check_image_file(needs: SiteRequirements, name: str, image: Image, facts: SiteFacts) -> Iterator[PreflightFinding]:

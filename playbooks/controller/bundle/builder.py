@@ -148,7 +148,8 @@ class _BundleBuilder:
         stanzas += self._list_rollback_versions(stanzas)
         for name, data in index_files(stanzas, self.recipe.suite, self.recipe.architecture).items():
             (self.stage / name).write_bytes(data)
-        note = {"made_from": self.recipe.fingerprint, "suite": self.recipe.suite, "debian": by_role}
+        platform = {"suite": self.recipe.suite, "architecture": self.recipe.architecture}
+        note = {"made_from": self.recipe.fingerprint, **platform, "debian": by_role}
         (self.stage / "bundle.json").write_text(json.dumps(note, indent=1) + "\n", encoding="utf-8")
         return fetched
 
@@ -237,7 +238,10 @@ class _BundleBuilder:
 
     def _download_wheels(self) -> int:
         """Download the Python wheels and write each role's requirements file; return the number of new wheels."""
-        folder, pip = self.stage / "wheels", Pip(self.stage / TOOLS / "pip", self.recipe.python_version)
+        folder, pip = (
+            self.stage / "wheels",
+            Pip(self.stage / TOOLS / "pip", self.recipe.python_version, self.recipe.architecture),
+        )
         locked = dict(self.recipe.locks)
         build = locked.pop("build")
         wanted = {pin.name: pin for pins in locked.values() for pin in pins}
@@ -263,7 +267,9 @@ class _BundleBuilder:
         missing = dict(wanted)
         for note in (*self.cache.glob("bundle-*/bundle.json"), *self.cache.glob("bundle-*/*/bundle.json")):
             if missing and note.parent != self.stage:
-                for name, path in find_reusable_wheels(note.parent, self.recipe.suite, missing, self.recipe.build):
+                for name, path in find_reusable_wheels(
+                    note.parent, self.recipe.suite, self.recipe.architecture, missing, self.recipe.build
+                ):
                     (self.stage / "wheels" / path.name).unlink(missing_ok=True)
                     os.link(path, self.stage / "wheels" / path.name)
                     del missing[name]

@@ -16,7 +16,7 @@ from govcloud.text import Text
 from playbooks.controller.bundle.artifacts import BundleArtifact, list_artifacts
 from playbooks.controller.bundle.locks import Pin, format_requirements, normalize_name, parse_pins
 from playbooks.controller.bundle.programs import ProgramPackages, list_program_packages
-from topology.language.releases import RELEASES
+from topology.language.releases import RELEASES, Architecture
 from topology.model import Cloud
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[2]
@@ -38,7 +38,7 @@ class BundleRecipe:
     """
 
     suite: str
-    architecture: str
+    architecture: Architecture
     python_version: str
     build: frozenset[str]
     debian: dict[str, tuple[str, ...]]
@@ -90,7 +90,7 @@ def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOO
     oldest, *newer = (
         BundleRecipe(
             suite=suite,
-            architecture=document["architecture"],
+            architecture=cloud.architecture,
             python_version=RELEASES[suite].python,
             build=frozenset(document["build"]),
             debian={

@@ -16,6 +16,7 @@ from govcloud.text import Text
 from playbooks.controller.bundle import locks
 from playbooks.controller.bundle.locks import Pin
 from playbooks.controller.bundle.sums import file_sha256
+from topology.language.releases import DEFAULT_ARCHITECTURE, MACHINES, Architecture
 
 PIP_TIMEOUT_S = 900
 # pip matches platform tags exactly, so list each manylinux version that Debian 12's glibc 2.36 supports.
@@ -34,6 +35,7 @@ class Pip:
 
     root: Path
     python_version: str
+    architecture: Architecture
 
     def prepare(self, build: Iterable[Pin]) -> None:
         """Create the virtual environment and install the tools needed to build source-only packages."""
@@ -47,7 +49,7 @@ class Pip:
         Raises:
             OutsideFailed: the index lacks a wheel or serves a file with a different hash.
         """
-        platforms = [f"--platform=manylinux_{glibc}_x86_64" for glibc in GLIBC_VERSIONS]
+        platforms = [f"--platform=manylinux_{glibc}_{MACHINES[self.architecture]}" for glibc in GLIBC_VERSIONS]
         python = [f"--python-version={self.python_version}", "--implementation=cp"]
         argv = ["--no-deps", "--only-binary=:all:", *python, *platforms, f"--dest={folder}"]
         self._pip("download", "-q", *argv, *self._pinned("wheels.txt", pins))
@@ -81,15 +83,16 @@ def wheel_pins(folder: Path) -> dict[str, Pin]:
 
 
 def find_reusable_wheels(
-    bundle: Path, suite: str, wanted: Mapping[str, Pin], built: Collection[str]
+    bundle: Path, suite: str, architecture: Architecture, wanted: Mapping[str, Pin], built: Collection[str]
 ) -> list[tuple[str, Path]]:
     """Return (package, file) for each wanted wheel that an existing bundle has with the right version and hash.
 
     The lock file has no hash of a wheel that is `built` from source, so the bundle's own requirements supply it.
     """
     try:
-        # A lock file lists the wheels of every Python version, so a matching hash alone would not be enough.
-        if json.loads((bundle / "bundle.json").read_bytes())["suite"] != suite:
+        # A lock file lists the wheels of every platform, so a matching hash alone would not be enough.
+        note = json.loads((bundle / "bundle.json").read_bytes())
+        if (note["suite"], note.get("architecture", DEFAULT_ARCHITECTURE)) != (suite, architecture):
             return []
         texts = [path.read_text(encoding="utf-8") for path in bundle.glob("requirements/*.txt")]
         recorded = {pin.name: pin for pin in locks.parse_pins("".join(texts))}

@@ -244,10 +244,17 @@ def require_release(declared: str) -> None:
         sys.exit(f"this host runs {found}, but its image is declared as {declared}: see `deploy --reimage`")
 
 
+def require_machine(declared: str) -> None:
+    """Exit if the host's processor is not the `declared` one, for which the bundle has its packages."""
+    if declared and (found := platform.machine()) != declared:
+        sys.exit(f"this host is {found}, but its image is declared for {declared}: correct images.*.architecture")
+
+
 def main(request: dict[str, Any]) -> None:
     """Apply the requested state and print the changes as JSON; with `dry`, only report them."""
     files, dry = request["files"], request["dry"]
     require_release(request.get("release", ""))
+    require_machine(request.get("machine", ""))
     try:
         package = request.get("host_package")
         changed = install_host_package(json.loads(zlib.decompress(b64decode(package))), dry=dry) if package else []

@@ -267,6 +267,7 @@ BAD: list[tuple[str, str, dict[str, Any], dict[str, Any], str, str]] = [
         "larger flavor",
     ),
     ("P08", "not in Glance", STORED, {"images": ()}, "no image debian", "sites.east.images.debian-12"),
+    ("P08", "for arm64", STORED, {"images": (replace(IMAGE, machine="aarch64"),)}, "aarch64", "debian-12.architecture"),
     ("P08", "queued in Glance", STORED, {"images": (replace(IMAGE, status="queued"),)}, "is queued", "upload it again"),
     (
         "P08",
@@ -384,6 +385,7 @@ GOOD: list[tuple[str, str, dict[str, Any], dict[str, Any]]] = [
         {"images": (replace(IMAGE, id="x", visibility="private"), IMAGE)},
     ),
     ("P08", "an image of Glance", STORED, {"images": (IMAGE,), "files": {}}),
+    ("P08", "for amd64", STORED, {"images": (replace(IMAGE, machine="x86_64"),), "files": {}}),
     (
         "P09",
         "a management network of the site's own",

@@ -45,6 +45,7 @@
 - {finding: T705 services.db.image, edit: {services.db.image: debian-13}}
 - {finding: T705 services.packages.image, edit: {services.packages.image: debian-12}}
 - {finding: T705 images.debian-12.release, edit: {images.debian-12.release: trixie}}
+- {finding: T705 images.debian-12.architecture, edit: {images.debian-12.architecture: arm64}, also: {images.debian-13.architecture: arm64}}
 - {finding: T705 sites.r.role, edit: {sites.r.role: active}}
 - {finding: T705 departments, edit: {departments.land.applications.deeds.count: 130}}
 - {finding: T706 zones.private.cidr, edit: {zones.private.cidr: 10.144.0.0/12}}

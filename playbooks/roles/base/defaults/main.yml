@@ -1,4 +1,5 @@
 ---
+base_machine: ""
 base_groups: []
 base_fences: {}
 base_platform_ports: []

@@ -8,4 +8,5 @@
   govcloud_host:
     host_package: true
     release: "{{ base_release.suite }}"
+    machine: "{{ base_machine }}"
     files: "{{ base_first_files }}"

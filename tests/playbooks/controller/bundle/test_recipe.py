@@ -80,7 +80,7 @@ def test_unknown_image_is_assumed_to_be_minimal(cloud: Cloud, home: Path) -> Non
         ("roles/app/packages.yml", '"jinja2>=3.1.6"', "nothing-such", "nothing-such"),
         ("locks/app.txt", "typing-extensions==4", "typing-extensions==3", "typing-extensions 3"),
         ("locks/app.txt", "sha256:", "md5:", "not a pin with hashes"),
-        ("bundle.yaml", "architecture:", "architecture: {", "bundle.yaml"),
+        ("bundle.yaml", "build:", "build: {", "bundle.yaml"),
     ],
 )
 def test_recipe_that_contradicts_itself_is_refused(

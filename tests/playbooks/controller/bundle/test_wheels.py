@@ -34,7 +34,7 @@ def bundle(tmp_path: Path) -> Path:
 
 
 def list_reusable(bundle: Path, wanted: dict[str, Pin] = WANTED, suite: str = "bookworm") -> set[str]:
-    return {name for name, _ in find_reusable_wheels(bundle, suite, wanted, {"self-made"})}
+    return {name for name, _ in find_reusable_wheels(bundle, suite, "amd64", wanted, {"self-made"})}
 
 
 def test_wheels_are_reused_only_for_the_same_release_and_version(bundle: Path) -> None:
@@ -51,3 +51,9 @@ def test_damaged_wheels_are_not_reused(bundle: Path) -> None:
     for path in bundle.glob("wheels/*"):
         path.write_text("damaged")
     assert list_reusable(bundle) == set()
+
+
+def test_wheels_of_another_architecture_are_not_reused(bundle: Path) -> None:
+    """The lock file has their hashes too. A bundle that names no architecture is for amd64."""
+    assert find_reusable_wheels(bundle, "bookworm", "amd64", WANTED, ())
+    assert not find_reusable_wheels(bundle, "bookworm", "arm64", WANTED, ())
