@@ -70,7 +70,12 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
 
 
 def _is_named_on(registry: HostRegistry, other: PlannedHost, host: PlannedHost) -> bool:
-    """Return whether `other` is in the /etc/hosts of `host`. A new application must not change every host."""
+    """Return whether `other` is in the /etc/hosts of `host`. A new application must not change every host.
+
+    A monitoring server lists all hosts, because it names each log folder after the sender's entry.
+    """
+    if registry.service(host).kind == "monitoring":
+        return True
     return other.service == host.service or registry.service(other).kind != MANAGED_APPLICATION
 
 

@@ -126,3 +126,12 @@ def test_agent_and_domain_probes_give_what_the_alerts_use(run_probe: RunProbe) -
         metrics = run_probe("application-domain", f"https://127.0.0.1:{secure}", hostname="own.example.org")
 
     assert round((metrics["probe_ssl_earliest_cert_expiry"] - NOW.timestamp()) / 86400) == 10
+
+
+def test_a_monitoring_server_can_name_every_host_that_sends_logs() -> None:
+    """The log receiver names a folder after the sender's entry in /etc/hosts, and otherwise after its address."""
+    registry = clouds.hosts(application_clouds.topology(watch=clouds.service("monitoring")))
+    variables = derive_inventory(registry).variables
+    named = {host.name: {one["name"] for one in variables[host.name]["base_hosts"]} for host in registry.hosts}
+    assert named["watch-east-1"] == set(named)
+    assert any(names != set(named) for names in named.values())
