@@ -38,7 +38,7 @@ class ActionModule(ActionBase):
     never appears in a result, so tasks do not need `no_log`, which would hide why they failed.
 
     `host_package: true` first installs govcloud's own programs. A unit under `serve` restarts when a listed file
-    changes; a listed program stands for all the code that it imports.
+    changes; a listed program includes all the code that it imports.
 
     With `throttle: 1` the hosts of a service are updated one at a time; after one fails, the rest are left unchanged.
     """

@@ -61,7 +61,8 @@ def test_new_application_changes_one_play_of_each_service_that_it_uses() -> None
     found = list_plays_by_service(load_cloud_with("cases", "maps"), ConfigureOptions())
 
     assert "application" in found.pop("roads-maps")
-    assert found == {"citizen-db": {"patroni"}, "entrance": {"dns"}, "files": {"object_store"}, "watch": {"site"}}
+    assert found.pop("watch") == {"base", "site"}  # Its /etc/hosts names the senders of logs.
+    assert found == {"citizen-db": {"patroni"}, "entrance": {"dns"}, "files": {"object_store"}}
 
 
 def test_new_bundle_reaches_only_the_repositories_and_outdated_hosts() -> None:
