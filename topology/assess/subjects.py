@@ -12,7 +12,7 @@ from topology.assess.failure_state import ServerSlot
 from topology.assess.hosts import HostGroup, build_default_model
 from topology.derived.dependencies import find_candidates
 from topology.derived.protection import Protection, ProtectionCause, ProtectionState, list_protection
-from topology.derived.service_kind import get_kind_spec, is_database
+from topology.derived.service_kind import get_kind_spec, list_databases
 from topology.kinds import MANAGED_APPLICATION
 from topology.model import Cloud
 
@@ -81,8 +81,7 @@ def _is_database_dependency(cloud: Cloud, name: str) -> bool:
     service = cloud.services[name]
     if service.kind != "etcd" and (service.kind != "object-store" or service.tier):
         return False
-    databases = (other for other, one in cloud.services.items() if is_database(one))
-    return any(name in find_candidates(cloud, other, service.kind) for other in databases)
+    return any(name in find_candidates(cloud, other, service.kind) for other in list_databases(cloud))
 
 
 def _group_applications(cloud: Cloud, protection: tuple[Protection, ...]) -> Iterator[AssessedSubject]:
