@@ -9,13 +9,13 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure, unknown
 from health.probes.exporter import BackupAges, BackupBudget, HostReading, read_host
 from health.probes.patroni import PatroniReading, read_patroni
+from health.readings import Readings
 from health.service_checks import HealthRule
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, probe_failure, unknown
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, warning
 from health.probes.watches import TENANT_WATCH
 from health.service_checks import HealthRule
-from health.status.stalls import report_silent_watches, report_stalls, select_watches
-from health.status.view import HealthFinding, failed, warning
+from health.stalls import report_silent_watches, report_stalls, select_watches
 from health.verdicts import Verdict
 
 if TYPE_CHECKING:

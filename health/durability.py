@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure
 from health.probes.postgresql import CONNECTION_LIMIT_PATTERN, PostgresReading
 from health.service_checks import HealthRule
-from health.status.view import HealthFinding, failed, probe_failure
 
 if TYPE_CHECKING:
     from health.kinds.postgresql import DatabaseView

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from govcloud.text import Text
 from topology.derived.service_kind import import_kind_module
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from health.findings import StatusView
     from health.probes.http_client import ProbeClient
-    from health.status.readings import Readings
-    from health.status.view import StatusView
+    from health.readings import Readings
     from inventories.components import Component
     from inventories.fleet import Fleet
 

@@ -8,7 +8,7 @@ from typing import Any, Self
 
 from govcloud.text import Text
 from inventories.components import ProxyEndpoint
-from topology.language.model_applications import Probe
+from topology.model.applications import Probe
 
 APPLICATIONS_VARIABLE = "govcloud_applications"
 """The Ansible variable that describes the applications for which a DNS host provides DNS records or a proxy."""

@@ -124,7 +124,7 @@ class _SitePoller:
         self._boot_problems: dict[str, BootProblem] = {}
 
     def collect(self, stop: Event, connect: ConnectToSite) -> CollectedHostKeys:
-        from stacks.rollout.sites import call_catching_errors  # noqa: PLC0415 - as above
+        from stacks.sites import call_catching_errors  # noqa: PLC0415 - as above
 
         read = call_catching_errors(self._entry, lambda: connect(self._entry))
         if isinstance(read, GovcloudError):
@@ -192,7 +192,7 @@ def _console_unreadable_error(server: ConsoleTarget, error: Exception) -> Govclo
 
 
 def _connect_to_nova(entry: str) -> ReadConsole:
-    from stacks.rollout.sites import connect  # noqa: PLC0415 - as above
+    from stacks.sites import connect  # noqa: PLC0415 - as above
 
     compute = connect(entry, REQUEST_TIMEOUT_S).compute
 

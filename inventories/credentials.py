@@ -36,7 +36,7 @@ from topology.derived.application_traffic import list_naming_services
 from topology.derived.applications import PROBE_DATABASE, find_application
 from topology.derived.data_flows import list_hosted_databases
 from topology.derived.hostnames import service_domain
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.kinds.object_store import find_app_store
 
 DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")

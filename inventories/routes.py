@@ -13,8 +13,8 @@ from govcloud.text import Text
 from inventories.loading import stack_output_reader
 from stacks import names
 from stacks.budget import site_timeouts
-from stacks.rollout.sites import query_sites
 from stacks.rollout.workspace import open_workspace
+from stacks.sites import query_sites
 from topology.addressing.addresses import AddressPlan
 from topology.derived.application_traffic import department_zones
 from topology.model import Cloud
@@ -79,7 +79,7 @@ class RoutesReport:
 
 
 QuerySites = Callable[..., Mapping[str, Any]]
-"""A function that queries several sites, like `stacks.rollout.sites.query_sites`."""
+"""A function that queries several sites, like `stacks.sites.query_sites`."""
 
 
 def list_routes(

@@ -30,7 +30,7 @@ from topology.addressing.server_slots import name_address_owner
 from topology.derived.application_traffic import department_zones, get_service_zone
 from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.hostnames import server_name
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud, Department, DutyName, FlavorSize, Service, Site
 
 PORTS_PER_SERVER = 2

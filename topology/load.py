@@ -8,15 +8,15 @@ from pathlib import Path
 
 from govcloud.errors import TopologyInvalid
 from topology.checks import run_checks
-from topology.checks.program_sources import check_program_sources, find_misplaced_files
-from topology.diagnostics.findings import Finding, Severity
-from topology.language.fragments import (
+from topology.checks.fragments import (
     REQUIRED_SECTIONS,
     find_extra_clouds,
     fragment_finding,
     is_fragment,
     suggest_folder,
 )
+from topology.checks.program_sources import check_program_sources, find_misplaced_files
+from topology.diagnostics.findings import Finding, Severity
 from topology.language.merge import merge_documents
 from topology.language.positions import Places
 from topology.language.schema_errors import parse_cloud

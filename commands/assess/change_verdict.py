@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from topology.addressing.addresses import AddressPlan
     from topology.assess.assessment import Assessment
     from topology.assess.comparison import TopologyComparison
-    from topology.assess.report import AssessmentReport
+    from topology.formats.assessment_report import AssessmentReport
     from topology.language.positions import Places
     from topology.model import Cloud
     from topology.validate import Checked

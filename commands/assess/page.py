@@ -16,7 +16,7 @@ from govcloud.text import Text
 if TYPE_CHECKING:
     from commands.assess.formats import OutputOptions
     from dr_drills.evidence.report.site_map import SiteMap
-    from topology.assess.report import AssessmentReport
+    from topology.formats.assessment_report import AssessmentReport
     from topology.model import Cloud
 
 _STAMPS = {

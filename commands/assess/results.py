@@ -17,8 +17,8 @@ from topology.formats.repository import repository_relative_path
 
 if TYPE_CHECKING:
     from topology.assess.findings import FailureFindings
-    from topology.assess.report import AssessmentReport
     from topology.diagnostics.findings import Finding
+    from topology.formats.assessment_report import AssessmentReport
     from topology.language.positions import Places
     from topology.review.acceptance import Acceptance
     from topology.validate import Checked

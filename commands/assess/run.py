@@ -16,7 +16,7 @@ from govcloud.text import Text
 from topology.formats.repository import repository_relative_path
 
 if TYPE_CHECKING:
-    from topology.assess.report import AssessmentReport
+    from topology.formats.assessment_report import AssessmentReport
     from topology.model import Cloud
 
 
@@ -70,7 +70,7 @@ def build_assessment_report(cloud: Cloud, digest: str) -> AssessmentReport:
     from dr_drills.evidence.report.history import collect_step_durations, read_drill_reports, summarize_finished_drills
     from govcloud.home import get_state_directory
     from topology.assess.assessment import assess_cloud
-    from topology.assess.report import AssessmentReport
+    from topology.formats.assessment_report import AssessmentReport
 
     reports = read_drill_reports(get_state_directory(cloud.name, os.environ))
     return AssessmentReport(

@@ -68,7 +68,7 @@ def parse_lifetime(text: str) -> int:
     """Parse the duration given with `--deadline` into seconds. Raises WrongUsage."""
     from pydantic import TypeAdapter, ValidationError
 
-    from topology.language.values import Duration
+    from topology.model.values import Duration
 
     with suppress(ValidationError):
         if MIN_LIFETIME_S <= (seconds := int(TypeAdapter(Duration).validate_python(text))) <= MAX_LIFETIME_S:

@@ -14,7 +14,7 @@ from commands.drill.tables import drill_table, scenario_table
 from govcloud.console import Console, Table
 from govcloud.text import Text
 from topology.language.time_zones import drill_calendars, to_local_time
-from topology.language.values import duration
+from topology.model.values import duration
 
 if TYPE_CHECKING:
     from dr_drills.coverage.rehearsals import Rehearsal

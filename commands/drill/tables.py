@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from govcloud.console import Table
 from govcloud.text import NOTHING, Text
 from topology.language.time_zones import to_local_time
-from topology.language.values import duration
+from topology.model.values import duration
 
 if TYPE_CHECKING:
     from dr_drills.drills.forecast import PredictedStep

@@ -10,8 +10,8 @@ from commands.usage.output import UsageCell, UsageTable, UsageView
 from govcloud.errors import AnswerNo
 from govcloud.text import Text
 from topology.derived.prices import compute_yearly_cost, find_prices
-from topology.language.model_billing import DemandRequest
 from topology.model import Cloud
+from topology.model.billing import DemandRequest
 from topology.review.budgets import count_requested
 from topology.review.context import ReviewContext
 from topology.review.demand import RESOURCES, MonthlyDemand, project_demand

@@ -13,8 +13,8 @@ from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.rehearsal_intervals import get_rehearsal_interval_s
 from topology.derived.service_kind import list_databases
-from topology.language.model_rehearsals import DrillConsent
 from topology.model import Cloud
+from topology.model.rehearsals import DrillConsent
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.text import Text
-from topology.language.values import duration
+from topology.model.values import duration
 
 COMMAND_TIMEOUT_S = 10
 UTC_TIME_PATTERN = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC")

@@ -23,7 +23,7 @@ from dr_drills.papers.year_plan import build_year_plan
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from topology.assess.assessment import assess_cloud
-from topology.assess.report import AssessmentReport
+from topology.formats.assessment_report import AssessmentReport
 from topology.language.time_zones import to_local_time
 from topology.load import cloud_of, read
 from topology.validate import validate

@@ -22,8 +22,8 @@ from dr_drills.papers.wording import (
 )
 from dr_drills.papers.year_plan import YearPlan
 from govcloud.text import Text
-from topology.assess.report import AssessmentReport
 from topology.assess.summary import summarize_assessment
+from topology.formats.assessment_report import AssessmentReport
 
 _OBJECTIVE_COLUMNS = [
     (Text("Database or application", "数据库或应用"), 52),

@@ -8,7 +8,7 @@ from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText,
 from dr_drills.papers.verification import RESULT_LABELS
 from dr_drills.papers.wording import NOT_DECLARED, RESULT, capitalize, join_names, label_value, name_site
 from govcloud.text import Text
-from topology.assess.report import AssessmentReport
+from topology.formats.assessment_report import AssessmentReport
 from topology.model import Cloud, Service, Template
 from topology.standards import gbt22239
 

@@ -6,8 +6,8 @@ from collections.abc import Collection, Mapping
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
-from topology.language.model_oversight import Party
 from topology.model import Cloud
+from topology.model.oversight import Party
 
 
 def list_owning_departments(cloud: Cloud, names: Collection[str]) -> list[Text]:

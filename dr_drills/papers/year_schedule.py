@@ -14,13 +14,13 @@ from dr_drills.papers.participants import list_owning_departments
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
 from topology.checks.rehearsals import compute_declared_impact, list_production_refusals
+from topology.derived.calendars import ITERATIONS, evaluate_schedules
 from topology.derived.rehearsal_windows import find_window_ends
 from topology.derived.rehearsals import add_dependents, find_blackout
 from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.time_zones import to_local_time
 from topology.model import Cloud, Drill
-from topology.review.calendars import ITERATIONS, evaluate_schedules
 
 MAX_STARTS = 3 * ITERATIONS
 """A schedule that fires more often in a year is listed only up to this many starts."""

@@ -15,12 +15,11 @@ from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.object_store import ObjectStoreView
 from health.probes.application import look_up_receipt, read_health
-from health.probes.application_agent import InstanceState
+from health.probes.application_agent import InstanceState, describe_instance_state
 from health.probes.application_instances import ObservableApplication, list_observable_applications, read_instance
 from health.probes.credentials import ProbeCredentials
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
-from health.status.application_rules import describe_instance_state
 from health.status.report import HealthReport
 from inventories.applications import ApplicationInstance
 from inventories.components import Component

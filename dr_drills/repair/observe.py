@@ -31,7 +31,7 @@ from inventories.loading import open_inventory_for_hosts
 from inventories.units import list_units
 from stacks.budget import cloud_budget, site_timeouts
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
-from stacks.rollout.sites import check_site_logins
+from stacks.sites import check_site_logins
 from topology.addressing.ledger import load_address_plan
 from topology.planning.cluster_state import Tristate
 

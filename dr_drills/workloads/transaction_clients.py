@@ -14,7 +14,7 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text, make_printable
 from health.probes.transaction import ReadResult, WriteReceipt
 from inventories.applications import ApplicationInstance, DeployedApplication
-from topology.language.model_applications import Probe
+from topology.model.applications import Probe
 
 CONNECT_TIMEOUT_S = 1.0
 """The connect timeout for one address before the next is tried."""

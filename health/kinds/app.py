@@ -11,16 +11,16 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.durability import ASYNC_COMMIT_VALUES
+from health.findings import HealthFinding, failed, known_or_none, probe_failure
 from health.kinds.postgresql import SYNC_STATES
 from health.probes.application import HealthReading, fetch_scan, look_up_receipt, read_health
 from health.probes.database import DatabaseLogin
 from health.probes.http_client import ProbeClient
 from health.probes.postgresql import read_postgres
+from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, known_or_none, probe_failure
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 

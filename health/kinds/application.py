@@ -10,7 +10,7 @@ from itertools import permutations
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.dns import split_dns_timeouts
-from health.probes.application_agent import InstanceReading, InstanceState
+from health.probes.application_agent import InstanceReading, InstanceState, describe_instance_state
 from health.probes.application_instances import (
     ObservableApplication,
     list_observable_applications,
@@ -25,7 +25,6 @@ from health.service_checks import HealthRule, ProbeCall, ServiceChecks
 from health.smoke_tests.application_records import create_mark
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import NotInstalled, SmokeTest, SmokeTestFailed
-from health.status.application_rules import describe_instance_state
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.fleet import Fleet
 

@@ -9,17 +9,17 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure
 from health.probes.application import HealthReading, read_health
 from health.probes.database import DatabaseLogin, build_platform_login
 from health.probes.gslb import DnsReading, resolve_name
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
+from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, probe_failure
 from inventories.components import Component, DnsName
 from inventories.fleet import Fleet, Host
 

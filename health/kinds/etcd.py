@@ -11,16 +11,16 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure, unknown
 from health.probes import etcd
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
 from health.probes.exporter import HostReading, read_host
 from health.probes.http_client import ProbeClient
+from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.stalls import check_volume_watch
-from health.status.view import HealthFinding, failed, probe_failure, unknown
+from health.stalls import check_volume_watch
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 

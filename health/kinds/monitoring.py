@@ -11,13 +11,13 @@ from urllib.parse import urlencode
 
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, known_or_none, probe_failure
 from health.probes.exporter import parse_samples
 from health.probes.http_client import HttpResponse, ProbeClient
+from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, known_or_none, probe_failure
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS

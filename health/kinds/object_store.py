@@ -11,6 +11,7 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import backups
+from health.findings import HealthFinding, failed, probe_failure
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.probes.objects import (
@@ -21,12 +22,11 @@ from health.probes.objects import (
     put_object,
     read_object_server,
 )
+from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.stalls import HostReadings, check_volume_watch
-from health.status.view import HealthFinding, failed, probe_failure
+from health.stalls import HostReadings, check_volume_watch
 from inventories.fleet import Fleet, Host
 
 MIN_FREE_BYTES = 16 << 20

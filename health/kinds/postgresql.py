@@ -9,16 +9,16 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import database_watches, durability
+from health.findings import HealthFinding, failed, known_or_none, probe_failure, unknown
 from health.probes.database import build_platform_login
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.postgresql import PostgresReading, probe_pooler, read_postgres
+from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.replication import SMOKE_TESTS
-from health.status.readings import Readings
-from health.status.stalls import HostReadings, list_stalls
-from health.status.view import HealthFinding, failed, known_or_none, probe_failure, unknown
+from health.stalls import HostReadings, list_stalls
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from topology.derived.timings import MAX_LAG_SECONDS

@@ -9,12 +9,12 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure
 from health.probes.repository import RepositoryReading, read_repository
+from health.readings import Readings
 from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, probe_failure
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 

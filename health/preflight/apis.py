@@ -11,7 +11,7 @@ from govcloud.text import Text
 from health.preflight.facts import ApiVersion
 from stacks.paging import list_all_pages
 from stacks.rollout.claims import find_domain_id
-from stacks.rollout.sites import Connection, http_error, response_json
+from stacks.sites import Connection, http_error, response_json
 
 VERSION_SUFFIXES = {"identity": "/v3", "network": "/v2.0", "image": "/v2"}
 """The API version path to append, by service type, if the endpoint URL in Keystone's catalog does not end in it."""

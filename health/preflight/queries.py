@@ -23,7 +23,7 @@ from health.preflight.facts import (
 )
 from health.preflight.requirements import SiteRequirements
 from stacks.names import is_uuid
-from stacks.rollout.sites import call_catching_errors
+from stacks.sites import call_catching_errors
 
 SERVICE_TYPES = ("identity", "network", "image", "compute", "block-storage")
 ROUTER_PORT_OWNERS = (

@@ -19,7 +19,7 @@ from health.preflight.facts import ReaderTrial
 from stacks.duties import role_for_duty
 from stacks.passwords import POLICY_SYMBOLS, generate_password
 from stacks.rollout.owners import parse_owner
-from stacks.rollout.sites import Connection, call_catching_errors, connect, http_error, response_json
+from stacks.sites import Connection, call_catching_errors, connect, http_error, response_json
 from topology.model import Cloud
 
 FORBIDDEN, OVER_QUOTA = 403, 413

@@ -17,7 +17,7 @@ from health.preflight.facts import ImageFile, KeystoneLogin, SiteFacts
 from health.preflight.queries import FACT_QUERIES, QueryContext
 from health.preflight.requirements import SiteRequirements
 from stacks.access import keystone_addresses
-from stacks.rollout.sites import Connection, call_catching_errors, connect
+from stacks.sites import Connection, call_catching_errors, connect
 
 MAX_CONCURRENT_CALLS = 4
 """Maximum number of concurrent API calls; more would slow a small site down."""

@@ -67,3 +67,9 @@ def read_agent(address: str, timeouts: RequestTimeouts) -> InstanceReading:
 
 def _format_field(value: object) -> str:
     return make_printable(str(value or ""), MAX_REASON_CHARACTERS)
+
+
+def describe_instance_state(reading: InstanceReading) -> Text:
+    """Describe an instance that is not in the expected state."""
+    state = f"{reading.state} ({reading.reason})" if reading.reason else reading.state
+    return Text(f"the instance's state is {state}", f"实例状态为 {state}")

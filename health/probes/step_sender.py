@@ -14,7 +14,7 @@ from health.probes.step_http import HttpRequest, HttpTarget, create_application_
 from health.probes.step_sql import list_proxy_logins, run_statement
 from health.probes.step_values import PLACEHOLDER, StepResponse, StepValues
 from inventories.applications import ApplicationInstance, DeployedApplication
-from topology.language.model_applications import Probe, ProbeStep
+from topology.model.applications import Probe, ProbeStep
 
 RunOnHost = Callable[[str, Sequence[str], str, float], str]
 """Takes a host name, argv, stdin and a timeout in seconds; runs the command as root and returns its stdout.

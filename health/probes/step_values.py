@@ -15,7 +15,7 @@ from pydantic import JsonValue
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from topology.language.model_applications import ProbeStep
+from topology.model.applications import ProbeStep
 
 PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
 SQL_PLACEHOLDER = re.compile(r"(?P<quote>')?\{(?P<name>[a-z][a-z0-9_]*)\}(?(quote)')")

@@ -19,7 +19,7 @@ from health.probes.step_sender import RunOnHost, StepSender
 from health.probes.step_values import StepResponse, StepValues, extract_value, format_value, list_placeholders
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.connections import is_forwarded
-from topology.language.model_applications import Probe, ProbeStep
+from topology.model.applications import Probe, ProbeStep
 
 __all__ = [
     "Presence",

@@ -10,22 +10,16 @@ from collections.abc import Iterator
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.probes.application_agent import InstanceReading, InstanceState
+from health.findings import HealthFinding, failed, probe_failure, unknown
+from health.probes.application_agent import InstanceState, describe_instance_state
 from health.probes.gslb import DnsReading
 from health.service_checks import HealthRule
 from health.status.applications import ApplicationStatusView
 from health.status.upkeep import MIN_CERTIFICATE_DAYS
-from health.status.view import HealthFinding, failed, probe_failure, unknown
 
 DEPARTMENT_RULES = frozenset({"S33", "S37", "S38", "S39"})
 """The ids of the health rules whose failures are the department's to fix, and do not indicate a platform fault."""
 GIB = 1 << 30
-
-
-def describe_instance_state(reading: InstanceReading) -> Text:
-    """Describe an instance that is not in the expected state."""
-    state = f"{reading.state} ({reading.reason})" if reading.reason else reading.state
-    return Text(f"the instance's state is {state}", f"实例状态为 {state}")
 
 
 def _check_managed_instances(view: ApplicationStatusView) -> Iterator[HealthFinding]:

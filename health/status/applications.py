@@ -10,6 +10,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import known_or_none
 from health.kinds.object_store import ObjectStoreView
 from health.probes.application_agent import InstanceReading, InstanceState, JobRun
 from health.probes.application_instances import (
@@ -24,9 +25,8 @@ from health.probes.exporter import DatabaseSize, read_host
 from health.probes.gslb import DnsReading
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
+from health.readings import Readings
 from health.service_checks import ProbeCall
-from health.status.readings import Readings
-from health.status.view import known_or_none
 from health.verdicts import Verdict
 from inventories.applications import ApplicationInstance
 from inventories.components import Component

@@ -8,11 +8,11 @@ from math import inf
 from typing import Any
 
 from govcloud.text import NOTHING, Text
+from health.findings import HealthFinding, failed
 from health.probes.data_flows import FlowReading, explain_problem
 from health.probes.exporter import HostReading, read_host
+from health.readings import Readings
 from health.service_checks import HealthRule
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed
 from health.verdicts import Verdict
 from inventories.components import Component
 from inventories.fleet import Fleet

@@ -9,11 +9,11 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, unknown
 from health.probes.exporter import read_host
 from health.probes.failover import AgentReading, FailoverCount
+from health.readings import Readings
 from health.service_checks import HealthRule
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, unknown
 from inventories.components import Component
 from inventories.fleet import Fleet
 

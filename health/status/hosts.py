@@ -8,11 +8,11 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure, unknown
 from health.probes.exporter import HostReading, read_host
+from health.readings import Readings
 from health.service_checks import HealthRule
-from health.status.readings import Readings
-from health.status.stalls import WATCH_UNITS
-from health.status.view import HealthFinding, failed, probe_failure, unknown
+from health.stalls import WATCH_UNITS
 from inventories.fleet import Fleet, Host
 from inventories.units import CHRONY_UNIT, list_units
 

@@ -8,10 +8,10 @@ from itertools import combinations
 from typing import Any
 
 from govcloud.text import Text
+from health.findings import HealthFinding, failed, unknown
 from health.probes.exporter import HostReading, RoundTrip, read_host
+from health.readings import Readings
 from health.service_checks import HealthRule
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed, unknown
 from inventories.components import Component
 from inventories.fleet import Fleet
 from topology.model import Link

@@ -7,9 +7,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from govcloud.parallel import call_parallel
+from health.findings import StatusView
 from health.kinds.object_store import ObjectStoreView
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
+from health.readings import Readings, probe_fleet
 from health.service_checks import HealthRule, load_service_checks
 from health.status.application_rules import APPLICATION_RULES
 from health.status.applications import (
@@ -22,9 +24,7 @@ from health.status.data_flows import FLOW_RULES, list_flow_views
 from health.status.failover import FAILOVER_RULES, list_failover_views
 from health.status.hosts import HOSTS_RULES, list_hosts_views
 from health.status.links import LINK_RULES, list_link_views
-from health.status.readings import Readings, probe_fleet
 from health.status.upkeep import UPKEEP_RULES, build_host_maintenance_view
-from health.status.view import StatusView
 from health.verdicts import CheckResult, Verdict, combine_verdicts, exit_code_for
 from inventories.fleet import Fleet, HostVariables
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, TimeBudget

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from govcloud.text import Text
+from health.findings import HealthFinding, failed
 from health.probes.exporter import HostReading, SystemStatus, read_host
+from health.readings import Readings
 from health.service_checks import HealthRule
-from health.status.readings import Readings
-from health.status.view import HealthFinding, failed
 from inventories.components import Component
 from inventories.fleet import Fleet
 from playbooks.controller.bundle.versions import newest_by_name, outdated_packages, read_bundle_index

@@ -19,9 +19,9 @@ from topology.derived.applications import (
 )
 from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.kinds import object_store
-from topology.language.model_applications import Hook, Probe, Program
 from topology.language.time_zones import add_time_zone, has_time_zone
 from topology.model import Cloud, SiteRole
+from topology.model.applications import Hook, Probe, Program
 
 ROLES = ("application",)
 DATA = DataDirectory("/var/lib/application", ("govcloud-application",))

@@ -7,10 +7,10 @@ from typing import Any
 from inventories.fences import fence_table_name, render_fence_rules, site_networks
 from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.application_traffic import list_floating_host_ranges
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.kinds.object_store import PEER_PORTS
-from topology.language.releases import MACHINES, RELEASES
 from topology.model import SiteRole
+from topology.model.releases import MACHINES, RELEASES
 from topology.review.parties import is_reserved_account
 
 PATRONI_PORT, PGBACKREST_PORT = 8008, 8432

@@ -18,7 +18,7 @@ from inventories.settings.named_applications import list_dns_records
 from topology.derived import applications
 from topology.derived.data_flows import list_data_flows
 from topology.derived.hostnames import service_domain
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.kinds.dns import list_proxied_databases
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 from topology.kinds.object_store import PORT as S3_PORT

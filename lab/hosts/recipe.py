@@ -10,8 +10,8 @@ from pydantic import Field, StringConstraints, ValidationError
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from topology.language.values import Strict
 from topology.model import Cloud
+from topology.model.values import Strict
 
 SUFFIXES = (".yaml", ".yml")
 

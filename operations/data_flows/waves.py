@@ -15,8 +15,8 @@ from operations.restore.run import require_second_person
 from operations.restore.service import RestoreService
 from topology.derived.data_flows import list_data_flows
 from topology.language.time_zones import add_time_zone
-from topology.language.values import duration
 from topology.model import Cloud
+from topology.model.values import duration
 
 
 def run_wave(service: RestoreService, action: str, approval: Path | None) -> RestoreReport:

@@ -17,7 +17,7 @@ from operations.isolated_failover.hosts import call_concurrently
 from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS, IsolatedFailoverPlan
 from stacks.isolated_network.build import DEADLINE_UNIT
 from stacks.isolated_network.spec import SSH_PORT
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 
 Target = tuple[str, int]
 PROBE_SCRIPT = Path(__file__).parent / "on_hosts" / "try_connections.py"

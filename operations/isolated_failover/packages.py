@@ -15,8 +15,8 @@ from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.streams import send_files
 from playbooks.controller.runner import PLAYBOOKS_DIR
-from topology.language.releases import RELEASES
 from topology.model import Cloud
+from topology.model.releases import RELEASES
 
 REPOSITORY = "/var/lib/govcloud-packages"
 APT_TIMEOUT_S = 3600.0

@@ -13,7 +13,7 @@ from typing import Any
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.text import Text
 from health.probes.exporter import HostReading, read_host
-from health.status.readings import Readings
+from health.readings import Readings
 from inventories.derive import load_kind_settings
 from inventories.hostkeys import KnownHosts
 from inventories.hosts import HostRegistry, PlannedHost
@@ -26,11 +26,11 @@ from playbooks.controller.configured import HostConfigStatus
 from playbooks.controller.selection import ConfigureOptions
 from stacks import names
 from stacks.rollout.locking import lock_cloud
-from stacks.rollout.sites import call_catching_errors, connect
+from stacks.sites import call_catching_errors, connect
 from stacks.store.sharing import PushState
 from topology.derived.applications import find_application
 from topology.derived.protection import ProtectionCause, assess_own_protection
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import SiteRole
 
 REBUILD_TIMEOUT_S = 1800.0

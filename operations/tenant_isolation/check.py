@@ -23,8 +23,8 @@ from operations.tenant_isolation.paths import (
 from operations.tenant_isolation.probing import build_ssh_targets, probe_paths
 from operations.tenant_isolation.servers import list_tenant_servers, read_admissions
 from stacks.budget import site_timeouts
-from stacks.rollout.sites import query_sites
 from stacks.rollout.workspace import open_workspace
+from stacks.sites import query_sites
 from topology.derived.network_flows import list_network_flows
 
 _NOT_DEPLOYED = Text("the server is not deployed", "该服务器尚未部署")

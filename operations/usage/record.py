@@ -33,7 +33,7 @@ from operations.usage.readings import BYTES_PER_MIB, MeteredResource, UsageReadi
 from operations.usage.sites import SiteUsageReader
 from operations.usage.store import LoadSample, UsageStore, locate_usage_file, open_usage_store
 from stacks.encryption import open_secrets
-from stacks.rollout.sites import call_catching_errors
+from stacks.sites import call_catching_errors
 from topology.derived.applications import ResolvedNeed, list_applications
 from topology.derived.hostnames import server_name
 from topology.model import Cloud

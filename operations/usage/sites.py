@@ -12,7 +12,7 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from operations.usage.readings import MIB_PER_GIB, MeteredResource, ServerEvent, UsageReading
 from stacks.paging import Query, list_all_pages
-from stacks.rollout.sites import connect, list_objects, response_json
+from stacks.sites import connect, list_objects, response_json
 from topology.model import Cloud
 
 NOVA_VERSION = "2.58"

@@ -6,7 +6,7 @@ from typing import Any, Protocol
 
 from govcloud.errors import GovcloudError
 from stacks.paging import Query, list_all_pages
-from stacks.rollout.sites import call_catching_errors, connect, http_error
+from stacks.sites import call_catching_errors, connect, http_error
 
 NOVA, NEUTRON, CINDER, KEYSTONE = "compute", "network", "block_storage", "identity"
 MIN_TIMEOUT_S = 60.0

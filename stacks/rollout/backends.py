@@ -18,9 +18,9 @@ from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
 from stacks.rollout.records import BuildRecord
 from stacks.rollout.site_inventory import SiteInventory, read_site_inventories
-from stacks.rollout.sites import check_site_logins
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace
+from stacks.sites import check_site_logins
 
 
 def create_backends(workspace: Workspace, options: RunOptions, terminal: Terminal) -> DeployBackends:

@@ -10,8 +10,8 @@ from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.text import Text
 from stacks.inputs import FoundationInputs
 from stacks.rollout.owners import determine_ownership, parse_owner, read_mark
-from stacks.rollout.sites import Connection, list_objects, query_sites, response_json
 from stacks.shards import Shard
+from stacks.sites import Connection, list_objects, query_sites, response_json
 
 CLAIM_TIMEOUT_S = 30.0
 DEFAULT_DOMAIN = "default"

@@ -11,9 +11,9 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid, TopologyIn
 from govcloud.text import Text
 from stacks.inputs import FoundationInputs
 from stacks.rollout.owners import determine_ownership, read_mark
-from stacks.rollout.sites import Connection, list_objects, query_sites
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.shards import Shard
+from stacks.sites import Connection, list_objects, query_sites
 from topology.addressing import addresses
 from topology.addressing.addresses import AddressPlan
 from topology.addressing.ledger import ledger_path

@@ -15,11 +15,11 @@ from stacks.rollout.locking import lock_cloud
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
 from stacks.rollout.records import BuildResult
-from stacks.rollout.sites import call_catching_errors
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.sites import call_catching_errors
 
 
 def prune(

@@ -15,7 +15,7 @@ from stacks.names import PROJECT as MARK
 from stacks.rollout.claims import find_domain_id
 from stacks.rollout.owners import parse_owner
 from stacks.rollout.parity import DepartmentSummary, SiteSummary
-from stacks.rollout.sites import Connection, query_sites
+from stacks.sites import Connection, query_sites
 
 MIB_PER_GIB = 1024
 INVENTORY_TIMEOUT_S = 120.0

@@ -20,10 +20,10 @@ from stacks.endpoints import SERVICES, read_endpoint_overrides
 from stacks.paging import list_all_pages
 from stacks.rollout.plan import StackStatus, dependency_hash, stack_status
 from stacks.rollout.records import BuildRecord
-from stacks.rollout.sites import Connection, query_sites
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.unrecorded import missing_department_state_error
 from stacks.rollout.workspace import Workspace, open_workspace, removed_stacks
+from stacks.sites import Connection, query_sites
 
 Session = Any
 """A keystoneauth1.session.Session."""

@@ -23,8 +23,8 @@ from health.probes.postgresql import CommitSetting, PostgresReading, Replication
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
 from health.probes.watches import WatchReading
-from health.status.readings import Readings
-from health.status.stalls import WATCH_UNITS
+from health.readings import Readings
+from health.stalls import WATCH_UNITS
 from inventories.components import Component
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet

@@ -17,7 +17,7 @@ from health.probes.credentials import memory_file
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.certificates import CertificatePair
 from tests.dr_drills import pretence
-from topology.language.model_applications import Probe
+from topology.model.applications import Probe
 
 DNS_NAME = "tracker.roads.testcity.internal"
 PASSWORD = "a-password-of-the-probe"

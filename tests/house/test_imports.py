@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+
 import ast
 from collections.abc import Collection, Iterator, Mapping
 from graphlib import CycleError, TopologicalSorter
@@ -42,29 +44,32 @@ def test_imports_of_the_product_form_no_circle() -> None:
     TopologicalSorter(imports_among(product)).prepare()
 
 
-def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
-    """Each subpackage imports only those before it in the list."""
-    sources = [source for source in modules() if source.path.startswith("dr_drills/")]
-    order = (
-        "time_source",
-        "workloads",
-        "evidence",
-        "failover",
-        "faults",
-        "drills",
-        "coverage",
-        "papers",
-        "handbook",
-        "repair",
-    )
-    upward = [
-        (module, target)
-        for module, targets in imports_among(sources).items()
-        for target in targets
-        if order.index(target.split(".")[1]) > order.index(module.split(".")[1])
+def imports_among_subpackages(sources: Collection[Source]) -> Mapping[str, set[str]]:
+    """Treat each subpackage, such as `topology.review`, as one module."""
+    graph = defaultdict(set)
+    for module, targets in imports_among(sources).items():
+        own = ".".join(module.split(".")[:2])
+        graph[own] |= {".".join(target.split(".")[:2]) for target in targets} - {own}
+    return graph
+
+
+def test_subpackages_import_in_one_direction() -> None:
+    product = [source for source in modules() if not source.path.startswith("tests/")]
+
+    TopologicalSorter(imports_among_subpackages(product)).prepare()
+
+
+def test_subpackages_that_import_each_other_are_noticed() -> None:
+    """No module is part of a circle here."""
+    sources = [
+        Source("health/kinds/etcd.py", "from health.status.view import failed\n"),
+        Source("health/status/view.py", ""),
+        Source("health/status/report.py", "from health.kinds.etcd import KIND\n"),
     ]
 
-    assert upward == []
+    TopologicalSorter(imports_among(sources)).prepare()
+    with pytest.raises(CycleError):
+        TopologicalSorter(imports_among_subpackages(sources)).prepare()
 
 
 def test_imports_in_a_circle_are_noticed() -> None:

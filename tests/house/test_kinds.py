@@ -10,7 +10,7 @@ import pytest
 
 from playbooks.controller.plays import read_plays
 from tests.house.sources import ROOT
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 
 
 def roles_of(settings: Path) -> tuple[str, ...]:

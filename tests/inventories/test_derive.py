@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from inventories.derive import derive_inventory, load_kind_settings
 from tests.inventories import clouds
 from tests.inventories.recorded import ROOT, quanzhou
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 
 GOLDEN = ROOT / "tests" / "golden" / "inventories" / "quanzhou.json"
 

@@ -20,7 +20,7 @@ from tests.lab.serve.deployed_city import DEPLOY_SECONDS, THIRD_PARTY_APPLICATIO
 from tests.lab.single_site import LAB
 from tests.lab.timer_controller import ACCOUNT, HOST_NAME, UID, TimerController, boot_controller
 from topology.kinds.monitoring import ALERTMANAGER
-from topology.language.model_rehearsals import DRILL_KINDS
+from topology.model.rehearsals import DRILL_KINDS
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 

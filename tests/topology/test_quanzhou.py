@@ -16,10 +16,10 @@ import yaml
 from topology.addressing import ledger
 from topology.derived.program_files import read_program_files
 from topology.derived.protection import list_protection
-from topology.language.model_applications import Application
-from topology.language.values import Titles
 from topology.load import read
 from topology.model import Cloud, FlavorSize, ServiceKind, SiteRole
+from topology.model.applications import Application
+from topology.model.values import Titles
 
 FILE = Path(__file__).parents[2] / "topology" / "quanzhou.yaml"
 READING = read(FILE)

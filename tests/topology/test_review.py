@@ -10,8 +10,8 @@ import pytest
 
 from tests.topology.changes import load_cases, write_quanzhou
 from tests.topology.town import list_shipped_topologies
+from topology.derived import calendars
 from topology.formats.render import build_document, list_notes
-from topology.review import calendars
 from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 

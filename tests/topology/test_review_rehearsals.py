@@ -21,12 +21,12 @@ from tests.topology.town import ROOT
 from topology.addressing.ledger import load_address_plan
 from topology.assess.repeat_drills import list_drills_to_repeat
 from topology.checks.rehearsals import explain_data_loss, list_production_refusals
+from topology.derived.calendars import evaluate_schedules
 from topology.derived.production_faults import SCENARIO_FAULTS
 from topology.derived.rehearsal_windows import find_window_ends
 from topology.language.init import write_template
 from topology.load import load_cloud
 from topology.model import Cloud, Drill
-from topology.review.calendars import evaluate_schedules
 from topology.review.context import ReviewContext
 from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_windows
 

@@ -13,7 +13,7 @@ from topology.addressing import ledger_rules
 from topology.addressing.slots import AddressLedger, find_conflicts
 from topology.diagnostics.findings import Finding, Place
 from topology.diagnostics.rules import ValidationRule
-from topology.language.values import NAME_PATTERN
+from topology.model.values import NAME_PATTERN
 
 VERSION = 1
 DEPTH_LIMIT = 4

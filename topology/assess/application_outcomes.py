@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from topology.assess import outage_phases
 from topology.assess.database_outcomes import DatabaseOutcome, DataLoss, FailureOutcome, Survival
-from topology.assess.failure_models import ApplicationModel, ApplicationServers
-from topology.assess.failure_state import FailureState, Placement, ServerSlot
 from topology.assess.outage_phases import OutagePhase
+from topology.failure_model.failure_state import FailureState, Placement, ServerSlot
+from topology.failure_model.services import ApplicationModel, ApplicationServers
 
 Phases = tuple[OutagePhase, ...]
 

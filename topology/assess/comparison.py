@@ -12,7 +12,6 @@ from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan
 from topology.assess.assessment import Assessment
 from topology.assess.capacity import CloudCapacity, ResourceAmounts
-from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.database_outcomes import DataLoss
 from topology.assess.document import serialize_counts
 from topology.assess.evidence import DrillEvidence
@@ -22,6 +21,7 @@ from topology.assess.repeat_drills import list_drills_to_repeat
 from topology.assess.search import FailureKey
 from topology.assess.server_changes import ServerChange, list_server_changes, serialize_write_pause
 from topology.assess.subjects import APPLICATION, AssessedSubject
+from topology.failure_model.components import ComponentKind, FailureComponent
 from topology.model import Cloud, Tier
 from topology.review.context import ReviewContext
 

@@ -7,10 +7,10 @@ from enum import IntEnum, StrEnum
 from typing import NamedTuple
 
 from topology.assess import outage_phases
-from topology.assess.databases import DatabaseModel, DatabaseModelState
-from topology.assess.failure_state import FailureState
 from topology.assess.outage_phases import OutagePhase
 from topology.assess.recovery_options import RecoveryOption, list_recovery_options
+from topology.failure_model.databases import DatabaseModel, DatabaseModelState
+from topology.failure_model.failure_state import FailureState
 
 
 class Survival(IntEnum):

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from govcloud.text import Text
-from topology.assess.components import ComponentKind, FailureComponent, FailureEffect
-from topology.assess.hosts import HostGroup
 from topology.assess.subjects import AssessedSubject
+from topology.failure_model.components import ComponentKind, FailureComponent, FailureEffect
+from topology.failure_model.hosts import HostGroup
 
 _KINDS = {
     ComponentKind.SITE: Text("site", "中心"),

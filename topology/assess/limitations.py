@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text
-from topology.assess.failure_models import ApplicationModel, ObjectStoreModel
 from topology.assess.labels import abbreviate_titles
 from topology.assess.subjects import AssessedSubject
 from topology.derived.network_flows import list_network_flows
+from topology.failure_model.services import ApplicationModel, ObjectStoreModel
 from topology.model import Cloud
 
 

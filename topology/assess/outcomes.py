@@ -6,7 +6,6 @@ from collections.abc import Iterator, Mapping
 
 from topology.assess import outage_phases
 from topology.assess.application_outcomes import predict_application_outcomes
-from topology.assess.connectivity import Connectivity
 from topology.assess.database_outcomes import (
     DatabaseOutcome,
     DataLoss,
@@ -14,15 +13,16 @@ from topology.assess.database_outcomes import (
     Survival,
     predict_database_outcomes,
 )
-from topology.assess.databases import (
+from topology.assess.outage_phases import OutagePhase
+from topology.failure_model.connectivity import Connectivity
+from topology.failure_model.databases import (
     DatabaseModel,
     DatabaseModelState,
     list_healthy_states,
     predict_states_after_failures,
 )
-from topology.assess.failure_models import ApplicationModel, AppModel, FailureModel, ObjectStoreModel, ServerPoolModel
-from topology.assess.failure_state import EtcdModel, FailureState, Placement, ServerSlot
-from topology.assess.outage_phases import OutagePhase
+from topology.failure_model.failure_state import EtcdModel, FailureState, Placement, ServerSlot
+from topology.failure_model.services import ApplicationModel, AppModel, FailureModel, ObjectStoreModel, ServerPoolModel
 
 FailureSequence = tuple[FailureState, ...]
 """The cumulative failure state after each successive failure; a single entry if all occur at once."""

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from govcloud.text import NOTHING, Text
 from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
-from topology.assess.failure_models import ApplicationModel, ObjectStoreModel
 from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.derived.protection import ProtectionCause, ProtectionState
 from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
 from topology.derived.timings import MAX_LAG_SECONDS
-from topology.language.values import duration
+from topology.failure_model.services import ApplicationModel, ObjectStoreModel
 from topology.model import Tier
+from topology.model.values import duration
 from topology.planning.cluster_state import Tristate
 
 _WRITES_BLOCKED = Text(

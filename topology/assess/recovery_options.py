@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from topology.assess.databases import DatabaseModel, DatabaseModelState, is_node_up
-from topology.assess.failure_state import FailureState
+from topology.failure_model.databases import DatabaseModel, DatabaseModelState, is_node_up
+from topology.failure_model.failure_state import FailureState
 from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, ObservedNode, ObservedSite, to_tristate
 from topology.planning.plan import build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind

@@ -6,14 +6,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from topology.assess.application_models import OWN_SERVERS, ApplicationModelBuilder
-from topology.assess.failure_models import FailureModel
-from topology.assess.failure_state import ServerSlot
-from topology.assess.hosts import HostGroup, build_default_model
 from topology.derived.dependencies import find_candidates
 from topology.derived.protection import Protection, ProtectionCause, ProtectionState, list_protection
 from topology.derived.service_kind import get_kind_spec, list_databases
-from topology.kinds import MANAGED_APPLICATION
+from topology.failure_model.failure_state import ServerSlot
+from topology.failure_model.hosts import HostGroup, build_default_model
+from topology.failure_model.services import FailureModel
+from topology.kind_names import MANAGED_APPLICATION
+from topology.kinds.application import OWN_SERVERS, ApplicationModelBuilder
 from topology.model import Cloud
 
 APPLICATION = MANAGED_APPLICATION

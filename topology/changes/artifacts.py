@@ -9,7 +9,7 @@ from pathlib import Path, PurePosixPath
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, Workload
 from topology.changes.rules import MISMATCHED_ARTIFACT
-from topology.language.model_applications import Artifact
+from topology.model.applications import Artifact
 from topology.review.artifacts import get_source_path
 
 _VERSION = re.compile(r"\d+(?:\.\d+)+")

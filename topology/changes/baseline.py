@@ -14,7 +14,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.addressing.ledger import ledger_path
 from topology.changes.checkout import copy_topology
-from topology.language.fragments import MAX_PARENT_FOLDERS
+from topology.checks.fragments import MAX_PARENT_FOLDERS
 from topology.language.revision import BaseRevision, BaseUnavailable, locate_in_repository, open_base_revision
 from topology.language.source import MAX_FILE_BYTES, TopologyFile, read_sources
 from topology.language.yaml_parser import parse_yaml

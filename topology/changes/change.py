@@ -14,7 +14,7 @@ from topology.addressing.addresses import AddressPlan
 from topology.addressing.slots import AddressLedger
 from topology.derived.applications import DeclaredApplication, list_applications
 from topology.diagnostics.rules import Path, ValidationRule
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud, Service, Site, Template
 from topology.review.context import ReviewContext
 from topology.review.program_lines import ProgramText, read_program_texts

@@ -8,8 +8,8 @@ from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, pair_entries
 from topology.changes.rules import WEAKER_OBJECTIVE, WEAKER_REPLICATION, WIDER_EXPOSURE
 from topology.derived.applications import list_applications
-from topology.language.model_data_flows import DataFlow, Wave
-from topology.review.calendars import is_less_frequent
+from topology.derived.calendars import is_less_frequent
+from topology.model.data_flows import DataFlow, Wave
 
 
 def find_changed_data_flows(change: TopologyChange) -> Iterator[Harm]:

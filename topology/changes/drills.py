@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange
 from topology.changes.rules import FEWER_DRILLS, UNKNOWN_OUTCOME
+from topology.derived.calendars import is_less_frequent
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Drill
-from topology.review.calendars import is_less_frequent
 
 LEVELS = ("tabletop", "functional", "full")
 

@@ -8,13 +8,13 @@ from datetime import UTC, date, datetime, time, timedelta
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, Workload, pair_entries
 from topology.changes.rules import FEWER_DRILLS, UNKNOWN_OUTCOME, WEAKER_GUARD_RAILS
+from topology.derived.calendars import ITERATIONS, evaluate_schedules
 from topology.derived.rehearsal_intervals import get_rehearsal_interval_s
 from topology.diagnostics.rules import Path
 from topology.language.drill_requirements import TEST_FAILOVER
-from topology.language.model_rehearsals import Blackout, DrillConsent, Rehearsals, RehearsalWindow
-from topology.language.values import duration
 from topology.model import Cloud, Service, Tier
-from topology.review.calendars import ITERATIONS, evaluate_schedules
+from topology.model.rehearsals import Blackout, DrillConsent, Rehearsals, RehearsalWindow
+from topology.model.values import duration
 
 MAX_WINDOW_S = 366 * 86400
 """The maximum length of a drill window in comparisons, which keeps its end date from overflowing."""

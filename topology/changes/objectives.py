@@ -13,8 +13,8 @@ from topology.derived.applications import DeclaredApplication
 from topology.derived.backup_space import DEFAULT_DAYS
 from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import ValidationRule
-from topology.language.values import duration
 from topology.model import Service, Tier
+from topology.model.values import duration
 
 _BACKUP_WORDS = re.compile("backup|dump", re.IGNORECASE)
 

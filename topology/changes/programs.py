@@ -13,7 +13,7 @@ from topology.changes.change import CloudRevision, Harm, TopologyChange, pair_en
 from topology.changes.rules import DISCONNECTED_NEED
 from topology.derived.applications import DeclaredApplication
 from topology.derived.need_values import APPLICATION_VALUE
-from topology.language.model_applications import Need
+from topology.model.applications import Need
 from topology.review.program_lines import ProgramLine, ProgramText
 from topology.review.program_values import mentions_path
 

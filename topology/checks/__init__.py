@@ -25,7 +25,7 @@ from topology.checks.zones import ZONE_CHECKS
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.positions import Places
 from topology.model import Cloud
 

@@ -7,14 +7,19 @@ from pathlib import PurePosixPath
 
 from govcloud.text import Text
 from topology.checks.application_rules import build_application_check, list_described_applications
-from topology.derived.applications import NEED_KINDS, DeclaredApplication, NeedKind, count_reserved_connections
+from topology.derived.applications import (
+    NEED_KINDS,
+    RESERVED_NAMES,
+    DeclaredApplication,
+    NeedKind,
+    count_reserved_connections,
+)
 from topology.derived.need_values import APPLICATION_VALUE, MARK_VALUE
 from topology.derived.program_files import is_reserved_path, is_system_directory
 from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
-from topology.kinds.app import RESERVED_NAMES
-from topology.language.model_applications import Need
 from topology.model import Cloud
+from topology.model.applications import Need
 
 RESERVED_NEED_NAMES = frozenset(
     {APPLICATION_VALUE, MARK_VALUE, "true", "false", "none", "self", "loop", "and", "or", "not", "in", "is", "if"}

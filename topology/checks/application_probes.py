@@ -11,9 +11,9 @@ from topology.checks.application_rules import build_application_check
 from topology.derived.applications import DeclaredApplication
 from topology.derived.need_values import MARK_VALUE
 from topology.diagnostics.rules import Path, Problem
-from topology.language.model_applications import ProbeStep
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud
+from topology.model.applications import ProbeStep
 
 PHASES = ("login", "write", "read", "cleanup")
 HTTP_METHODS = ("get", "post", "put", "patch", "delete")

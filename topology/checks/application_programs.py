@@ -11,8 +11,8 @@ from topology.checks.application_rules import build_application_check
 from topology.derived.applications import HEALTH_PORT, HTTPS_PORT, DeclaredApplication
 from topology.derived.program_files import is_reserved_path, is_system_directory
 from topology.diagnostics.rules import Path, Problem
-from topology.language.model_applications import MAX_NEEDS
 from topology.model import Cloud
+from topology.model.applications import MAX_NEEDS
 
 PLATFORM_PORTS = (
     (range(22, 23), Text("SSH", "SSH")),

@@ -9,9 +9,9 @@ from topology.checks.application_rules import build_application_check, list_desc
 from topology.derived.applications import DeclaredApplication, list_applications
 from topology.derived.hostnames import service_domain
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
-from topology.language.model_applications import sort_by_dependencies
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud
+from topology.model.applications import sort_by_dependencies
 
 _ADD_PORT = Text(
     "add port: PORT, the port on which the application serves HTTP", "请添加 port: 端口，即应用提供 HTTP 服务的端口"

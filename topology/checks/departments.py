@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
 
 # A host name has at most 63 characters, of which a dash and a two-digit server number take three.

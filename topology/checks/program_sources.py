@@ -13,6 +13,7 @@ from govcloud.text import Text
 from topology.checks.application_programs import find_covering_folder
 from topology.checks.application_rules import list_described_applications
 from topology.derived.applications import DeclaredApplication
+from topology.derived.calendars import MAX_EXPRESSIONS, CalendarSchedule, evaluate_schedules
 from topology.derived.need_values import list_template_values
 from topology.derived.program_files import ProgramFile, read_program_files
 from topology.diagnostics.findings import Finding, Place, Severity
@@ -20,7 +21,6 @@ from topology.diagnostics.rules import MAX_FINDINGS, ValidationRule
 from topology.language.positions import Places
 from topology.language.source import MAX_FILES, PROGRAMS_FOLDER, SUFFIXES, printable_path, read_head
 from topology.model import Cloud
-from topology.review.calendars import MAX_EXPRESSIONS, CalendarSchedule, evaluate_schedules
 
 SCHEDULES_UNCHECKED = ValidationRule(
     "T129",

@@ -19,8 +19,8 @@ from topology.derived.rehearsals import (
 )
 from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
-from topology.language.model_rehearsals import DrillKind
 from topology.model import Cloud, Drill, SiteRole
+from topology.model.rehearsals import DrillKind
 
 _NOT_ENABLED = Text("the topology has no `rehearsals` section", "拓扑中没有 `rehearsals`")
 

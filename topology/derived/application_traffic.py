@@ -13,7 +13,7 @@ from topology.derived.applications import DeclaredApplication, find_application,
 from topology.derived.cloud_cache import cache_per_cloud
 from topology.derived.network_flows import list_flow_ingress
 from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
 
 NAMED_ZONE = "zone:"

@@ -10,12 +10,20 @@ from typing import Literal
 
 from govcloud.text import Text
 from topology.derived.hostnames import service_domain
-from topology.language.model_applications import Application, Need
-from topology.language.model_renames import CurrentNames
 from topology.model import Cloud
+from topology.model.applications import Application, Need
+from topology.model.renames import CurrentNames
 
 NeedKind = Literal["database", "bucket", "folder", "secret", "application"]
 NEED_KINDS: tuple[NeedKind, ...] = ("database", "bucket", "folder", "secret", "application")
+RESERVED_NAMES = frozenset(
+    {
+        *("postgres", "replicator", "rewinder", "public", "none", "template0", "template1"),
+        *("all", "replication", "samerole", "sameuser"),
+        *("backups", "restapi", "rewind", "superuser"),
+    }
+)
+"""Names that are reserved by PostgreSQL, by pg_hba.conf, or by the cloud's own secrets."""
 STORAGE_NAME_LIMIT = 63
 """PostgreSQL truncates longer names."""
 

@@ -10,8 +10,8 @@ from typing import Literal
 from topology.derived.applications import DeclaredApplication, find_application
 from topology.derived.cloud_cache import cache_per_cloud
 from topology.derived.service_kind import APPLICATION, NAMED_DEPARTMENT, NETWORK, KindIngressRule
-from topology.language.model_flows import NetworkFlow
 from topology.model import Cloud
+from topology.model.flows import NetworkFlow
 
 
 @dataclass(frozen=True)

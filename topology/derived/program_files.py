@@ -12,8 +12,8 @@ from pathlib import Path, PurePosixPath
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from topology.language.model_applications import Program
 from topology.language.source import printable_path
+from topology.model.applications import Program
 
 MAX_PROGRAM_BYTES = 1024 * 1024
 MAX_PROGRAM_FILES = 200

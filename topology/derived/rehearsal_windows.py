@@ -8,9 +8,9 @@ from datetime import UTC, datetime, timedelta
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from topology.language.model_rehearsals import RehearsalWindow
+from topology.derived.calendars import ITERATIONS, evaluate_schedules
 from topology.model import Cloud
-from topology.review.calendars import ITERATIONS, evaluate_schedules
+from topology.model.rehearsals import RehearsalWindow
 
 NEVER = datetime.max.replace(tzinfo=UTC)
 """The end time of the drill window in a cloud that declares no windows, where drills may run at any time."""

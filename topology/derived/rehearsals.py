@@ -12,9 +12,9 @@ from topology.derived.applications import find_application, find_dns_service, li
 from topology.derived.dependencies import list_dependencies
 from topology.derived.hostnames import server_name
 from topology.derived.links import link_names
-from topology.language.model_rehearsals import DRILL_KINDS, Blackout, DrillConsent, DrillKind
 from topology.language.time_zones import to_local_time
 from topology.model import Cloud
+from topology.model.rehearsals import DRILL_KINDS, Blackout, DrillConsent, DrillKind
 
 PLATFORM_KINDS = frozenset({"etcd", "dns", "repository", "monitoring"})
 """The service kinds that hold no department's data, and so need no drill opt-in beyond the `rehearsals` section."""

@@ -8,15 +8,15 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal
 
 from govcloud.text import Text
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from topology.assess.failure_models import FailureModel
-    from topology.assess.failure_state import ServerSlot
-    from topology.assess.hosts import HostGroup
     from topology.diagnostics.rules import TopologyCheck
+    from topology.failure_model.failure_state import ServerSlot
+    from topology.failure_model.hosts import HostGroup
+    from topology.failure_model.services import FailureModel
     from topology.model import Cloud, Service
     from topology.review.context import ReviewRule
 

@@ -38,9 +38,9 @@ from topology.editing.yaml_text import insert_entry, render_flow
 from topology.language.decoding import detect_encoding
 from topology.language.source import PROGRAMS_FOLDER, TopologyFile, printable_path, read_sources
 from topology.language.suggestions import suggest_value
-from topology.language.values import NAME_PATTERN
 from topology.load import Reading, cloud_of, parse_sources
 from topology.model import Cloud
+from topology.model.values import NAME_PATTERN
 from topology.review.acceptance import apply_acceptances
 from topology.review.run import review_topology
 

@@ -13,13 +13,13 @@ from topology.derived.program_files import ProgramFile, read_program_files
 from topology.diagnostics.rules import Path as KeyPath
 from topology.editing.yaml_text import list_block_lines, replace_value
 from topology.language.decoding import decode
-from topology.language.model_applications import Application
 from topology.language.positions import Places
 from topology.language.schema_errors import parse_application
 from topology.language.source import TopologyFile, printable_path, read_sources
 from topology.language.suggestions import suggest_value
 from topology.language.yaml_parser import parse_yaml
 from topology.model import Cloud
+from topology.model.applications import Application
 
 DESCRIPTION_FILE = "application.yaml"
 EXAMPLES_FOLDER = Path(__file__).parents[2] / "examples"

@@ -5,26 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
-from topology.assess.failure_models import AppModel
-from topology.assess.failure_state import ServerSlot
-from topology.assess.hosts import HostGroup, get_full_placement, get_placement, group_hosts
+from topology.derived.applications import RESERVED_NAMES
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import MANAGEMENT, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.diagnostics.rules import Problem
+from topology.failure_model.failure_state import ServerSlot
+from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
+from topology.failure_model.services import AppModel
 from topology.kinds.postgresql import build_database_model
 from topology.model import Cloud, SiteRole
 from topology.review.context import ReviewContext, error_rule, warning_rule
 
 PORT = 443
-RESERVED_NAMES = frozenset(
-    {
-        *("postgres", "replicator", "rewinder", "public", "none", "template0", "template1"),
-        *("all", "replication", "samerole", "sameuser"),
-        *("backups", "restapi", "rewind", "superuser"),
-    }
-)
-"""Names that are reserved by PostgreSQL, by pg_hba.conf, or by the cloud's own secrets."""
 
 
 def _find_closed_apps(context: ReviewContext) -> Iterator[Problem]:

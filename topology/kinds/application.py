@@ -5,17 +5,147 @@ A topology cannot declare a service of this kind. The model derives one from eac
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from functools import cached_property
 
 from govcloud.text import Text
-from topology.assess.application_models import ApplicationModelBuilder
-from topology.assess.failure_models import ApplicationModel
-from topology.assess.failure_state import ServerSlot
-from topology.assess.hosts import HostGroup
-from topology.derived.applications import HEALTH_PORT, HTTPS_PORT, list_applications
+from topology.derived.applications import (
+    HEALTH_PORT,
+    HTTPS_PORT,
+    DeclaredApplication,
+    find_dns_service,
+    list_applications,
+)
 from topology.derived.network_flows import list_flow_ingress
 from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec
-from topology.model import Cloud
+from topology.derived.timings import DNS_CHECK_SECONDS
+from topology.failure_model.failure_state import Placement, ServerSlot
+from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
+from topology.failure_model.services import ApplicationModel, ApplicationServers, DnsModel, NeededDatabase, NeededStore
+from topology.kinds.object_store import build_replica_model
+from topology.kinds.postgresql import build_database_model
+from topology.model import Cloud, SiteRole
+
+OWN_SERVERS = "server"
+HostGroups = dict[ServerSlot, HostGroup]
+
+
+class ApplicationModelBuilder:
+    """Builds the failure models of one cloud's applications.
+
+    An application can depend on several services of one kind. The role of a dependency's servers therefore includes
+    the name of its service or application, and only the application's own servers have the role OWN_SERVERS.
+    """
+
+    def __init__(self, cloud: Cloud) -> None:
+        self._cloud = cloud
+        self._databases: dict[str, tuple[NeededDatabase, HostGroups]] = {}
+
+    def build(self, application: DeclaredApplication) -> tuple[ApplicationModel, Mapping[ServerSlot, HostGroup]]:
+        """Return an application's failure model, and the groups of hosts on which it depends."""
+        hosts: HostGroups = {}
+        chain = self._list_in_start_order(application)
+        databases = {
+            name: self._add_database(name, hosts) for one in chain for name in _list_services(one, is_database=True)
+        }
+        stores = {
+            name: self._add_store(name, hosts) for one in chain for name in _list_services(one, is_database=False)
+        }
+        servers = tuple(self._add_servers(one, hosts, is_own=one is application) for one in chain)
+        return ApplicationModel(servers, tuple(databases.values()), tuple(stores.values())), hosts
+
+    @cached_property
+    def _by_name(self) -> dict[str, DeclaredApplication]:
+        return {application.name: application for application in list_applications(self._cloud)}
+
+    @cached_property
+    def _needed_names(self) -> frozenset[str]:
+        return frozenset(name for application in self._by_name.values() for name in _list_needed(application))
+
+    def _list_in_start_order(self, application: DeclaredApplication) -> list[DeclaredApplication]:
+        """Return an application's direct and indirect dependencies in start order, followed by the application."""
+        ordered, seen, pending = [], {application.name}, [application]
+        while pending:
+            name = next((name for name in _list_needed(pending[-1]) if name not in seen), None)
+            if name is None:
+                ordered.append(pending.pop())
+            else:
+                seen.add(name)
+                pending.append(self._by_name[name])
+        return ordered
+
+    def _add_database(self, name: str, hosts: HostGroups) -> NeededDatabase:
+        if name not in self._databases:
+            model, groups = build_database_model(self._cloud, name)
+            roles = tuple({_build_role(group.service): slot.role for slot, group in groups.items()}.items())
+            renamed = {slot._replace(role=_build_role(group.service)): group for slot, group in groups.items()}
+            self._databases[name] = NeededDatabase(name, model, roles), renamed
+        database, renamed = self._databases[name]
+        hosts |= renamed
+        return database
+
+    def _add_store(self, name: str, hosts: HostGroups) -> NeededStore:
+        model = build_replica_model(self._cloud, name)
+        hosts |= group_hosts(_build_role(name), name, model.servers)
+        return NeededStore(name, model, _build_role(name))
+
+    def _add_dns(self, application: DeclaredApplication, hosts: HostGroups) -> DnsModel | None:
+        """Return the model of the application's DNS servers and database proxies, or None if it uses neither."""
+        # A managed application reaches object stores and other applications by address, through its local proxy.
+        resolves_names = not application.is_managed and application.list_needs("bucket", "application")
+        if not (application.is_routed or resolves_names or application.list_needs("database")):
+            return None
+        name = find_dns_service(self._cloud, application)
+        if name is None:
+            return None
+        service, servers = self._cloud.services[name], get_full_placement(self._cloud, name)
+        hosts |= group_hosts(_build_role(name), name, servers)
+        active = get_placement(self._cloud, service, SiteRole.ACTIVE)
+        return DnsModel(_build_role(name), servers, active, service.ttl + DNS_CHECK_SECONDS)
+
+    def _add_servers(self, application: DeclaredApplication, hosts: HostGroups, *, is_own: bool) -> ApplicationServers:
+        spec, role = application.spec, OWN_SERVERS if is_own else _build_role(application.name)
+        active, dr = (
+            self._count_servers_by_site(application, SiteRole.ACTIVE),
+            self._count_servers_by_site(application, SiteRole.DR),
+        )
+        is_shared = application.is_managed or application.name in self._needed_names
+        for site, count in (*active, *dr):
+            owner = application.name if is_shared else ""
+            hosts[ServerSlot(role, site)] = HostGroup(owner, site, 1, count, is_self_managed=not application.is_managed)
+        return ApplicationServers(
+            role=role,
+            # An application that is placed only at DR sites serves its users from there.
+            active=active or dr,
+            dr=dr if active else (),
+            dns=self._add_dns(application, hosts),
+            databases=_list_services(application, is_database=True),
+            stores=_list_services(application, is_database=False),
+            needed_roles=tuple(map(_build_role, _list_needed(application))),
+            is_managed=application.is_managed,
+            is_routed=application.is_routed,
+            single_start_s=spec.program.start_timeout if spec.program and spec.run == "one" else None,
+            has_unreplicated_volume=spec.data is None and self._cloud.templates[spec.template].volume_gb > 0,
+        )
+
+    def _count_servers_by_site(self, application: DeclaredApplication, role: SiteRole) -> Placement:
+        sites = (site for site in self._cloud.sites_of(application.department) if self._cloud.sites[site].role is role)
+        return tuple((site, count) for site in sites if (count := self._cloud.count_instances(application.spec, site)))
+
+
+def _build_role(owner: str) -> str:
+    return f"{OWN_SERVERS} of {owner}"
+
+
+def _list_needed(application: DeclaredApplication) -> Iterator[str]:
+    return (need.application for need in application.spec.needs.values() if need.application)
+
+
+def _list_services(application: DeclaredApplication, *, is_database: bool) -> tuple[str, ...]:
+    """Return the database services, or else the object stores, that hold an application's data."""
+    needs = application.spec.needs.values()
+    names = (need.database if is_database else need.bucket or need.store for need in needs)
+    return tuple(sorted({name for name in names if name}))
 
 
 def _build_failure_model(cloud: Cloud, name: str) -> tuple[ApplicationModel, Mapping[ServerSlot, HostGroup]]:

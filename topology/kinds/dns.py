@@ -10,9 +10,9 @@ from topology.derived.applications import HTTPS_PORT, find_dns_service, list_app
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import ANY, MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceKindSpec
 from topology.diagnostics.rules import Problem
-from topology.kinds import MANAGED_APPLICATION
-from topology.language.values import duration
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
+from topology.model.values import duration
 from topology.review.context import ReviewContext, warning_rule
 
 FIRST_PORT = 5000

@@ -6,14 +6,14 @@ from collections.abc import Iterator, Mapping
 from itertools import combinations
 
 from govcloud.text import Text
-from topology.assess.failure_state import EtcdModel, ServerSlot
-from topology.assess.hosts import HostGroup, get_full_placement, group_hosts
 from topology.derived import application_traffic as traffic
 from topology.derived.dependencies import find_candidates
 from topology.derived.distances import round_trips
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
 from topology.derived.timings import MAX_ELECTION_MS, compute_etcd_timings
 from topology.diagnostics.rules import Problem
+from topology.failure_model.failure_state import EtcdModel, ServerSlot
+from topology.failure_model.hosts import HostGroup, get_full_placement, group_hosts
 from topology.model import Cloud, Service
 from topology.review.context import ReviewContext, error_rule, warning_rule
 

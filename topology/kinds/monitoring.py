@@ -8,7 +8,7 @@ from itertools import takewhile
 from govcloud.text import Text
 from topology.derived.service_kind import HOSTS, MANAGEMENT, SERVICE, KindIngressRule, ServiceKindSpec
 from topology.diagnostics.rules import Problem
-from topology.kinds import MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
 from topology.review.context import ReviewContext, warning_rule
 

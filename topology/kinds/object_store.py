@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
-from topology.assess.failure_models import ObjectStoreModel
-from topology.assess.failure_state import ServerSlot
-from topology.assess.hosts import HostGroup, get_full_placement, group_hosts
 from topology.derived import application_traffic as traffic
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
+from topology.failure_model.failure_state import ServerSlot
+from topology.failure_model.hosts import HostGroup, get_full_placement, group_hosts
+from topology.failure_model.services import ObjectStoreModel
 from topology.model import Cloud
 
 PORT = 8080

@@ -6,18 +6,18 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
-from topology.assess.databases import DatabaseModel, count_etcd_voters
-from topology.assess.failure_state import EtcdModel, ServerSlot
-from topology.assess.hosts import HostGroup, get_full_placement, get_placement, group_hosts
 from topology.derived import application_traffic as traffic
 from topology.derived.data_flows import list_service_flows
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import MIN_RTO, MIN_TTL, SAFE_RTO, compute_patroni_timings
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
+from topology.failure_model.databases import DatabaseModel, count_etcd_voters
+from topology.failure_model.failure_state import EtcdModel, ServerSlot
+from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
 from topology.language.postgresql_parameters import PARAMETER_CHECKS
-from topology.language.values import duration
 from topology.model import Cloud, SiteRole
+from topology.model.values import duration
 from topology.review.context import ReviewContext, error_rule, warning_rule
 
 MIN_STRICT_REPLICAS = 3

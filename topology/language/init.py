@@ -8,7 +8,7 @@ from pathlib import Path
 
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
-from topology.language.values import NAME_PATTERN
+from topology.model.values import NAME_PATTERN
 
 DEFAULT_NAME = "mycity"
 IMAGE = "debian-12.yaml"

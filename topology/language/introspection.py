@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Union, get_args, get_origin
 
 from topology.diagnostics.rules import Path
-from topology.language.values import Strict
 from topology.model import Cloud
+from topology.model.values import Strict
 
 
 def object_at(path: Path) -> type[Strict] | None:

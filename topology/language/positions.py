@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from govcloud.text import NOTHING, Text
 from topology.diagnostics.findings import Finding, Place
 from topology.diagnostics.rules import Path, Problem, ValidationRule
-from topology.language.model_renames import CurrentNames, collect_current_names
+from topology.model.renames import CurrentNames, collect_current_names
 
 _TEMPLATE_KEYS = frozenset({"zone", "flavor", "image", "volume_gb", "openings"})
 """The keys that the service of a managed application takes from the application's template."""

@@ -12,8 +12,8 @@ from pydantic.json_schema import GenerateJsonSchema
 
 from topology.language.descriptions import KEY_DESCRIPTIONS, OBJECT_DESCRIPTIONS
 from topology.language.introspection import walk_object_types
-from topology.language.values import Strict, duration, is_duration
 from topology.model import Cloud
+from topology.model.values import Strict, duration, is_duration
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
 SCHEMA_ID = "urn:govcloud:topology:1"

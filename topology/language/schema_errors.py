@@ -16,14 +16,14 @@ from topology.diagnostics.rules import MAX_FINDINGS, Path, ValidationRule, forma
 from topology.diagnostics.secrets import HIDDEN, is_secret_name
 from topology.language.alternatives import SECRET_ADVICE, suggest_alternative
 from topology.language.introspection import object_at
-from topology.language.model_applications import Application
 from topology.language.positions import Places
 from topology.language.salvage import salvage_cloud
 from topology.language.suggestions import find_closest, suggest_value
 from topology.language.text_rules import INVISIBLE_CHARACTER
 from topology.language.value_formats import FORMAT_HINTS
-from topology.language.values import NAME_PATTERN
 from topology.model import Cloud
+from topology.model.applications import Application
+from topology.model.values import NAME_PATTERN
 
 _KEY_SYNONYMS = {
     "json": "json_body", "expect": "contains", "has": "contains", "checksum": "sha256", "dest": "to",

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from govcloud.text import Text
-from topology.language import model_applications as applications
-from topology.language.model_billing import Money
-from topology.language.model_flows import FlowEndName, PortRange
-from topology.language.model_oversight import TargetName
-from topology.language.values import Argument, JumpHostAddress, Webhook
+from topology.model import applications
+from topology.model.billing import Money
+from topology.model.flows import FlowEndName, PortRange
+from topology.model.oversight import TargetName
+from topology.model.values import Argument, JumpHostAddress, Webhook
 
 _PATH_CHARACTERS = Text(
     "each part starts with a letter, a digit or _, and has no spaces", "各级名称以字母、数字或 _ 开头，且不含空格"

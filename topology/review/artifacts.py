@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.diagnostics.rules import Problem
-from topology.language.model_applications import Artifact
 from topology.model import Cloud
+from topology.model.applications import Artifact
 from topology.review.context import ReviewContext, warning_rule
 from topology.review.hosts import is_loopback_host
 

@@ -11,7 +11,7 @@ from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.prices import compute_yearly_cost, find_prices, get_billing_zone, list_owners_of, list_price_days
 from topology.diagnostics.rules import Problem
-from topology.language.model_billing import DemandRequest
+from topology.model.billing import DemandRequest
 from topology.review.context import ReviewContext, error_rule, warning_rule
 
 _FIX = Text("declare fewer or smaller resources, or have the budget raised", "请减少或缩小资源，或申请提高预算")

@@ -11,8 +11,8 @@ from pathlib import PurePosixPath
 
 from topology.derived.applications import list_applications
 from topology.diagnostics.rules import Path
-from topology.language.model_applications import ProbeStep
 from topology.model import Cloud
+from topology.model.applications import ProbeStep
 
 _SHELLS = frozenset({"sh", "bash", "dash", "ash", "zsh", "ksh"})
 _OPTIONS_WITH_VALUE = {

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.diagnostics.rules import Problem
-from topology.language.model_applications import ProbeStep
+from topology.model.applications import ProbeStep
 from topology.review.command_lines import Command, list_host_commands, list_power_commands, list_probe_steps
 from topology.review.context import FileProblem, ReviewContext, warning_rule
 from topology.review.program_scripts import list_unattended_lines

@@ -20,8 +20,8 @@ from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
 
 if TYPE_CHECKING:
     from topology.addressing.addresses import AddressPlan
+    from topology.derived.calendars import CalendarSchedule
     from topology.derived.service_kind import ServiceDependency
-    from topology.review.calendars import CalendarSchedule
     from topology.review.image_files import ImageFile
     from topology.review.program_lines import ProgramText
 

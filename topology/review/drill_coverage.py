@@ -10,8 +10,8 @@ from govcloud.text import Text
 from topology.diagnostics.rules import Problem
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.language.time_zones import to_local_time
-from topology.language.values import duration
 from topology.model import Cloud, Drill
+from topology.model.values import duration
 from topology.review.context import ReviewContext, warning_rule
 from topology.review.drills import (
     CLIENT_VISIBLE,

@@ -7,13 +7,13 @@ from datetime import UTC, datetime, timedelta
 from itertools import islice, pairwise
 
 from govcloud.text import Text
+from topology.derived.calendars import MAX_EXPRESSIONS, CalendarSchedule
 from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import Problem
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.language.time_zones import to_local_time
-from topology.language.values import duration
 from topology.model import Cloud
-from topology.review.calendars import MAX_EXPRESSIONS, CalendarSchedule
+from topology.model.values import duration
 from topology.review.context import ReviewContext, warning_rule
 
 DRILLED_LEVEL = 5

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.timings import MIN_RTO, SAFE_RTO, has_fast_failover
 from topology.diagnostics.rules import Problem
-from topology.language.values import duration
+from topology.model.values import duration
 from topology.review.context import ReviewContext, warning_rule
 
 UNATTENDED_SCENARIO = "site-network-loss-unattended"

@@ -10,9 +10,9 @@ from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.backup_space import COMPRESSION, DATA_SHARE, DEFAULT_DAYS
 from topology.diagnostics.rules import Problem
-from topology.language.model_applications import Program
-from topology.language.values import duration
 from topology.model import Service
+from topology.model.applications import Program
+from topology.model.values import duration
 from topology.review.capacity import FULL_STANDBY_LEVEL
 from topology.review.context import ReviewContext, get_data_capacity_gb, warning_rule
 from topology.review.links import GIB_TO_MBIT

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.diagnostics.rules import Problem
-from topology.language.values import duration
 from topology.model import Site
+from topology.model.values import duration
 from topology.review.context import ReviewContext, warning_rule
 
 TIMEOUT_RANGES = {"api": (3, 120), "boot": (60, 3600)}

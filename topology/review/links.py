@@ -10,7 +10,7 @@ from itertools import combinations, islice
 from govcloud.text import Text
 from topology.derived.service_kind import get_kind_spec, is_database
 from topology.diagnostics.rules import Path, Problem
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.suggestions import are_near_duplicates
 from topology.model import Cloud
 from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule

@@ -9,10 +9,10 @@ from govcloud.text import Text
 from topology.derived.applications import DeclaredApplication, find_dns_service, list_applications
 from topology.derived.service_kind import get_kind_spec, is_database
 from topology.diagnostics.rules import Problem
-from topology.language.values import duration
 from topology.model import Tier
+from topology.model.recovery_levels import LEVELS
+from topology.model.values import duration
 from topology.review.context import ReviewContext, warning_rule
-from topology.standards.recovery_levels import LEVELS
 
 MAX_RPO_BY_LEVEL = {level: LEVELS[level].most_rpo for level in (6, 5)}
 """The maximum RPO in seconds per GB/T 20988 level (informative annex), where editions and interpretations agree."""

@@ -12,8 +12,8 @@ from topology.derived.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estima
 from topology.derived.dependencies import list_dependencies
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Path, Problem
-from topology.language.values import duration
 from topology.model import Tier
+from topology.model.values import duration
 from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule
 
 MANUAL_FAILOVER_S = 420

@@ -17,16 +17,16 @@ from topology.checks.rehearsals import (
     list_tested_applications,
 )
 from topology.derived.applications import find_application, list_applications
+from topology.derived.calendars import ITERATIONS
 from topology.derived.links import link_names
 from topology.derived.production_faults import SCENARIO_FAULTS, find_drill_obstacle
 from topology.derived.rehearsal_windows import NEVER, find_period_end, merge_periods
 from topology.derived.rehearsals import list_missing_consents, map_host_services
 from topology.diagnostics.rules import Problem
 from topology.language.drill_requirements import TEST_FAILOVER
-from topology.language.model_rehearsals import DrillKind, RehearsalWindow
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud, Drill
-from topology.review.calendars import ITERATIONS
+from topology.model.rehearsals import DrillKind, RehearsalWindow
 from topology.review.context import ReviewContext, error_rule, warning_rule
 from topology.review.drills import format_local_time, list_scheduled_drills
 

@@ -11,18 +11,18 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan
+from topology.derived.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.derived.protection import Protection
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS, Problem
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.positions import Places
 from topology.model import Cloud
 from topology.review.access import ACCESS_REVIEWS
 from topology.review.applications import APPLICATION_REVIEWS
 from topology.review.artifacts import ARTIFACT_REVIEWS, read_artifact_checksums
 from topology.review.budgets import BUDGET_REVIEWS
-from topology.review.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.review.capacity import CAPACITY_REVIEWS
 from topology.review.commands import COMMAND_REVIEWS
 from topology.review.context import FileProblem, ReviewContext, ReviewRule

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from topology.assess.database_outcomes import DataLoss, Survival
-from topology.assess.failure_models import ObjectStoreModel
 from topology.assess.grading import GradedOutcome
 from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.derived.protection import ProtectionCause
 from topology.derived.service_kind import get_kind_spec
+from topology.failure_model.services import ObjectStoreModel
 from topology.planning.cluster_state import Tristate, to_tristate
 
 

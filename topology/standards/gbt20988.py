@@ -5,14 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 
 from govcloud.text import Text
-from topology.standards.criteria import has_no_data_loss, has_standby_servers, is_replicated
-from topology.standards.recovery_levels import (
+from topology.model.recovery_levels import (
     EDITION,
     PROVIDER_DOCS_SOURCE,
     REPRODUCED_TABLES_SOURCE,
     UNVERIFIED_SOURCE,
+    StandardSource,
 )
-from topology.standards.requirement import RequirementTest, StandardRequirement, StandardSource
+from topology.standards.criteria import has_no_data_loss, has_standby_servers, is_replicated
+from topology.standards.requirement import RequirementTest, StandardRequirement
 
 
 def _build_requirement(

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from govcloud.text import Text
+from topology.model.recovery_levels import StandardSource
 from topology.standards.criteria import fails_over_in_real_time, is_replicated, recovers_automatically
-from topology.standards.requirement import StandardRequirement, StandardSource
+from topology.standards.requirement import StandardRequirement
 
 STANDARD = "GB/T 22239"
 EDITION = "2019"

@@ -7,9 +7,9 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from topology.assess.assessment import Assessment, SubjectOutcome
+from topology.model.recovery_levels import LEVELS
 from topology.planning.cluster_state import Tristate, tristate_all, tristate_not
 from topology.standards import gbt20988, gbt22239
-from topology.standards.recovery_levels import LEVELS
 from topology.standards.requirement import StandardRequirement
 
 

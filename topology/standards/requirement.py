@@ -4,21 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.assess.grading import GradedOutcome
 from topology.assess.subjects import AssessedSubject
+from topology.model.recovery_levels import StandardSource
 from topology.planning.cluster_state import Tristate
-
-
-class StandardSource(NamedTuple):
-    """Where the wording of a standard was taken from. `at` is the URL, or empty if no original was accessible."""
-
-    name: Text
-    at: str
-    official: bool = False
-
 
 RequirementTest = Callable[[AssessedSubject, GradedOutcome], Tristate]
 """A function that returns whether a service or application meets a requirement, given its outcome after a loss."""

@@ -29,8 +29,8 @@ from topology.derived.rehearsals import (
     list_target_services,
     list_test_failover_subjects,
 )
-from topology.language.model_rehearsals import DrillKind
 from topology.model import Cloud
+from topology.model.rehearsals import DrillKind
 from topology.planning.steps import StepAction
 from topology.review.drills import format_local_time
 

@@ -9,7 +9,7 @@ from pydantic import Field, StringConstraints, model_validator
 from pydantic_core import PydanticCustomError
 
 from dr_drills.drills.scenarios.faults import FAULTS_BY_ID
-from topology.language.values import Duration, Name, Strict, Title
+from topology.model.values import Duration, Name, Strict, Title
 from topology.planning.steps import PlanKind
 
 

@@ -12,7 +12,7 @@ from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
 from govcloud.polling import poll
 from govcloud.text import Text
-from stacks.rollout.sites import Connection, call_catching_errors, connect, http_error, response_json
+from stacks.sites import Connection, call_catching_errors, connect, http_error, response_json
 
 API_TIMEOUT_S = 5.0
 """Timeout for one API call; short, because the site may be down."""

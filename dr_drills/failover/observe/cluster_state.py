@@ -17,7 +17,7 @@ from health.probes.etcd import EtcdReading, read_etcd
 from health.probes.exporter import HostReading, read_host
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
-from health.status.readings import Readings
+from health.readings import Readings
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from topology.planning.cluster_state import (

@@ -22,7 +22,7 @@ from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
-from health.status.readings import Readings, probe_fleet
+from health.readings import Readings, probe_fleet
 from inventories.components import Component
 from inventories.fleet import Fleet
 from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate

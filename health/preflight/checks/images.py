@@ -9,8 +9,8 @@ from health.preflight.check import PreflightCheck, PreflightFinding, failed
 from health.preflight.facts import GlanceImage, ImageFile, SiteFacts, require_fact
 from health.preflight.requirements import SiteRequirements
 from stacks.names import is_uuid
-from topology.language.releases import MACHINES
 from topology.model import Image
+from topology.model.releases import MACHINES
 
 FAKE_HYPERVISOR = "fake"
 """The type of Nova's fake hypervisor, which the local test lab uses.

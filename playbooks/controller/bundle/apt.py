@@ -14,7 +14,7 @@ from urllib.parse import unquote
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
 from playbooks.controller.bundle.stanzas import Stanza, parse_stanzas
-from topology.language.releases import RELEASES
+from topology.model.releases import RELEASES
 
 APT_TIMEOUT_S = 900
 APT_CONFIG_DIR = Path("/etc/apt")

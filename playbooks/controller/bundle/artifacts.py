@@ -11,8 +11,8 @@ from pathlib import Path, PurePosixPath
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
 from topology.derived.applications import list_applications
-from topology.language.model_applications import Artifact
 from topology.model import Cloud
+from topology.model.applications import Artifact
 
 ARTIFACTS_FOLDER = "artifacts"
 MAX_ARTIFACT_BYTES = 2 << 30

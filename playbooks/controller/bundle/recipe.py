@@ -16,8 +16,8 @@ from govcloud.text import Text
 from playbooks.controller.bundle.artifacts import BundleArtifact, list_artifacts
 from playbooks.controller.bundle.locks import Pin, format_requirements, normalize_name, parse_pins
 from playbooks.controller.bundle.programs import ProgramPackages, list_program_packages
-from topology.language.releases import RELEASES, Architecture
 from topology.model import Cloud
+from topology.model.releases import RELEASES, Architecture
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[2]
 BUNDLE_FORMAT = 4  # version of the folder layout; changing it invalidates every existing bundle

@@ -16,7 +16,7 @@ from govcloud.text import Text
 from playbooks.controller.bundle import locks
 from playbooks.controller.bundle.locks import Pin
 from playbooks.controller.bundle.sums import file_sha256
-from topology.language.releases import DEFAULT_ARCHITECTURE, MACHINES, Architecture
+from topology.model.releases import DEFAULT_ARCHITECTURE, MACHINES, Architecture
 
 PIP_TIMEOUT_S = 900
 # pip matches platform tags exactly, so list each manylinux version that Debian 12's glibc 2.36 supports.

@@ -19,7 +19,7 @@ from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from health.probes.patroni import read_patroni
-from health.status.readings import Readings
+from health.readings import Readings
 from health.status.report import evaluate_health
 from inventories.credentials import refresh_secrets
 from inventories.hosts import build_host_registry

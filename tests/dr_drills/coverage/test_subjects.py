@@ -11,7 +11,7 @@ from dr_drills.coverage.rehearsals import Rehearsal
 from dr_drills.coverage.subjects import SubjectCoverage, compute_coverage
 from tests.dr_drills.coverage.test_rehearsals import DATABASE, load_quanzhou
 from tests.dr_drills.evidence.report.runs import START
-from topology.language.model_rehearsals import DrillConsent
+from topology.model.rehearsals import DrillConsent
 
 
 def rehearse(days_ago: float, result: str = "pass", environment: str = "production", kind: str = "site") -> Rehearsal:

@@ -39,7 +39,7 @@ from tests.dr_drills.workloads.ticket_service import (
 )
 from topology.derived.applications import DeclaredApplication
 from topology.derived.protection import Protection, ProtectionCause, ProtectionState
-from topology.language.model_applications import Application
+from topology.model.applications import Application
 from topology.planning.steps import PlanContext, PlanKind
 
 pytestmark = pytest.mark.slow

@@ -31,7 +31,7 @@ from tests.dr_drills.drills.simulated_cloud import FAST
 from tests.dr_drills.drills.test_gates import NAME, FakeConnection, connection
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.report.runs import FACTS
-from topology.language.model_rehearsals import Rehearsals
+from topology.model.rehearsals import Rehearsals
 
 __all__ = ["connection"]
 SITE_CUT = PlannedFault("cut", "site", "donghai", 0.0, None)

@@ -20,7 +20,7 @@ from health.probes import gslb
 from health.probes.transaction import TransactionProbe
 from inventories.applications import ApplicationInstance, DeployedApplication
 from tests.dr_drills.pretence import KEYS, Answer, answering, serving
-from topology.language.model_applications import Probe
+from topology.model.applications import Probe
 
 NAME, DNS_NAME = "roads-tickets", "tickets.roads.testcity.internal"
 TITLE = Text("Road tickets", "道路工单")

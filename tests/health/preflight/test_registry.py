@@ -23,7 +23,7 @@ from health.verdicts import Verdict
 from tests.health.preflight import town
 from tests.health.preflight.cases import BAD, GOOD, REFUSED, STORED, UNREACHABLE, VLAN
 from tests.health.preflight.town import BASELINE, IMAGE
-from topology.language.model_sites import PreflightCheckId
+from topology.model.sites import PreflightCheckId
 
 
 @pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.id)

@@ -17,7 +17,7 @@ from health.probes.patroni import StreamingStandby, read_patroni
 from health.probes.postgresql import CommitSetting, ReplicationSlot, probe_pooler, read_postgres
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
-from health.status.readings import Readings
+from health.readings import Readings
 from tests.dr_drills.city import (
     AT,
     NAME,

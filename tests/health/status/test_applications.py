@@ -21,9 +21,9 @@ from health.probes.gslb import DnsReading, resolve_name
 from health.probes.http_client import ProbeClient
 from health.probes.objects import ObjectServerReading, read_object_server
 from health.probes.patroni import read_patroni
+from health.readings import Readings
 from health.service_checks import load_service_checks
 from health.status.applications import list_certificate_probes
-from health.status.readings import Readings
 from health.status.report import HealthReport, evaluate_health
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet

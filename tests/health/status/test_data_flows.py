@@ -3,8 +3,8 @@
 import pytest
 
 from health.probes.exporter import parse_host_metrics, read_host
+from health.readings import Readings
 from health.status.data_flows import FLOW_RULES, list_flow_views
-from health.status.readings import Readings
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
 from playbooks.host.flows.agent import FlowWorker

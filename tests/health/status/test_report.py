@@ -13,7 +13,7 @@ from health.probes.application import HealthReading, read_health
 from health.probes.exporter import HostReading, RoundTrip, read_host
 from health.probes.patroni import read_patroni
 from health.probes.postgresql import CommitSetting
-from health.status.readings import Readings
+from health.readings import Readings
 from health.status.report import RULES, HealthReport, evaluate_health
 from health.verdicts import Verdict
 from tests.dr_drills import city

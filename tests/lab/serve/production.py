@@ -12,7 +12,7 @@ import yaml
 from tests.lab.command import Govcloud
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.serve.on_call import HIDE
-from topology.language.model_rehearsals import DRILL_KINDS
+from topology.model.rehearsals import DRILL_KINDS
 
 
 @contextmanager

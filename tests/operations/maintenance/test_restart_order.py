@@ -18,8 +18,8 @@ from health.probes.etcd import read_etcd
 from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
 from health.probes.repository import read_repository
+from health.readings import Readings
 from health.status.applications import ApplicationStatusView
-from health.status.readings import Readings
 from health.status.report import RULES, EvaluatedApplication, HealthReport, evaluate_health
 from health.verdicts import CheckResult, Verdict
 from inventories.derive import derive_inventory

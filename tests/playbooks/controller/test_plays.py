@@ -10,7 +10,7 @@ import pytest
 from inventories.derive import load_kind_settings
 from playbooks.controller import plays as plays_module
 from playbooks.controller.plays import groups_by_host, read_plays
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 
 
 @pytest.fixture

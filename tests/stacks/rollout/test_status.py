@@ -18,8 +18,8 @@ from govcloud.text import Text
 from stacks.rollout.deploy import deploy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackStatus
-from stacks.rollout.sites import Connection, query_sites
 from stacks.rollout.status import SiteObservation, count_queries, count_site_resources, status
+from stacks.sites import Connection, query_sites
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
@@ -178,7 +178,7 @@ def test_projects_are_counted_by_the_tags_of_the_cloud(url: str) -> None:
 def test_query_sites_times_out_a_hanging_site(monkeypatch: pytest.MonkeyPatch) -> None:
     """All sites share one deadline, and the fast site's response is kept."""
     monkeypatch.setattr("stacks.budget.SITE_CONNECT_TIMEOUT_S", 0.0)
-    monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
+    monkeypatch.setattr("stacks.sites.connect", lambda *_: None)
 
     def question(site: str, _: Connection) -> str:
         if site == "b":

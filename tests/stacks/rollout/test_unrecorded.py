@@ -176,7 +176,7 @@ def test_claims_are_read_with_few_calls(
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     path = write_city(tmp_path, departments)
     site = Site({"aaa": "", "bbb": "", "ccc": "", "ddd": "", "roads": "govcloud smalltown roads"}, longest=longest)
-    monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: site)
+    monkeypatch.setattr("stacks.sites.connect", lambda *_: site)
     answer = read_claims({"east": "small-east"}, open_workspace(path, {}, ("east",)).shards)["east"]
 
     assert site.asked == [*asked, "/networks ['smalltown-extranet']"]

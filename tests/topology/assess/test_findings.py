@@ -11,8 +11,8 @@ from topology.addressing.ledger import load_address_plan
 from topology.assess.assessment import assess_cloud
 from topology.assess.comparison import TopologyComparison, TopologyRevision
 from topology.assess.findings import ASSESS_RULES, FailureFindings, list_failure_findings
-from topology.assess.report import AssessmentReport
 from topology.diagnostics.findings import Severity
+from topology.formats.assessment_report import AssessmentReport
 from topology.load import cloud_of, read
 
 PORTAL = "portal: {template: small, tier: standard, count: 2}"

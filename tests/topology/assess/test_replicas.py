@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 
 from topology.assess.database_outcomes import DataLoss, Survival
-from topology.assess.failure_models import ObjectStoreModel
-from topology.assess.failure_state import FailureState, ServerSlot
 from topology.assess.outcomes import _predict_for_object_store
+from topology.failure_model.failure_state import FailureState, ServerSlot
+from topology.failure_model.services import ObjectStoreModel
 
 
 @pytest.mark.parametrize(

@@ -20,10 +20,10 @@ from tests.topology.change_rules.prefecture import (
 )
 from tests.topology.change_rules.test_billing import BILLING_CASES
 from topology.changes.rules import CHANGE_RULE_IDS, NOT_COMPARED_IDS
+from topology.derived import calendars
 from topology.language.descriptions import KEY_DESCRIPTIONS
 from topology.language.introspection import object_at
 from topology.load import read
-from topology.review import calendars
 
 HARMFUL, HARMLESS = load_table("harmful.yaml"), load_table("harmless.yaml")
 LAND = PREFECTURE["departments"]["land"]

@@ -8,7 +8,7 @@ import pytest
 
 from topology.checks import CHECKS
 from topology.derived.service_kind import DEPARTMENT, ServiceKindSpec, get_kind_spec
-from topology.kinds import SERVICE_KIND_NAMES
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.model import Service
 from topology.review.run import REVIEW_RULES
 

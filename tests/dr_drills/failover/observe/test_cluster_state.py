@@ -15,7 +15,7 @@ from govcloud.text import Text
 from health.probes.etcd import EtcdReading, read_etcd
 from health.probes.patroni import read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
-from health.status.readings import Readings
+from health.readings import Readings
 from inventories.components import Component
 from inventories.fleet import Fleet
 from tests.dr_drills import city

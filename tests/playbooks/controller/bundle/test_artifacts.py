@@ -20,7 +20,7 @@ from playbooks.controller.bundle.artifacts import BundleArtifact, fetch_artifact
 from playbooks.controller.bundle.builder import verify_bundle
 from tests.playbooks.controller.bundle.conftest import Archive
 from tests.playbooks.controller.bundle.test_builder import RECIPE, fill
-from topology.language.model_applications import Artifact
+from topology.model.applications import Artifact
 
 CONTENT = gzip.compress(b"a program" * 100, mtime=0)
 CHECKSUM = hashlib.sha256(CONTENT).hexdigest()

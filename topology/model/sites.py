@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from topology.language.values import (
+from topology.model.values import (
     Address,
     CloudEntry,
     CommandLine,

@@ -16,21 +16,22 @@ from pydantic import (
     model_validator,
 )
 
-from topology.kinds import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
-from topology.language.model_applications import Application, sort_by_dependencies
-from topology.language.model_billing import Billing, DemandRequest, Owner
-from topology.language.model_data_flows import DataFlow, Wave
-from topology.language.model_flows import ExternalSystem, NetworkFlow
-from topology.language.model_oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
-from topology.language.model_rehearsals import DrillConsent, Rehearsals
-from topology.language.model_renames import (
+from topology.kind_names import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
+from topology.model.applications import Application, sort_by_dependencies
+from topology.model.billing import Billing, DemandRequest, Owner
+from topology.model.data_flows import DataFlow, Wave
+from topology.model.flows import ExternalSystem, NetworkFlow
+from topology.model.oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
+from topology.model.rehearsals import DrillConsent, Rehearsals
+from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Suite
+from topology.model.renames import (
     CurrentNames,
     collect_current_names,
     translate_acceptances,
     translate_departments,
     translate_services,
 )
-from topology.language.model_sites import (
+from topology.model.sites import (
     Access,
     Capacity,
     External,
@@ -42,8 +43,7 @@ from topology.language.model_sites import (
     Site,
     SiteRole,
 )
-from topology.language.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Suite
-from topology.language.values import (
+from topology.model.values import (
     Address,
     CloudEntry,
     CommandLine,

@@ -14,11 +14,11 @@ from topology.formats.catalogue import RULES
 from topology.language.descriptions import KEY_DESCRIPTIONS, OBJECT_DESCRIPTIONS
 from topology.language.introspection import split_container_type, unwrap_type, walk_object_types
 from topology.language.schema import default_of, json_schema
-from topology.language.values import NAME_PATTERN, Strict
+from topology.model.values import NAME_PATTERN, Strict
 
 TITLE = "# The topology language 拓扑语言参考"
 INTRO = """\
-Generated from the model by `topology/language/reference.py`; do not edit. 由模型自动生成，请勿手工修改。
+Generated from the model by `topology/formats/reference.py`; do not edit. 由模型自动生成，请勿手工修改。
 
 A topology is one YAML file, or a folder of `*.yaml` files whose sections are joined (`departments/*.yaml`, a file per
 department). Unknown keys are errors. Names match `^[a-z][a-z0-9-]{0,30}$`; only titles are free text. In a folder,

@@ -7,7 +7,7 @@ from typing import Annotated
 
 from pydantic import Field, StringConstraints
 
-from topology.language.values import Address, Duration, Name, Port, Schedule, Strict, Titles
+from topology.model.values import Address, Duration, Name, Port, Schedule, Strict, Titles
 
 _IDENTIFIER = r"[A-Za-z_][A-Za-z0-9_]{0,62}"
 SqlName = Annotated[str, StringConstraints(pattern=rf"^{_IDENTIFIER}$")]

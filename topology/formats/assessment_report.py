@@ -14,9 +14,10 @@ from topology.assess.assessment import Assessment
 from topology.assess.document import serialize_assessment
 from topology.assess.evidence import DrillEvidence, find_last_passed_drill
 from topology.assess.grading import Grade
-from topology.standards import gbt22239, recovery_levels
+from topology.model import recovery_levels
+from topology.model.recovery_levels import StandardSource
+from topology.standards import gbt22239
 from topology.standards.levels import LossScope, RequirementResult, TierLevel, evaluate_gbt22239, grade_tiers
-from topology.standards.requirement import StandardSource
 
 DRILL_TARGET_BY_LOSS = {LossScope.SITE: "site", LossScope.CITY: "active-sites"}
 """What a drill must take down to count as evidence for surviving the loss of one site, or of all active sites."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from topology.assess.connectivity import Connectivity
+from topology.failure_model.connectivity import Connectivity
 
 Placement = tuple[tuple[str, int], ...]
 """The number of servers per site."""

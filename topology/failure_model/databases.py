@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from topology.assess.failure_state import EtcdModel, FailureState, Placement, ServerSlot
+from topology.failure_model.failure_state import EtcdModel, FailureState, Placement, ServerSlot
 
 DatabaseNode = tuple[str, int]
 """A server, as its site and zero-based index. Single-host failures hit the lowest indexes first."""

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, StringConstraints, WithJsonSchema
 
-from topology.language.values import Day, Name, Size, Strict, Titles
+from topology.model.values import Day, Name, Size, Strict, Titles
 
 # At most 15 digits, so that the float which YAML makes of an unquoted number converts back to the same digits.
 MONEY_PATTERN = r"^([0-9]{1,9}(\.[0-9]{1,6})?|[0-9]{1,13}(\.[0-9]{1,2})?)$"

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from topology.assess.failure_models import FailureModel, ServerPoolModel
-from topology.assess.failure_state import Placement, ServerSlot
 from topology.derived.hostnames import server_name
+from topology.failure_model.failure_state import Placement, ServerSlot
+from topology.failure_model.services import FailureModel, ServerPoolModel
 from topology.model import Cloud, Service, SiteRole
 
 

@@ -7,8 +7,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field, StringConstraints
 
-from topology.language.model_applications import ApplicationName
-from topology.language.values import Day, Duration, EvidenceUrl, Name, PublicKey, Schedule, Strict, Titles
+from topology.model.applications import ApplicationName
+from topology.model.values import Day, Duration, EvidenceUrl, Name, PublicKey, Schedule, Strict, Titles
 
 TargetName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{0,139}$")]
 """The derived name of a server or link, which may be longer than a declared name."""

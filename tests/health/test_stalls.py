@@ -12,7 +12,7 @@ from govcloud.text import Text
 from health.probes.exporter import parse_host_metrics, read_host
 from health.probes.objects import read_object_server
 from health.probes.postgresql import read_postgres
-from health.status.readings import Readings
+from health.readings import Readings
 from playbooks.host.database.tenant_watch import OveruseLog
 from playbooks.host.stall import Stall, format_stall_metrics
 from tests.dr_drills.city import PRIMARY, SILENT, STANDBY, everyone, swapped, well

@@ -5,7 +5,15 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from govcloud.text import Text
-from topology.standards.requirement import StandardSource
+
+
+class StandardSource(NamedTuple):
+    """Where the wording of a standard was taken from. `at` is the URL, or empty if no original was accessible."""
+
+    name: Text
+    at: str
+    official: bool = False
+
 
 STANDARD = "GB/T 20988"
 CURRENT_EDITION = "2025"

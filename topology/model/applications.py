@@ -7,8 +7,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field, JsonValue, StringConstraints
 
-from topology.language.model_rehearsals import DrillConsent
-from topology.language.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
+from topology.model.rehearsals import DrillConsent
+from topology.model.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
 
 MAX_NEEDS = 32
 _PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"

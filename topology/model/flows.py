@@ -6,8 +6,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, StringConstraints, WithJsonSchema
 
-from topology.language.model_data_flows import ExternalPostgresql
-from topology.language.values import Network, Strict, Titles
+from topology.model.data_flows import ExternalPostgresql
+from topology.model.values import Network, Strict, Titles
 
 PORT_RANGE_PATTERN = r"^[1-9][0-9]{0,4}(-[1-9][0-9]{0,4})?$"
 

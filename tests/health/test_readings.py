@@ -13,8 +13,8 @@ from health.probes import exporter, gslb
 from health.probes.exporter import HostReading, read_host
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
+from health.readings import probe_fleet
 from health.status.hosts import HOSTS_RULES, HostsView, list_hosts_views
-from health.status.readings import probe_fleet
 from inventories.fleet import Fleet, Host
 from tests.dr_drills.pretence import Answer, serving, unreachable
 from tests.ports import free_port

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import TypeAdapter, ValidationError
 
-from topology.language.values import Duration, Network, Title, duration
+from topology.model.values import Duration, Network, Title, duration
 
 SECONDS: TypeAdapter[int] = TypeAdapter(Duration)
 

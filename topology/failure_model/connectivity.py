@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from topology.assess.components import FailureEffect
 from topology.derived.distances import round_trips_over
 from topology.derived.links import link_names
+from topology.failure_model.components import FailureEffect
 from topology.model import Cloud
 
 

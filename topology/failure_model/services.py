@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from topology.assess.databases import DatabaseModel
-from topology.assess.failure_state import EtcdModel, Placement
+from topology.failure_model.databases import DatabaseModel
+from topology.failure_model.failure_state import EtcdModel, Placement
 
 
 class AppModel(NamedTuple):

@@ -9,9 +9,9 @@ from topology.addressing.ledger_rules import LEDGER_RULES
 from topology.changes.rules import CHANGE_RULES
 from topology.checks import CHECK_RULES
 from topology.formats.catalogue import RULES
+from topology.formats.reference import render_reference
 from topology.language.descriptions import KEY_DESCRIPTIONS, OBJECT_DESCRIPTIONS
 from topology.language.introspection import walk_object_types
-from topology.language.reference import render_reference
 from topology.language.schema_errors import SCHEMA_ERROR_SPECS
 from topology.language.text_rules import TEXT_RULES
 from topology.review.acceptance import ACCEPTANCE_RULES
@@ -22,7 +22,7 @@ PAGE = ROOT / "docs" / "topology-language.md"
 
 @pytest.mark.slow
 def test_reference_page_is_up_to_date() -> None:
-    """After changing the model, run `python -m topology.language.reference > docs/topology-language.md`."""
+    """After changing the model, run `python -m topology.formats.reference > docs/topology-language.md`."""
     assert PAGE.read_text(encoding="utf-8") == render_reference()
 
 

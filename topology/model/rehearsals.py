@@ -6,7 +6,7 @@ from typing import Annotated, Literal, get_args
 
 from pydantic import Field
 
-from topology.language.values import Day, Duration, Schedule, Strict, Titles
+from topology.model.values import Day, Duration, Schedule, Strict, Titles
 
 DrillKind = Literal["test-failover", "service", "host", "partition", "site"]
 DRILL_KINDS: tuple[DrillKind, ...] = get_args(DrillKind)

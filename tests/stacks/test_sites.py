@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from govcloud.errors import GovcloudError, SiteUnreachable
-from stacks.rollout.sites import check_site_logins, query_sites, require_reachable
+from stacks.sites import check_site_logins, query_sites, require_reachable
 from tests.stacks.engine.openstack.certificates import secured
 from tests.stacks.engine.openstack.fake_site import FakeSite
 
@@ -218,14 +218,14 @@ def test_unroutable_site_reports_the_system_error(monkeypatch: pytest.MonkeyPatc
 @pytest.mark.parametrize("response", [[], {}, 0, False, None])
 def test_empty_response_is_not_a_timeout(monkeypatch: pytest.MonkeyPatch, response: object) -> None:
     """A site that responds with an empty result, such as no subnets, has responded."""
-    monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
+    monkeypatch.setattr("stacks.sites.connect", lambda *_: None)
 
     assert query_sites({"a": "a"}, lambda *_: response, {"a": 20.0}) == {"a": response}
 
 
 def test_query_that_raises_reports_an_invalid_response(monkeypatch: pytest.MonkeyPatch) -> None:
     """An unexpected exception in a query becomes that site's error."""
-    monkeypatch.setattr("stacks.rollout.sites.connect", lambda *_: None)
+    monkeypatch.setattr("stacks.sites.connect", lambda *_: None)
 
     error = query_sites({"a": "a"}, lambda *_: int("not a number"), {"a": 20.0})["a"]
 

@@ -1,0 +1,1 @@
+"""Models of how each kind of service behaves when sites, links or hosts fail. `assess` evaluates them."""
