@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabPowerControl
-from dr_drills.failover.executor import DatabaseDriver
+from dr_drills.failover.drivers import DatabaseDriver, ServiceDrivers
 from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.interfaces import PowerControl
@@ -36,6 +36,7 @@ from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.operator_credentials import issue_operator_credentials
 from topology.addressing.ledger import load_address_plan
+from topology.derived.service_kind import get_kind_spec
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
@@ -151,16 +152,29 @@ def build_database_driver(
     `power` replaces the connection's power control.
     """
     power = power or connection.power
+    power = LabPowerControl(connection.lab.injector, power) if connection.lab else power
+    kinds = {host.service: host.kind for host in connection.fleet.hosts if get_kind_spec(host.kind).is_database}
+    drivers = {kind: DRIVER_BUILDERS[kind](connection, note, power) for kind in dict.fromkeys(kinds.values())}
+    return ServiceDrivers(drivers, kinds)
+
+
+def _build_patroni_driver(
+    connection: CloudConnection, note: Callable[[Text], None], power: PowerControl
+) -> DatabaseDriver:
     return PatroniDriver(
         connection.fleet,
         connection.credentials,
         connection.observer,
         fencer=connection.fencer,
         hosts=connection.hosts,
-        power=LabPowerControl(connection.lab.injector, power) if connection.lab else power,
+        power=power,
         attestations=connection.attestations,
         show_progress=note,
     )
+
+
+DRIVER_BUILDERS = {"postgresql": _build_patroni_driver}
+"""The function that builds the driver, for each kind with `is_database`."""
 
 
 def build_ssh_hosts(inventory: LoadedInventory) -> SshCommandRunner:

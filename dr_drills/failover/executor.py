@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Protocol
 
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.phases import PHASE_BY_ACTION
 from dr_drills.evidence.run_log import RunLog
+from dr_drills.failover.drivers import DatabaseDriver
 from dr_drills.failover.next_steps import STATUS_HINT
 from dr_drills.failover.observe.progress import ProgressWatch, join_texts
-from dr_drills.failover.step import StepResult
 from dr_drills.time_source import TimeSource
 from govcloud.errors import GateRefused, OutcomeUnknown
 from govcloud.text import Text
-from topology.planning.cluster_state import ClusterState, Tristate
+from topology.planning.cluster_state import Tristate
 from topology.planning.plan import build_plan, find_rule_index
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, RequiredApproval, StepAction
 
@@ -39,28 +38,6 @@ class PlanRequest:
 
     kind: PlanKind
     case: PlanContext
-
-
-class DatabaseDriver(Protocol):
-    """The interface through which failover plans observe and change databases, independent of the database engine.
-
-    The implementation is `PatroniDriver` in dr_drills/failover/postgresql.py.
-    """
-
-    def observe_services(self) -> Mapping[str, ClusterState]:
-        """Return the current state of every database service, by name."""
-
-    def check_requirements(self, service: str, steps: Iterable[PlanStep]) -> None:
-        """Raise GateRefused if any of the steps lacks the access or the components that it needs."""
-
-    def run_step(self, service: str, step: PlanStep, context: PlanContext) -> StepResult:
-        """Run one plan step for a service. The result's `answer` is YES only if the step's effect was observed."""
-
-    def watch_step(self, service: str, step: PlanStep) -> ProgressWatch:
-        """Return a tracker that detects progress on the database servers that a plan step is waiting for."""
-
-    def watch_services(self) -> Sequence[ProgressWatch]:
-        """Return one progress tracker for each database service; each detects progress on any of its servers."""
 
 
 class PlanExecutor:

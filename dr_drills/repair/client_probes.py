@@ -42,7 +42,7 @@ def probe_clients(fleet: Fleet, keys: ProbeCredentials, hosts: CommandRunner | N
         _summarize_results(impact, {host: results[impact, host] for host in routes})
         for impact, routes in probes.items()
     ]
-    down = {one.service for one in impacts if one.kind == "postgresql" and one.served is Tristate.NO}
+    down = {one.service for one in impacts if one.service == one.database and one.served is Tristate.NO}
     databases = {one.name: {found.service for found in one.databases.values()} for one in fleet.list_applications()}
     databases |= {one.service: {one.database} for one in impacts if one.kind == "app"}
     return tuple(_apply_database_outage(one, down & databases.get(one.service, set())) for one in impacts)

@@ -16,6 +16,7 @@ from topology.derived.applications import (
     find_dns_service,
     list_applications,
 )
+from topology.derived.service_kind import ANY_DATABASE
 from topology.kinds import object_store
 from topology.kinds.dns import STATUS_PORT
 from topology.model import SiteRole
@@ -82,7 +83,7 @@ def _build_application_record(registry: HostRegistry, application: DeclaredAppli
 
 
 def _list_service_records(registry: HostRegistry, dns_service: str) -> Iterator[dict[str, Any]]:
-    for database in list_needed_services(registry.cloud, dns_service, "postgresql"):
+    for database in list_needed_services(registry.cloud, dns_service, ANY_DATABASE):
         proxies = _group_addresses(registry, dns_service)
         yield _build_record(database, "http", STATUS_PORT, WRITABLE_PATH + database, proxies)
     for store in list_needed_services(registry.cloud, dns_service, "object-store"):

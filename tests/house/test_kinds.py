@@ -8,9 +8,13 @@ from pathlib import Path
 
 import pytest
 
+from dr_drills.drills.cloud import DRIVER_BUILDERS
 from playbooks.controller.plays import read_plays
 from tests.house.sources import ROOT
+from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import SERVICE_KIND_NAMES
+from topology.planning.plan import select_rules
+from topology.planning.steps import PlanKind
 
 
 def roles_of(settings: Path) -> tuple[str, ...]:
@@ -53,3 +57,9 @@ def test_kind_without_files_is_told_each_of_them() -> None:
         "playbooks/roles/message_queue/packages.yml",
         "playbooks/site.yml: a play for runs_message_queue",
     ]
+
+
+@pytest.mark.parametrize("kind", [name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database])
+def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
+    assert kind in DRIVER_BUILDERS
+    assert all(select_rules(plan, kind) for plan in PlanKind)

@@ -165,7 +165,7 @@ def _find_switched_dependencies(change: TopologyChange) -> Iterator[Harm]:
 
 def _describe_switch(name: str, own_kind: str, other: str, kind: str) -> Harm:
     path = ("services", name, "uses")
-    if (own_kind, kind) == ("postgresql", "object-store"):
+    if get_kind_spec(own_kind).is_database and kind == "object-store":
         message = Text(
             f"{name} no longer uses {other}, so its existing backups cannot be restored",
             f"{name} 不再使用 {other}，其现有备份将无法用于恢复",

@@ -10,13 +10,14 @@ from topology.checks.application_rules import build_application_check, list_desc
 from topology.derived.applications import (
     NEED_KINDS,
     RESERVED_NAMES,
+    SERVICE_KIND_BY_NEED_KEY,
     DeclaredApplication,
     NeedKind,
     count_reserved_connections,
 )
 from topology.derived.need_values import APPLICATION_VALUE, MARK_VALUE
 from topology.derived.program_files import is_reserved_path, is_system_directory
-from topology.derived.service_kind import list_databases
+from topology.derived.service_kind import list_databases, select_services, suggest_adding_service
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud
 from topology.model.applications import Need
@@ -33,7 +34,6 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "size_gb": ("database", "bucket", "folder"),
     "name": ("database", "bucket", "folder", "secret"),
 }
-_SERVICE_KIND_BY_KEY = {"database": "postgresql", "bucket": "object-store", "store": "object-store"}
 _SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared
 """Directories that cannot hold a replicated folder: a host needs them before the mount, or empties them at boot."""
 
@@ -92,17 +92,17 @@ def _find_wrong_service_kinds(cloud: Cloud, application: DeclaredApplication) ->
     references += [
         (("needs", key, field), getattr(need, field), kind)
         for key, need in application.spec.needs.items()
-        for field, kind in _SERVICE_KIND_BY_KEY.items()
+        for field, kind in SERVICE_KIND_BY_NEED_KEY.items()
     ]
     for path, name, kind in references:
         service = cloud.services.get(name or "")
-        if service and service.kind != kind:
+        if service and name not in select_services(cloud, kind):
             message = Text(
                 f"{name} is a service of kind {service.kind}, not {kind}",
                 f"{name} 是 {service.kind} 类型的服务，而非 {kind}",
             )
-            choices = ", ".join(list(cloud.of_kind(kind))[:12])
-            add = Text(f"add a service of kind {kind}, and name it here", f"请添加 {kind} 类型的服务并在此填写")
+            choices = ", ".join(list(select_services(cloud, kind))[:12])
+            add = suggest_adding_service(kind)
             yield Problem(path, message, Text(f"use one of: {choices}", f"此处可用：{choices}") if choices else add)
 
 

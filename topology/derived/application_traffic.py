@@ -12,7 +12,7 @@ from ipaddress import IPv4Network
 from topology.derived.applications import DeclaredApplication, find_application, find_dns_service, list_applications
 from topology.derived.cloud_cache import cache_per_cloud
 from topology.derived.network_flows import list_flow_ingress
-from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule
+from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule, select_services
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
 
@@ -60,7 +60,7 @@ def list_needed_services(cloud: Cloud, dns_service: str, kind: str) -> tuple[str
     """Return, in file order, the services of `kind` that hold data for the applications using a `dns` service."""
     return tuple(
         name
-        for name in cloud.of_kind(kind)
+        for name in select_services(cloud, kind)
         if any(
             find_dns_service(cloud, application) == dns_service for application in list_client_applications(cloud, name)
         )

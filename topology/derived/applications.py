@@ -10,12 +10,14 @@ from typing import Literal
 
 from govcloud.text import Text
 from topology.derived.hostnames import service_domain
+from topology.derived.service_kind import ANY_DATABASE
 from topology.model import Cloud
 from topology.model.applications import Application, Need
 from topology.model.renames import CurrentNames
 
 NeedKind = Literal["database", "bucket", "folder", "secret", "application"]
 NEED_KINDS: tuple[NeedKind, ...] = ("database", "bucket", "folder", "secret", "application")
+SERVICE_KIND_BY_NEED_KEY = {"database": ANY_DATABASE, "bucket": "object-store", "store": "object-store"}
 RESERVED_NAMES = frozenset(
     {
         *("postgres", "replicator", "rewinder", "public", "none", "template0", "template1"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
-from topology.derived.service_kind import ServiceDependency, get_kind_spec
+from topology.derived.service_kind import ServiceDependency, get_kind_spec, select_services
 from topology.model import Cloud
 
 MAX_CANDIDATES = 12
@@ -16,7 +16,7 @@ def find_candidates(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
 
     If `service` lists any of that kind under `uses`, only those are returned; otherwise all of that kind are.
     """
-    of_kind = tuple(name for name in cloud.of_kind(kind) if name != service)
+    of_kind = tuple(name for name in select_services(cloud, kind) if name != service)
     listed = tuple(name for name in of_kind if name in cloud.services[service].uses)
     return listed or of_kind
 

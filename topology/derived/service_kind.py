@@ -30,6 +30,8 @@ SERVICE = "service:"
 APPLICATION = "application:"
 NAMED_DEPARTMENT = "department:"
 NETWORK = "network:"
+ANY_DATABASE = "database"
+"""Used in place of a kind's name where a database of any engine will do."""
 
 
 @dataclass(frozen=True)
@@ -104,6 +106,19 @@ def is_database(service: Service) -> bool:
 def list_databases(cloud: Cloud) -> dict[str, Service]:
     """Return the database services of every engine, in the order of the file."""
     return {name: service for name, service in cloud.services.items() if is_database(service)}
+
+
+def select_services(cloud: Cloud, kind: str) -> Mapping[str, Service]:
+    """Return the services of a kind, or the database services if `kind` is ANY_DATABASE."""
+    return list_databases(cloud) if kind == ANY_DATABASE else cloud.of_kind(kind)
+
+
+def suggest_adding_service(kind: str) -> Text:
+    """Return the advice for a topology that has no service of a kind. It names kinds that a file can declare."""
+    kinds = [name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database] if kind == ANY_DATABASE else [kind]
+    return Text(
+        f"add a service of kind {' or '.join(kinds)} to the topology", f"请在拓扑中添加 {' 或 '.join(kinds)} 类型的服务"
+    )
 
 
 def import_kind_module(package: str, kind: str) -> Any:

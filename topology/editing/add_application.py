@@ -22,6 +22,7 @@ from topology.checks.application_needs import CONNECTIONS_EXCEEDED
 from topology.checks.program_sources import check_job_schedules, check_program_files
 from topology.derived.applications import DeclaredApplication
 from topology.derived.protection import Protection, assess_protection
+from topology.derived.service_kind import ANY_DATABASE
 from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import format_path
 from topology.editing.application_folder import (
@@ -159,13 +160,13 @@ def _build_entry(
 ) -> tuple[dict[str, Any], list[str]]:
     """Return a new application's topology entry as data and as YAML lines; no lines if it is written on one line."""
     entry: dict[str, Any] = {"template": request.template, "tier": request.tier}
-    chosen = {"postgresql": request.database, "object-store": request.store}
+    chosen = {ANY_DATABASE: request.database, "object-store": request.store}
     if request.dns:
         entry["dns"] = choose_service(cloud, "dns", request.dns)
     if source is None:
         needs = {
             key: {field: choose_service(cloud, kind, chosen[kind])}
-            for key, field, kind in (("db", "database", "postgresql"), ("files", "bucket", "object-store"))
+            for key, field, kind in (("db", "database", ANY_DATABASE), ("files", "bucket", "object-store"))
             if chosen[kind]
         }
         return {**entry, "needs": needs} if needs else entry, []

@@ -9,7 +9,9 @@ from typing import Any
 
 from govcloud.errors import InputInvalid, TopologyInvalid, WrongUsage
 from govcloud.text import Text
+from topology.derived.applications import SERVICE_KIND_BY_NEED_KEY
 from topology.derived.program_files import ProgramFile, read_program_files
+from topology.derived.service_kind import ANY_DATABASE, select_services, suggest_adding_service
 from topology.diagnostics.rules import Path as KeyPath
 from topology.editing.yaml_text import list_block_lines, replace_value
 from topology.language.decoding import decode
@@ -23,8 +25,7 @@ from topology.model.applications import Application
 
 DESCRIPTION_FILE = "application.yaml"
 EXAMPLES_FOLDER = Path(__file__).parents[2] / "examples"
-OPTION_BY_KIND = {"postgresql": "--database", "object-store": "--store", "dns": "--dns"}
-_KIND_BY_NEED_KEY = {"database": "postgresql", "bucket": "object-store", "store": "object-store"}
+OPTION_BY_KIND = {ANY_DATABASE: "--database", "object-store": "--store", "dns": "--dns"}
 
 
 @dataclass(frozen=True)
@@ -92,7 +93,7 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
 
 def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | None = None) -> str:
     """Return the service of `kind` for a new application: `chosen`, else `named` if it exists, else the only one."""
-    candidates, option = list(cloud.of_kind(kind)), OPTION_BY_KIND[kind]
+    candidates, option = list(select_services(cloud, kind)), OPTION_BY_KIND[kind]
     if chosen and chosen not in candidates:
         what = Text(f"there is no service {chosen} of kind {kind}", f"没有名为 {chosen} 的 {kind} 类型服务")
         raise WrongUsage(what, code="application-service-unknown", where=option, fix=suggest_value(chosen, candidates))
@@ -103,7 +104,7 @@ def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | Non
             f"the application needs a service of kind {kind}, but there is none",
             f"应用需要 {kind} 类型的服务，但拓扑中没有",
         )
-        fix = Text(f"add a service of kind {kind} to the topology", f"请在拓扑中添加 {kind} 类型的服务")
+        fix = suggest_adding_service(kind)
         raise InputInvalid(what, code="application-service-unknown", where=cloud.name, fix=fix)
     if len(candidates) > 1:
         names = ", ".join(candidates)
@@ -116,7 +117,7 @@ def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | Non
 def list_service_references(spec: Application) -> Iterator[tuple[KeyPath, str, str]]:
     """Yield (key path, required kind, service name) for each service named under an application's `needs`."""
     for key, need in spec.needs.items():
-        for field, kind in _KIND_BY_NEED_KEY.items():
+        for field, kind in SERVICE_KIND_BY_NEED_KEY.items():
             if name := getattr(need, field):
                 yield ("needs", key, field), kind, name
 

@@ -8,7 +8,16 @@ from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.applications import HTTPS_PORT, find_dns_service, list_applications
 from topology.derived.dependencies import find_candidates
-from topology.derived.service_kind import ANY, MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceKindSpec
+from topology.derived.service_kind import (
+    ANY,
+    ANY_DATABASE,
+    MANAGEMENT,
+    SERVICE,
+    ZONE,
+    KindIngressRule,
+    ServiceKindSpec,
+    list_databases,
+)
 from topology.diagnostics.rules import Problem
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
@@ -28,15 +37,15 @@ def list_proxied_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     that its departments' applications need.
     """
     declared = _list_declared_databases(cloud, entrance)
-    return tuple(dict.fromkeys((*declared, *traffic.list_needed_services(cloud, entrance, "postgresql"))))
+    return tuple(dict.fromkeys((*declared, *traffic.list_needed_services(cloud, entrance, ANY_DATABASE))))
 
 
 def _list_declared_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
-    wanted = set(find_candidates(cloud, entrance, "postgresql"))
+    wanted = set(find_candidates(cloud, entrance, ANY_DATABASE))
     for app in cloud.of_kind("app"):
         if entrance in find_candidates(cloud, app, "dns"):
-            wanted.update(find_candidates(cloud, app, "postgresql"))
-    return tuple(name for name in cloud.of_kind("postgresql") if name in wanted)
+            wanted.update(find_candidates(cloud, app, ANY_DATABASE))
+    return tuple(name for name in list_databases(cloud) if name in wanted)
 
 
 def _get_port_index(cloud: Cloud, entrance: str, database: str) -> int:
@@ -45,7 +54,7 @@ def _get_port_index(cloud: Cloud, entrance: str, database: str) -> int:
     Databases outside the proxy's `uses` and apps come last, whether or not an application needs it. Adding or
     removing an application therefore moves no port.
     """
-    ordered = dict.fromkeys((*_list_declared_databases(cloud, entrance), *cloud.of_kind("postgresql")))
+    ordered = dict.fromkeys((*_list_declared_databases(cloud, entrance), *list_databases(cloud)))
     return list(ordered).index(database)
 
 
@@ -71,7 +80,7 @@ def _list_proxy_ingress(cloud: Cloud, entrance: str) -> Iterator[KindIngressRule
         if pooled := get_pool_port(cloud, entrance, database):
             yield KindIngressRule("tcp", pooled, ZONE, "the site's route to the connection pooler")
             yield KindIngressRule("tcp", pooled, MANAGEMENT, "smoke tests of the connection pooler")
-    needed = traffic.list_needed_services(cloud, entrance, "postgresql")
+    needed = traffic.list_needed_services(cloud, entrance, ANY_DATABASE)
     for database in needed:
         users = (
             one for one in traffic.list_client_applications(cloud, database) if find_dns_service(cloud, one) == entrance

@@ -91,6 +91,7 @@ class ClusterState:
         lost_saved: Whether this run saved the writes that the survivor of a takeover lacks, or found none.
         holder_host: The host that holds the city cluster's leader lease, if one is known to.
         outdated: While the lease is vacant, the active sites that may not take it because they may lack writes.
+        kind: The service's kind, which selects the steps of its plans.
     """
 
     sites: Mapping[str, ObservedSite]
@@ -112,6 +113,7 @@ class ClusterState:
     lost_saved: Tristate = Tristate.UNKNOWN
     holder_host: str = ""
     outdated: frozenset[str] = frozenset()
+    kind: str = "postgresql"
 
     def following(self, side: ClusterSide) -> Tristate:
         """Return whether the given Patroni cluster (main or DR) replicates from the other. Normally only DR does."""

@@ -22,6 +22,7 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
     PlanKind.CITY_SWITCHOVER: dr_rules.CITY_SWITCHOVER,
     PlanKind.FAILBACK: dr_rules.FAILBACK,
 }
+"""The steps of each plan for all kinds of database. One list orders them, because the services share their fences."""
 
 
 def build_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> Plan | PlanRefusal:
@@ -37,7 +38,7 @@ def build_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> Pla
     evaluates it again against the observed state. Planning again after an interruption yields the rest of the plan.
     """
     steps: list[PlanStep] = []
-    for step in _expand_steps(RULES_BY_PLAN_KIND[kind], state, context):
+    for step in _expand_steps(select_rules(kind, state.kind), state, context):
         if step.rule.done(state, context, step.target) is Tristate.YES:
             continue
         answer = step.rule.guard(state, context, step.target)
@@ -46,6 +47,16 @@ def build_plan(kind: PlanKind, state: ClusterState, context: PlanContext) -> Pla
         steps.append(step)
         state = step.rule.expect(state, context, step.target)
     return Plan(kind, context, tuple(steps))
+
+
+def select_rules(kind: PlanKind, service_kind: str) -> tuple[StepRule, ...]:
+    """Return the step rules of a plan for one kind of database service.
+
+    Raises LookupError if there are none, because an empty plan would mean that the service has already recovered.
+    """
+    if rules := tuple(rule for rule in RULES_BY_PLAN_KIND[kind] if service_kind in rule.kinds):
+        return rules
+    raise LookupError(f"the plan {kind} has no step for services of kind {service_kind}")
 
 
 def find_rule_index(kind: PlanKind, step: PlanStep) -> int:

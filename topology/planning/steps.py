@@ -96,6 +96,7 @@ class StepRule:
     `usual_s` is the measured duration if `predicted_s` adds time for a manual check; 0 means the same as `predicted_s`.
     `serves` is true if clients are still served during the step, so that it does not mark the start of an outage.
     `reason` is hashed into the plan digest that approvers sign, so rewording it changes that digest.
+    `kinds` are the kinds of database service that take this step.
     """
 
     id: str
@@ -111,6 +112,7 @@ class StepRule:
     reason: Text
     serves: bool = False
     usual_s: float = 0.0
+    kinds: frozenset[str] = frozenset({"postgresql"})
 
 
 @dataclass(frozen=True)

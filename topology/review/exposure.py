@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.network_flows import list_network_flows
+from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Problem
 from topology.model import Cloud, Opening
 from topology.review.context import ReviewContext, warning_rule
@@ -26,7 +27,8 @@ PUBLIC_PORTS_BY_KIND = {"app": (80, 443), "dns": (53,)}
 MAX_ADMITTED_ADDRESSES = 256
 """A flow may open a database or management port to this many addresses without a warning."""
 CLEARTEXT_PORTS = frozenset({21, 23, 512, 513})
-_DATA_KINDS = frozenset({"postgresql", "etcd", "object-store", "monitoring"})
+_SENSITIVE_KINDS = frozenset({"etcd", "monitoring"})
+"""Kinds that keep no application data, and that still do not belong in a zone that faces the internet."""
 _INTERNET_ZONE = re.compile(r"\b(?:dmz|internet)\b|^(?:public|web)(?:-web|-facing|-zone)?$|互联网", re.IGNORECASE)
 _ISOLATED_ZONE = re.compile(r"\b(?:private|intranet|classified|isolated|restricted)\b|专网|内网|涉密", re.IGNORECASE)
 _DATA_ZONE = re.compile(r"^(?:data|db|database|core|internal|backend)(?:-zone)?$|数据区|数据库区|核心区")
@@ -130,7 +132,7 @@ def _find_data_in_internet_zones(context: ReviewContext) -> Iterator[Problem]:
     placed = [
         ("services", name, context.zone(one))
         for name, one in cloud.declared_services.items()
-        if one.kind in _DATA_KINDS
+        if get_kind_spec(one.kind).keeps_data or one.kind in _SENSITIVE_KINDS
     ]
     placed += [
         ("templates", name, one.zone) for name, one in cloud.templates.items() if find_database_product(one.openings)

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.backup_space import COMPRESSION, DATA_SHARE, DEFAULT_DAYS
+from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Problem
 from topology.model import Service
 from topology.model.applications import Program
@@ -63,7 +64,7 @@ def _estimate_restore_s(context: ReviewContext, service: Service, site: str) -> 
 
 def _find_objectives_beyond_backups(context: ReviewContext) -> Iterator[Problem]:
     fix = Text("place a replica at a second site, or choose a lower tier", "请在第二个中心放置副本，或选用较低的等级")
-    for name, service in context.cloud.of_kind("postgresql").items():
+    for name, service in list_databases(context.cloud).items():
         tier, sites = context.tier(service.tier), context.sites_of(service)
         if tier is None or len(sites) != 1:
             continue

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 
 from govcloud.text import Text
+from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Problem
 from topology.review.command_lines import Command, list_power_commands
 from topology.review.context import ReviewContext, warning_rule
@@ -129,7 +130,7 @@ def _ignores_host(command: Command) -> bool:
 
 def _find_ignored_hosts(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
-    prefixes = "|".join(f"{name}-{site}" for name in cloud.of_kind("postgresql") for site in cloud.sites)
+    prefixes = "|".join(f"{name}-{site}" for name in list_databases(cloud) for site in cloud.sites)
     message = Text(
         "this command does not use the host name that govcloud appends to select the target server",
         "末尾附加的主机名并不决定该命令作用于哪台服务器",
