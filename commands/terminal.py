@@ -62,7 +62,7 @@ class ConsoleTerminal:
 
     def watch(self, board: ProgressBoard) -> AbstractContextManager[None]:
         """Display the progress of each site until the block ends."""
-        started = time.monotonic()
+        started = board.started
 
         def lines() -> Iterator[Text]:
             for site, progress in board.snapshot().items():

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from stacks.rollout.report import RunReport
     from stacks.rollout.terminal import Terminal
     from stacks.rollout.workspace import Workspace
+    from stacks.store.sharing import PushState
 
     class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
         """The user interface of all deployment phases."""
@@ -106,30 +107,30 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
     configuration succeeded completely. With `build.departments`, `hosts.limit` defaults to their services.
     """
-    from playbooks.controller.configure import configure
-    from playbooks.controller.selection import ConfigureOptions
     from stacks.rollout.deploy import deploy as build_cloud
 
     maintenance = Maintenance(path, terminal, yes=build.yes)
     removed = maintenance.prune(build, retire_data=hosts.retire_data)
-    gate = partial(maintenance.require_deployable, hosts.retire_data)
     services = _list_selected_services(path, build)
-    prepare = partial(maintenance.prepare, services=services)
-    built = build_cloud(path, build, terminal, gate=gate, turn=maintenance.select_next_server, prepare=prepare)
-    report = DeployReport(built, removed=removed)
-    limit = hosts.limit or services or ()
-    if build.until == "build" or built.exit_code == Interrupted.exit_code or (build.departments and not limit):
+    phase = _ConfigurePhase(maintenance, build, replace(hosts, limit=hosts.limit or services or ()))
+    built = build_cloud(
+        path,
+        build,
+        terminal,
+        gate=partial(maintenance.require_deployable, hosts.retire_data),
+        turn=maintenance.select_next_server,
+        prepare=partial(maintenance.prepare, services=services),
+        on_hosts_built=phase.run_during_build if phase.is_wanted else None,
+    )
+    report = DeployReport(built, phase.report, removed=removed)
+    if not phase.is_wanted or built.exit_code == Interrupted.exit_code:
         return report
     if built.ended:
         terminal.show_build_result(built)
-    yes = build.yes or bool(built.ended)
-    options = ConfigureOptions(limit, build.sites, build.refresh, yes, hosts.move_data, built.waiting)
     try:
-        options = replace(options, to_patch=maintenance.inspect_running_hosts(built.cloud))
-        skip = maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset()
-        configured = configure(path, replace(options, skip=skip, retire_data=hosts.retire_data), terminal)
+        configured, options = phase.finish(built), phase.options
         report = replace(report, configure=configured)
-        if configured.exit_code or not (configured.hosts or skip):
+        if configured.exit_code or not (configured.hosts or phase.skipped):
             return report
         if hosts.reimage and not report.exit_code:
             report = replace(report, reimage=maintenance.reimage(options))
@@ -144,6 +145,49 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     if build.until == "configure" or any(phase and phase.exit_code for phase in (report.reimage, report.patch)):
         return report
     return replace(report, verify=run_smoke_tests(path, terminal))
+
+
+class _ConfigurePhase:
+    """Configures the hosts once: during the build if their stacks finish early, otherwise after it."""
+
+    def __init__(self, maintenance: Maintenance, build: RunOptions, hosts: HostOptions) -> None:
+        from playbooks.controller.selection import ConfigureOptions
+
+        self._maintenance, self._hosts = maintenance, hosts
+        self._error: GovcloudError | None = None
+        self.is_wanted = build.until != "build" and bool(hosts.limit or not build.departments)
+        self.options = ConfigureOptions(hosts.limit, build.sites, build.refresh, build.yes, hosts.move_data)
+        self.skipped = frozenset[str]()
+        self.report: ConfigureReport | None = None
+
+    def run_during_build(self, stop: Event, push_state: PushState) -> None:
+        """Configure the hosts under the build's lock. An error is kept for `finish`, so that the build can end."""
+        from playbooks.controller.configure import configure_with_lock
+        from topology.load import load_cloud
+
+        path, terminal = self._maintenance.path, self._maintenance.terminal
+        self.options = replace(self.options, yes=True)
+        try:
+            options = self._inspect_hosts(load_cloud(path).name)
+            self.report = configure_with_lock(path, options, terminal, stop, push_state)
+        except GovcloudError as error:
+            self._error = error
+
+    def finish(self, built: RunReport) -> ConfigureReport:
+        """Return the result, after configuring the hosts if that did not happen during the build."""
+        from playbooks.controller.configure import configure
+
+        if self._error:
+            raise self._error
+        if self.report:
+            return self.report
+        self.options = replace(self.options, yes=self.options.yes or bool(built.ended), again=built.waiting)
+        return configure(self._maintenance.path, self._inspect_hosts(built.cloud), self._maintenance.terminal)
+
+    def _inspect_hosts(self, cloud: str) -> ConfigureOptions:
+        self.options = replace(self.options, to_patch=self._maintenance.inspect_running_hosts(cloud))
+        self.skipped = self._maintenance.find_hosts_on_other_release() if self._hosts.reimage else frozenset()
+        return replace(self.options, skip=self.skipped, retire_data=self._hosts.retire_data)
 
 
 def _list_selected_services(path: Path, options: RunOptions) -> tuple[str, ...] | None:

@@ -12,12 +12,12 @@ from threading import Event
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
 from stacks.rollout.engines import PULUMI
-from stacks.rollout.locking import lock_workspace, warn_unverified_tls
+from stacks.rollout.locking import lock_cloud, warn_unverified_tls
 from stacks.rollout.obsolete_state import archive_obsolete_state, obsolete_records, records_with_generation
 from stacks.rollout.options import RunOptions
 from stacks.rollout.stop import graceful_stop
 from stacks.rollout.workspace import Workspace
-from stacks.store.sharing import backend_url, hold_sites
+from stacks.store.sharing import PushState, backend_url, hold_sites
 from stacks.store.site_lease import SiteLease
 
 COMMAND = "govcloud deploy"
@@ -26,14 +26,18 @@ COMMAND = "govcloud deploy"
 @contextmanager
 def lock_for_build(
     workspace: Workspace, options: RunOptions, note: Callable[[Text], None]
-) -> Iterator[tuple[Event, SiteLease | None]]:
-    """Yield the event that stops the build, and the lease on the selected sites (None if the whole cloud is locked)."""
+) -> Iterator[tuple[Event, PushState, SiteLease | None]]:
+    """Yield the event that stops the build, the function that uploads the state, and the lease on the selected sites.
+
+    That lease is None if the whole cloud is locked.
+    """
+    warn_unverified_tls(workspace, note)
     home, is_partial = workspace.home, len(workspace.sites) < len(workspace.cloud.sites)
     if not (is_partial and options.until == "build" and not options.refresh and backend_url(home)):
-        with lock_workspace(workspace, COMMAND, note) as stop:
-            yield stop, None
+        with lock_cloud(home, COMMAND, note) as (stop, push_state):
+            archive_obsolete_state(workspace, note)
+            yield stop, push_state, None
         return
-    warn_unverified_tls(workspace, note)
     home.make()
     with (
         hold_cloud_lock(home.lock, COMMAND),
@@ -46,7 +50,7 @@ def lock_for_build(
         if is_obsolete or PULUMI in {options.engine, *(record.engine for record in records)}:
             lease.extend_to_cloud()
             archive_obsolete_state(workspace, note)
-        yield stop, lease
+        yield stop, lease.push, lease
 
 
 def _hash_inputs(workspace: Workspace) -> str:

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from threading import Event
 
@@ -18,6 +19,7 @@ from stacks.image_files import image_hashes
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
 from stacks.rollout.build_lock import lock_for_build
+from stacks.rollout.hosts_first import build_hosts_first
 from stacks.rollout.joining import share_topology
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
@@ -26,10 +28,11 @@ from stacks.rollout.preview import DeployBackends, job_stage, make_plan
 from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.report import RunReport
 from stacks.rollout.rolling import NextServerSelector, RollingRestart, select_first_server
-from stacks.rollout.run import JobResult, JobVerdict, StackJob, run_jobs
+from stacks.rollout.run import JobResult, JobVerdict, StackAction, StackJob, run_jobs
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.store.sharing import PushState
 from topology.addressing import ledger
 from topology.load import read
 
@@ -66,11 +69,13 @@ def deploy(
     gate: DeployGate = lambda _: None,
     turn: NextServerSelector = select_first_server,
     prepare: Callable[[str], None] = lambda _: None,
+    on_hosts_built: Callable[[Event, PushState], None] | None = None,
 ) -> RunReport:
     """Build every stack that changed and return the run report.
 
     Servers that must restart do so one at a time, in the order that `turn` selects. `prepare` is called with the
     cloud's name after the plan is confirmed and before anything is built, if the whole cloud is locked.
+    `on_hosts_built` may be called once, with the lock held, while the departments without hosts are still being built.
 
     Raises:
         TopologyInvalid: the topology has errors.
@@ -80,7 +85,7 @@ def deploy(
     """
     started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites, options.departments)
-    with lock_for_build(workspace, options, terminal.note) as (stop, site_lease):
+    with lock_for_build(workspace, options, terminal.note) as (stop, push_state, site_lease):
         _warn_if_ledger_missing(workspace, terminal)
         backends = make(workspace, options, terminal)
         plan = make_plan(workspace, options, backends, stop)
@@ -108,14 +113,17 @@ def deploy(
         board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
         applier = StackApplier(workspace, plan, options, backends, board, rolling.held)
 
-        def run(stacks: Sequence[StackPlan]) -> list[JobResult]:
+        def run(stacks: Sequence[StackPlan], action: StackAction = applier.apply_stack) -> list[JobResult]:
             jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
-            return run_jobs(
-                jobs, applier.apply_stack, options.parallel, stop, workspace.site_checker(backends.check_sites)
-            )
+            return run_jobs(jobs, action, options.parallel, stop, workspace.site_checker(backends.check_sites))
 
-        with terminal.watch(board):
-            results = rolling.run(run([job.plan for job in jobs]), run, stop)
+        stacks, watch = [job.plan for job in jobs], partial(terminal.watch, board)
+        if on_hosts_built and not (site_lease or plan.is_disruptive or plan.failed_stacks):
+            configure = partial(on_hosts_built, stop, push_state)
+            results = build_hosts_first(workspace.cloud, stacks, run, applier.apply_stack, watch, configure)
+        else:
+            with watch():
+                results = rolling.run(run(stacks), run, stop)
         return replace(build_run_report(workspace, plan, results, stop, started_at, backends), waiting=rolling.waiting)
 
 
