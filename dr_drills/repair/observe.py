@@ -33,6 +33,7 @@ from stacks.budget import cloud_budget, site_timeouts
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.sites import check_site_logins
 from topology.addressing.ledger import load_address_plan
+from topology.model.releases import POSTGRESQL_HOME
 from topology.planning.cluster_state import Tristate
 
 REPORT_TIMEOUT_S = 20.0
@@ -133,7 +134,7 @@ class CloudInspector:
 
 def build_report_command(server: Host) -> tuple[str, ...]:
     """Return the command that prints a host's state as JSON. It embeds its script, so the host needs no copy of it."""
-    paths = ["/", "/var/lib/etcd", "/var/lib/postgresql", server.disk.path or "/var/lib"]
+    paths = ["/", "/var/lib/etcd", POSTGRESQL_HOME, server.disk.path or "/var/lib"]
     # Without a volume, a service keeps its data on the root disk.
     has_data = any(map(server.runs, (Component.PATRONI, Component.ETCD, Component.OBJECT_STORE)))
     data = server.disk.path or ("/var/lib" if has_data else "")

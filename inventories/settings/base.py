@@ -10,7 +10,6 @@ from topology.derived.application_traffic import list_floating_host_ranges
 from topology.kind_names import MANAGED_APPLICATION
 from topology.kinds.object_store import PEER_PORTS
 from topology.model import SiteRole
-from topology.model.releases import MACHINES, RELEASES
 from topology.review.parties import is_reserved_account
 
 PATRONI_PORT, PGBACKREST_PORT = 8008, 8432
@@ -42,11 +41,17 @@ def _identity_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, 
 
 def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     cloud, site = registry.cloud, registry.cloud.sites[host.site]
-    suite = cloud.release_of(host.service)
-    folder = "" if suite == cloud.releases[0] else f"/{suite}"
+    platform = cloud.get_platform(host.service)
     return {
-        "base_release": {"suite": suite, "postgresql": RELEASES[suite].postgresql, "folder": folder},
-        "base_machine": MACHINES[cloud.architecture],
+        "base_release": {
+            "suite": platform.suite,
+            "postgresql": platform.postgresql,
+            "postgresql_package": platform.postgresql_package,
+            "postgresql_programs": platform.postgresql_programs,
+            "postgresql_data": platform.postgresql_data,
+            "folder": "" if platform.suite == cloud.releases[0] else f"/{platform.suite}",
+        },
+        "base_machine": platform.machine,
         "base_host": host.name,
         "base_address": host.address,
         "base_hosts": [other.peer for other in registry.hosts if _is_named_on(registry, other, host)],

@@ -21,10 +21,11 @@ from topology.derived.timings import compute_patroni_timings
 from topology.kinds.dns import list_proxied_databases
 from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
 from topology.model import Service, SiteRole
+from topology.model.releases import POSTGRESQL_HOME
 
 ROLES = ("patroni", "etcd", "backup")
 ETCD_CLIENT = True
-DATA = DataDirectory("/var/lib/postgresql", ("patroni",))
+DATA = DataDirectory(POSTGRESQL_HOME, ("patroni",))
 MIN_APP_CONNECTIONS, MIN_PROBE_CONNECTIONS = 20, 64
 """The minimum connection limits of a `kind: app` service and of the built-in SQL probe.
 

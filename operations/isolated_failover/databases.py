@@ -16,7 +16,6 @@ from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.settings.backup import list_wal_archives
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.packages import get_postgresql_version
 from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.production import ProductionCloud
 from operations.isolated_failover.streams import build_copy_error, pipe_commands
@@ -24,6 +23,7 @@ from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.scratch import open_scratch_copy
 from operations.restore.service import RestoreService
 from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
+from topology.model.releases import POSTGRESQL_HOME
 
 LIVE_SOCKET = "/var/run/postgresql"
 AS_POSTGRES = ("env", "-C", "/", "runuser", "-u", "postgres", "--")
@@ -110,7 +110,7 @@ def start_database_server(
     Each database accepts connections only from its application's test server and from the access server.
     """
     plan, needs = production.plan, production.plan.list_needs(copy.service)
-    version = get_postgresql_version(production.cloud, copy.service)
+    version = str(production.cloud.get_platform(copy.service).postgresql)
     settings = {
         **production.cloud.services[copy.service].parameters,
         "listen_addresses": copy.address,
@@ -136,7 +136,7 @@ def start_database_server(
     def run(*argv: str, stdin: str = "") -> None:
         hosts.runner.run(copy.name, argv, SETUP_TIMEOUT_S, stdin)
 
-    run("chown", "postgres:", "/var/lib/postgresql", "/etc/govcloud/tls/host.key")
+    run("chown", "postgres:", POSTGRESQL_HOME, "/etc/govcloud/tls/host.key")
     run("pg_createcluster", "--locale=C.UTF-8", "--encoding=UTF8", "--port=5432", version, "test")
     for name, text in files.items():
         run(

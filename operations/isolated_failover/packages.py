@@ -16,7 +16,6 @@ from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestS
 from operations.isolated_failover.streams import send_files
 from playbooks.controller.runner import PLAYBOOKS_DIR
 from topology.model import Cloud
-from topology.model.releases import RELEASES
 
 REPOSITORY = "/var/lib/govcloud-packages"
 APT_TIMEOUT_S = 3600.0
@@ -27,13 +26,8 @@ Acquire::Languages "none";
 APT::Install-Recommends "false";
 APT::Periodic::Enable "0";
 """
-INSTALL = ("env", "DEBIAN_FRONTEND=noninteractive", "SYSTEMD_OFFLINE=1", "apt-get", "-y", "-q", "install")
 BASE_PACKAGES = ("ca-certificates", "nftables")
 _SIMULATED_INSTALL = re.compile(r"^Inst (\S+?)(?::\w+)? (?:\[\S+\] )?\((\S+) ", re.MULTILINE)
-
-
-def get_postgresql_version(cloud: Cloud, service: str) -> str:
-    return str(RELEASES[cloud.release_of(service)].postgresql)
 
 
 def install_base_packages(
@@ -48,21 +42,21 @@ def install_base_packages(
 
     Raises OutsideFailed.
     """
-    release = cloud.release_of(copy.service)
-    folder = bundle if release == cloud.releases[0] else bundle / release
+    platform = cloud.get_platform(copy.service)
+    folder = bundle if platform.suite == cloud.releases[0] else bundle / platform.suite
     unpack = hosts.build_command(copy.name, "sh", "-c", "umask 022; exec tar -x -m -p -C /")
     send_files(unpack, _build_settings(copy, credentials, folder), copy.name)
-    hosts.runner.run(copy.name, ("apt-get", "-q", "update"), APT_TIMEOUT_S)
+    hosts.runner.run(copy.name, platform.update_command, APT_TIMEOUT_S)
     # Simulate on the server to find the missing packages. Separate and combined installs may resolve differently.
     steps = _list_installation_steps(cloud, plan, copy)
     simulated = "".join(
-        hosts.runner.run(copy.name, (*INSTALL, "--simulate", *packages), APT_TIMEOUT_S)
+        hosts.runner.run(copy.name, (*platform.install_command, "--simulate", *packages), APT_TIMEOUT_S)
         for packages in dict.fromkeys((*steps, tuple(name for step in steps for name in step)))
     )
     paths = select_package_files((folder / "Packages").read_text(encoding="utf-8"), simulated)
     files: dict[str, Path | str] = {f"{REPOSITORY}/{path}": folder / path for path in paths}
     send_files(unpack, files | _list_other_files(plan, copy, bundle, folder), copy.name)
-    hosts.runner.run(copy.name, (*INSTALL, *steps[0]), APT_TIMEOUT_S)
+    hosts.runner.run(copy.name, (*platform.install_command, *steps[0]), APT_TIMEOUT_S)
     hosts.runner.run(copy.name, ("update-ca-certificates", "--fresh"), APT_TIMEOUT_S)
 
 
@@ -85,7 +79,7 @@ def _list_installation_steps(
     """Return the packages of each `apt-get install` on a test server. Ansible roles run all but the first install."""
     own: list[tuple[str, ...]]
     if copy.kind == "database":
-        own = [(*BASE_PACKAGES, f"postgresql-{get_postgresql_version(cloud, copy.service)}")]
+        own = [(*BASE_PACKAGES, cloud.get_platform(copy.service).postgresql_package)]
     elif copy.kind == "store":
         own = [BASE_PACKAGES, _read_role_packages("object_store")]
     else:

@@ -23,9 +23,10 @@ from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan
 from playbooks.controller.events import AnsibleEvent, TaskOutcome, TaskResult
 from playbooks.controller.failure_hints import sanitize_reason, suggest_fix
 from playbooks.controller.runner import AnsibleRun, run_plays
+from topology.model.releases import POSTGRESQL_HOME
 
 DATA_DIRECTORIES = {
-    "database": ("/var/lib/postgresql", ["postgresql"]),
+    "database": (POSTGRESQL_HOME, ["postgresql"]),
     "store": (object_store.DATA.path, ["govcloud-objects"]),
     "application": (application.DATA.path, list(application.DATA.units)),
 }

@@ -12,7 +12,9 @@ PATRONI_VENV = Path("/opt/govcloud/patroni")
 POSTGRESQL_VERSIONS = Path("/usr/lib/postgresql")
 PROGRAMS = min(POSTGRESQL_VERSIONS.glob("*/bin/postgres"), default=Path()).parent
 """The folder of PostgreSQL's programs."""
-DATA = Path("/var/lib/postgresql", PROGRAMS.parent.name, "main")
+POSTGRESQL_HOME = Path("/var/lib/postgresql")
+DATA = POSTGRESQL_HOME / PROGRAMS.parent.name / "main"
+ARCHIVE_QUEUE = POSTGRESQL_HOME / "archive-queue"
 
 
 def locate_program(name: str) -> Path:

@@ -23,7 +23,7 @@ from topology.model.data_flows import DataFlow, Wave
 from topology.model.flows import ExternalSystem, NetworkFlow
 from topology.model.oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.model.rehearsals import DrillConsent, Rehearsals
-from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Suite
+from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Platform, Suite
 from topology.model.renames import (
     CurrentNames,
     collect_current_names,
@@ -353,6 +353,9 @@ class Cloud(Strict):
     def release_of(self, service: str) -> Suite:
         image = self.images.get(self.services[service].image)
         return image.release if image else DEFAULT
+
+    def get_platform(self, service: str) -> Platform:
+        return Platform(self.release_of(service), self.architecture)
 
     def sites_of(self, department: str) -> tuple[str, ...]:
         """Return the sites of a department, in the order of the file."""

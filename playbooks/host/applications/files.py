@@ -15,6 +15,7 @@ from typing import Any
 from playbooks.host.applications.reporting import InstallFailed, redact_secrets
 from playbooks.host.applications.settings import HostPaths, Settings
 from playbooks.host.applications.values import build_template_values
+from playbooks.host.files import flush_path
 
 SANDBOX = Path(__file__).with_name("sandbox.py")
 RENDER_TIMEOUT_S = 300
@@ -90,11 +91,7 @@ def write_file(path: Path, content: bytes, mode: int = 0o600, group: int = -1) -
         os.fchmod(stream.fileno(), mode)
         os.fsync(stream.fileno())
     draft.replace(path)
-    folder = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(folder)
-    finally:
-        os.close(folder)
+    flush_path(path.parent)
 
 
 class InstallRecord:

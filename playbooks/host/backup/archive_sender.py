@@ -16,8 +16,8 @@ from pathlib import Path
 from threading import Lock, Thread
 
 from playbooks.host.backup.backup_archive import BATCH
+from playbooks.host.paths import ARCHIVE_QUEUE
 
-QUEUE = Path("/var/lib/postgresql/archive-queue")
 SETTINGS = Path("/etc/pgbackrest")
 WORK = Path("/run/govcloud-archive")
 LOSSES = Path("/var/lib/govcloud-archive/losses.json")
@@ -180,13 +180,13 @@ def keep_sending(folder: Path, processes: int, losses: WalLossCounters) -> None:
 def main() -> int:
     max_bytes, target = parse_size(sys.argv[1]), Path(sys.argv[2]) / "govcloud_archive_queue.prom"
     processes, losses = int(sys.argv[3]), WalLossCounters(LOSSES)
-    folders = [QUEUE / name for name in (SETTINGS / "repositories").read_text().split()]
+    folders = [ARCHIVE_QUEUE / name for name in (SETTINGS / "repositories").read_text().split()]
     senders = [Thread(target=partial(keep_sending, folder, processes, losses), daemon=True) for folder in folders]
     for sender in senders:
         sender.start()
     while all(sender.is_alive() for sender in senders):
         for folder in folders:
-            trim_queue(folder, max_bytes, shutil.disk_usage(QUEUE.parent).free, losses)
+            trim_queue(folder, max_bytes, shutil.disk_usage(ARCHIVE_QUEUE.parent).free, losses)
         with suppress(OSError):  # a full root disk must not stop the sending; stale metrics show as an old queue
             temporary = target.with_suffix(".new")
             temporary.write_text(

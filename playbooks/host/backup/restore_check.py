@@ -25,9 +25,8 @@ from playbooks.host.backup.restore_process import (
 )
 from playbooks.host.backup.restore_replay import replay_wal
 from playbooks.host.backup.restore_tables import REFUSE_VIEWS, checksum_query, literal
-from playbooks.host.paths import PROGRAMS
+from playbooks.host.paths import ARCHIVE_QUEUE, PROGRAMS
 
-QUEUE = Path("/var/lib/postgresql/archive-queue")
 # Materialized views are left out: they cannot be locked, and their content is derived from the tables.
 TABLES = """
 SELECT json_agg(format('%I.%I', nspname, relname) ORDER BY nspname, relname)
@@ -119,7 +118,7 @@ def await_archive(last: str) -> None:
     before, since = None, time.monotonic()
     while True:
         archived = min(last, query("postgres", "SELECT last_archived_wal FROM pg_stat_archiver"))
-        waiting = sum(file.name <= last for file in QUEUE.glob("*/" + "[0-9A-F]" * 24))
+        waiting = sum(file.name <= last for file in ARCHIVE_QUEUE.glob("*/" + "[0-9A-F]" * 24))
         if archived == last and not waiting:
             return
         if (archived, waiting) != before:

@@ -14,9 +14,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from playbooks.host.paths import DATA
+from playbooks.host.paths import ARCHIVE_QUEUE, DATA
 
-QUEUE = Path("/var/lib/postgresql/archive-queue")
 ARCHIVES = Path("/etc/patroni/archives.json")
 """The JSON file that lists the WAL archives to fetch from, as pairs of backup repository host and stanza."""
 PREFERRED = Path("/run/patroni/archive")
@@ -35,7 +34,7 @@ PAUSE_SECONDS = 3.0
 
 def copy_from_queue(name: str, target: Path) -> bool:
     """Copy a WAL segment from this host's queue of unsent WAL to `target`; return whether the queue had it."""
-    for queued in QUEUE.glob(f"*/{name}"):
+    for queued in ARCHIVE_QUEUE.glob(f"*/{name}"):
         with suppress(FileNotFoundError):  # it was sent meanwhile
             shutil.copyfile(queued, target)
             return True

@@ -24,14 +24,13 @@ from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_health
 from playbooks.host.database.patroni_rewind import REWIND_MARKER
 from playbooks.host.database.patroni_wal import SEGMENT_BYTES, parse_lsn, parse_segment
 from playbooks.host.etcd import encode_base64, query_member
-from playbooks.host.paths import DATA, TLS
+from playbooks.host.paths import ARCHIVE_QUEUE, DATA, TLS
 from playbooks.host.systemd import systemctl
 
 FOLDER = DATA.with_name("restore")
 COPY, RESULT, LOG = FOLDER / "data", FOLDER / "result.json", FOLDER / "log"
 TABLESPACES = FOLDER / "tablespaces"
 """A link to the folder that holds the tablespaces of the restored copy."""
-QUEUE = Path("/var/lib/postgresql/archive-queue")
 BACKUP_PORT = 8432
 LOCK = Path("/run/govcloud-restore.lock")
 
@@ -164,7 +163,7 @@ def set_aside(stamp: str) -> list[str]:
     kept.mkdir(mode=0o700, exist_ok=True)
     shutil.chown(kept, "postgres", "postgres")
     # The queued WAL may have the same timeline number as the restored cluster.
-    for file in QUEUE.glob("*/*"):
+    for file in ARCHIVE_QUEUE.glob("*/*"):
         (kept / file.parent.name).mkdir(exist_ok=True)
         with suppress(FileNotFoundError):
             file.rename(kept / file.parent.name / file.name)

@@ -18,6 +18,7 @@ from playbooks.host.etcd import Connect, EtcdClient, EtcdUnavailable, Transactio
 from playbooks.host.failover.agent import OutcomeLog, commit_handover
 from playbooks.host.failover.policy import Cluster, ClusterState, Refusal, decide_stall_handover
 from playbooks.host.failover.probes import LocalPostgresql
+from playbooks.host.paths import POSTGRESQL_HOME
 from playbooks.host.stall import Probe, Stall, Volume, watch_probes
 
 ETCD_TIMEOUT_SECONDS = 1.0
@@ -74,7 +75,7 @@ def main() -> int:
     parser.add_argument("settings", type=Path)
     settings = json.loads(parser.parse_args().settings.read_text(encoding="utf-8"))
     postgresql = LocalPostgresql(Path("/var/run/postgresql"), 5432)
-    probes = [Volume(Path("/var/lib/postgresql")).create_probe(), *postgresql.create_probes()]
+    probes = [Volume(POSTGRESQL_HOME).create_probe(), *postgresql.create_probes()]
     responder = StallResponder(settings, probes, connect_with_host_certificate) if settings["cluster"] else None
 
     def react(stall: Stall | None) -> None:

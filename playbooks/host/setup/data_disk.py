@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from playbooks.host.files import flush_path
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.setup.disk_copy import CopyFailed, copy_final, copy_live, remove_tree, report_progress
 
@@ -126,7 +127,8 @@ def switch_to_volume(data: DataVolume, disk: Path, lock: int) -> None:
             if data.former.exists() and not has_files(data.path):
                 data.former.rename(data.path)
             get_mount_unit(data).unlink(missing_ok=True)
-            flush(data.path.parent, UNITS)
+            flush_path(data.path.parent)
+            flush_path(UNITS)
             run("systemctl", "daemon-reload")
         raise
 
@@ -206,7 +208,7 @@ def mount(data: DataVolume, disk: Path) -> list[str]:
         if has_files(data.path):
             data.path.rename(data.former)
         data.path.mkdir(parents=True, exist_ok=True)
-        flush(data.path.parent)
+        flush_path(data.path.parent)
         run("systemctl", "start", get_mount_unit(data).name)
         changes = [f"mounted {data.path}"]
     if find_mounted_device(data.path) != disk.resolve():
@@ -263,19 +265,9 @@ def write(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     new = path.with_name(f".{path.name}.new")
     new.write_text(text, encoding="utf-8")
-    flush(new)
+    flush_path(new)
     new.replace(path)
-    flush(path.parent)
-
-
-def flush(*paths: Path) -> None:
-    """Write files and directories to disk, so that a power cut does not undo them."""
-    for path in paths:
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+    flush_path(path.parent)
 
 
 def run(*argv: str) -> str:

@@ -6,7 +6,7 @@ backup_keep_full: 2
 backup_schedule_full: Sun *-*-* 01:30
 backup_schedule_incremental: "*-*-* 02:30"
 backup_port: 8432
-backup_data_dir: /var/lib/postgresql/{{ base_release.postgresql }}/main
+backup_data_dir: "{{ base_release.postgresql_data }}"
 backup_home: /var/lib/pgbackrest/sealed
 backup_queue_max: 16GiB
 backup_processes: 2

@@ -60,7 +60,7 @@ argument_specs:
       base_ssh_keys: {type: list, elements: str, description: Public keys that may log in besides the server's key pair}
       base_ssh_revoked: {type: list, elements: str, description: Public keys that are refused}
       base_machine: {type: str, description: "The processor architecture, as `uname -m` prints it"}
-      base_release: {type: dict, required: true, description: "Debian's suite, the version of its PostgreSQL, and its folder in the bundle"}
+      base_release: {type: dict, required: true, description: "Debian's suite, the version, package and paths of its PostgreSQL, and its folder in the bundle"}
   identity:
     short_description: Only names and certificates, which a repository needs before it can serve
     options: *options

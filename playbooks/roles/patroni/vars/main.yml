@@ -1,6 +1,6 @@
 ---
 # Not configurable: Debian's layout, the topology's ingress rules and the tools depend on these values.
-patroni_data_dir: /var/lib/postgresql/{{ base_release.postgresql }}/main
+patroni_data_dir: "{{ base_release.postgresql_data }}"
 patroni_rest_port: 8008
 patroni_postgresql_port: 5432
 patroni_pooler_port: 6432

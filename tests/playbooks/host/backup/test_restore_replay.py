@@ -88,7 +88,7 @@ def test_playbook_check_passes_with_a_materialized_view(site: BackupSite, order:
     """PostgreSQL refuses to lock one."""
     report = site.python(f"""
 from playbooks.host.backup import restore_check as check
-check.ENCRYPTION_CONFIG_DIR, check.QUEUE = "{site.folder}/seals", Path("{site.folder}/queue")
+check.ENCRYPTION_CONFIG_DIR, check.ARCHIVE_QUEUE = "{site.folder}/seals", Path("{site.folder}/queue")
 result = check.restore("db", Path("{site.repository}"), Path("{site.folder}"), check.mark()["databases"])
 """)
 

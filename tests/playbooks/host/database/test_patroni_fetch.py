@@ -15,7 +15,7 @@ from playbooks.host.database.patroni_fetch import ABSENT, FOUND, UNREACHABLE, fe
 def script(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Give a function that sets the results of the next downloads, and returns the hosts that were asked."""
     (tmp_path / "archives.json").write_text(json.dumps([["far", "db"], ["near", "db"]]))
-    for name, path in {"QUEUE": "queue", "ARCHIVES": "archives.json", "PREFERRED": "preferred"}.items():
+    for name, path in {"ARCHIVE_QUEUE": "queue", "ARCHIVES": "archives.json", "PREFERRED": "preferred"}.items():
         monkeypatch.setattr(patroni_fetch, name, tmp_path / path)
     monkeypatch.setattr(patroni_fetch, "PAUSE_SECONDS", 0)
     monkeypatch.setitem(patroni_fetch.RETRY_SECONDS, ABSENT, 0)
