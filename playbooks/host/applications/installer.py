@@ -21,7 +21,7 @@ from playbooks.host.applications.files import (
     render_files,
     write_file,
 )
-from playbooks.host.applications.migration import Migration, is_migrated
+from playbooks.host.applications.migration import DR_DELAY_S, Migration, is_migrated
 from playbooks.host.applications.packages import ensure_user, install_packages
 from playbooks.host.applications.processes import run_confined, run_tool, stop_scope
 from playbooks.host.applications.proxy import apply_proxy
@@ -203,7 +203,8 @@ class Installer:
                 raise InstallFailed("needs", f"The database {need.name} does not accept a login: {error}")
         with closing(PostgresRecords(build_conninfo(self.settings), MIGRATIONS_TABLE)) as store:
             host, version = self.settings.instance.host, self.settings.version
-            migration = Migration(store, version, host, self._deployment, hook.timeout, DATABASE_TIMEOUT_S)
+            delay = DR_DELAY_S if self.settings.instance.is_dr else 0
+            migration = Migration(store, version, host, self._deployment, hook.timeout, DATABASE_TIMEOUT_S, delay)
             migration.run(lambda: self._run_hook("migrate", self.settings.program.user))
 
     def _run_hook(self, name: str, user: str) -> None:

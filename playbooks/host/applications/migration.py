@@ -13,6 +13,8 @@ from playbooks.host.applications.reporting import InstallFailed, wait_with_progr
 MIGRATION = "migration"
 ABANDON_MARGIN_S = 30
 """Seconds past the hook's timeout after which a migration without a recorded result counts as abandoned."""
+DR_DELAY_S = 30
+"""How long a host at the DR site leaves a migration to the others. From there, each statement crosses the long link."""
 
 
 def is_migrated(snapshot: Snapshot, version: str) -> bool:
@@ -25,7 +27,7 @@ class Migration:
 
     A record in the database lists the versions that are `done`, and the attempt that is `running` or has `failed`. A
     database lock would not work, because a failover releases locks while the hook keeps running. `deployment` is the id
-    of the current deployment.
+    of the current deployment. This host claims the migration only after `delay` seconds.
     """
 
     store: RecordStore
@@ -34,6 +36,8 @@ class Migration:
     deployment: str
     timeout: float
     database_timeout: float
+    delay: float = 0
+    _began: float = field(default_factory=time.monotonic)
     _is_claimed: bool = False
     _seen: tuple[Any, float] = field(default=(None, 0.0))
 
@@ -42,7 +46,7 @@ class Migration:
 
         No earlier hook may still be running on this host.
         """
-        self._await(self._claim, 2 * self.timeout + ABANDON_MARGIN_S)
+        self._await(self._claim, self.delay + 2 * self.timeout + ABANDON_MARGIN_S)
         if not self._is_claimed:
             return
         is_done = False
@@ -86,6 +90,8 @@ class Migration:
         is_other = running and running["host"] != self.host
         if running and is_other and time.monotonic() - self._seen[1] < running["timeout"] + ABANDON_MARGIN_S:
             return f"waiting for the migration on {running['host']}"
+        if time.monotonic() - self._began < self.delay:
+            return "waiting for a host at an active site to run the migration"
         self._is_claimed = self.store.swap(
             snapshot, MIGRATION, {"done": value.get("done", []), "running": self._attempt}
         )

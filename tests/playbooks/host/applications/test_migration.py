@@ -37,6 +37,18 @@ def test_one_host_migrates_while_the_others_wait(connect) -> None:
     assert events == ["v1", "continued", "continued", "continued", "v2", "continued", "continued"]
 
 
+def test_delayed_host_migrates_only_if_no_other_does(connect) -> None:
+    runs = []
+    with ThreadPoolExecutor(1) as pool:
+        far = pool.submit(Migration(connect(), "v1", "far", "first", 60, 60, 60).run, lambda: runs.append("far"))
+        time.sleep(0.5)
+        Migration(connect(), "v1", "east", "first", 60, 60).run(lambda: runs.append("east"))
+        far.result()
+    Migration(connect(), "v2", "far", "second", 60, 60, 0.5).run(lambda: runs.append("far"))
+
+    assert runs == ["east", "far"]
+
+
 def test_failed_migration_is_retried_by_the_next_deployment_only(connect) -> None:
     """The other hosts of the same deployment fail without running it."""
     runs = []
