@@ -115,7 +115,9 @@ def deploy(
 
         def run(stacks: Sequence[StackPlan], action: StackAction = applier.apply_stack) -> list[JobResult]:
             jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
-            return run_jobs(jobs, action, options.parallel, stop, workspace.site_checker(backends.check_sites))
+            done = run_jobs(jobs, action, options.parallel, stop, workspace.site_checker(backends.check_sites))
+            board.ended = time.monotonic()
+            return done
 
         stacks, watch = [job.plan for job in jobs], partial(terminal.watch, board)
         if on_hosts_built and not (site_lease or plan.is_disruptive or plan.failed_stacks):
@@ -124,7 +126,8 @@ def deploy(
         else:
             with watch():
                 results = rolling.run(run(stacks), run, stop)
-        return replace(build_run_report(workspace, plan, results, stop, started_at, backends), waiting=rolling.waiting)
+        report = build_run_report(workspace, plan, results, stop, started_at, backends)
+        return replace(report, waiting=rolling.waiting, seconds=board.ended - started_at)
 
 
 def _upgrade_ledger(workspace: Workspace) -> None:

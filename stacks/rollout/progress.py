@@ -45,7 +45,7 @@ class ProgressBoard:
         """Start all counters at zero. `expected` maps each site to its expected number of operations and stacks."""
         self._tallies = {site: SiteProgress(total=ops, all_stacks=stacks) for site, (ops, stacks) in expected.items()}
         self._lock = Lock()
-        self.started = time.monotonic()
+        self.started = self.ended = time.monotonic()
 
     def listener(self, site: str) -> ProgressListener:
         """Return an event listener that counts the resource operations at `site`, except reads and no-ops."""

@@ -16,6 +16,7 @@ from stacks.rollout.options import RunOptions
 from tests.stacks.city import FakeCloud, FakeEngine, FakeTerminal, backends, write_city
 
 SERVICE = """\
+images: {debian-12: {file: debian.raw}}
 services:
   packages: {kind: repository, department: roads, placement: {east: 1}, flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}}
 """
@@ -29,6 +30,7 @@ def city(tmp_path, monkeypatch):
     """A city in which only `roads`, the last department of the file, has a host."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     path = write_city(tmp_path, {"health": 4, "roads": 4})
+    (tmp_path / "debian.raw").write_bytes(b"image")
     path.write_text(path.read_text() + SERVICE)
     return path
 
