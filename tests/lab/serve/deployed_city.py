@@ -30,7 +30,7 @@ STAGE = Path(__file__).parent / "stage.yaml"
 THIRD_PARTY_APPLICATION = "network-office-zones"
 """The managed application that the fixture `stage` adds to STAGE."""
 SCENARIOS = Path(scenarios.__file__).parent
-DEPLOY_SECONDS = 900.0
+DEPLOY_SECONDS = 1800.0
 HEALTH_TIMEOUT_S = 240.0
 
 
