@@ -53,6 +53,7 @@ def imports_among_subpackages(sources: Collection[Source]) -> Mapping[str, set[s
 
 
 def test_subpackages_import_in_one_direction() -> None:
+    """Each subpackage can be read after those that it imports."""
     product = [source for source in modules() if not source.path.startswith("tests/")]
 
     TopologicalSorter(imports_among_subpackages(product)).prepare()

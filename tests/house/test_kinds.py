@@ -61,5 +61,6 @@ def test_kind_without_files_is_told_each_of_them() -> None:
 
 @pytest.mark.parametrize("kind", [name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database])
 def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
+    """Otherwise a drill or a recovery of a cloud with that kind would fail."""
     assert kind in DRIVER_BUILDERS
     assert all(select_rules(plan, kind) for plan in PlanKind)

@@ -23,6 +23,7 @@ def add_applications(city: DeployedCity) -> None:
 
 
 def test_site_loss_drill_measures_ten_applications(tmp_path):
+    """Each has a host at every site, and is measured through its own API."""
     with deployed(DeployedCity(tmp_path, TOPOLOGY), add_applications) as made:
         city = ApplicationCity(made.path, made.govcloud.environ, tmp_path)
         city.wait_until_healthy()

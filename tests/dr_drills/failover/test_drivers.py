@@ -40,6 +40,7 @@ def fail_over(folder):
 
 
 def test_services_run_their_own_steps_in_one_order(tmp_path, monkeypatch):
+    """The other kind takes only the fence, and both are fenced before a standby is promoted."""
     rules = RULES_BY_PLAN_KIND[PlanKind.FAILOVER]
     shared = [replace(rule, kinds=frozenset(KINDS.values())) if rule.id == "fence" else rule for rule in rules]
     monkeypatch.setitem(RULES_BY_PLAN_KIND, PlanKind.FAILOVER, tuple(shared))
@@ -53,5 +54,6 @@ def test_services_run_their_own_steps_in_one_order(tmp_path, monkeypatch):
 
 
 def test_kind_without_steps_does_not_count_as_recovered(tmp_path):
+    """An empty plan would mean that nothing is left to do."""
     with pytest.raises(LookupError, match="other"):
         fail_over(tmp_path)

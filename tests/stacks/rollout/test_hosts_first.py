@@ -42,6 +42,7 @@ def build(path, sites, on_hosts_built):
 
 
 def test_hosts_are_configured_under_the_lock_while_others_build(city, monkeypatch):
+    """The other department cannot finish until the hosts have been configured."""
     sites, configured, seen, build_stack = FakeCloud(), Event(), [], FakeEngine.build
 
     def build_slowly(engine, shard, run):
@@ -63,6 +64,7 @@ def test_hosts_are_configured_under_the_lock_while_others_build(city, monkeypatc
 
 @pytest.mark.parametrize("failing", ["smalltown.east.roads", "smalltown.west.foundation"])
 def test_hosts_wait_for_the_whole_build_if_one_of_their_stacks_fails(city, failing):
+    """The caller then configures the hosts that exist, after the build."""
     sites, calls = FakeCloud(failures={failing: ResourceFailure("urn", Op.CREATE, "refused")}), []
 
     report = build(city, sites, lambda *given: calls.append(given))

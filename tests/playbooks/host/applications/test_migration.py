@@ -38,6 +38,7 @@ def test_one_host_migrates_while_the_others_wait(connect) -> None:
 
 
 def test_delayed_host_migrates_only_if_no_other_does(connect) -> None:
+    """The host at the DR site is first, and still leaves the hook to the other."""
     runs = []
     with ThreadPoolExecutor(1) as pool:
         far = pool.submit(Migration(connect(), "v1", "far", "first", 60, 60, 60).run, lambda: runs.append("far"))
