@@ -17,7 +17,7 @@ from topology.derived.applications import (
 )
 from topology.derived.need_values import APPLICATION_VALUE, MARK_VALUE
 from topology.derived.program_files import is_reserved_path, is_system_directory
-from topology.derived.service_kind import list_databases, select_services, suggest_adding_service
+from topology.derived.service_kind import list_databases, matches_kind, select_services, suggest_adding_service
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.model import Cloud
 from topology.model.applications import Need
@@ -96,7 +96,7 @@ def _find_wrong_service_kinds(cloud: Cloud, application: DeclaredApplication) ->
     ]
     for path, name, kind in references:
         service = cloud.services.get(name or "")
-        if service and name not in select_services(cloud, kind):
+        if service and not matches_kind(service, kind):
             message = Text(
                 f"{name} is a service of kind {service.kind}, not {kind}",
                 f"{name} 是 {service.kind} 类型的服务，而非 {kind}",

@@ -108,6 +108,10 @@ def list_databases(cloud: Cloud) -> dict[str, Service]:
     return {name: service for name, service in cloud.services.items() if is_database(service)}
 
 
+def matches_kind(service: Service, kind: str) -> bool:
+    return is_database(service) if kind == ANY_DATABASE else service.kind == kind
+
+
 def select_services(cloud: Cloud, kind: str) -> Mapping[str, Service]:
     """Return the services of a kind, or the database services if `kind` is ANY_DATABASE."""
     return list_databases(cloud) if kind == ANY_DATABASE else cloud.of_kind(kind)
