@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
@@ -62,13 +61,12 @@ class ConsoleTerminal:
 
     def watch(self, board: ProgressBoard) -> AbstractContextManager[None]:
         """Display the progress of each site until the block ends."""
-        started = board.started
 
         def lines() -> Iterator[Text]:
             for site, progress in board.snapshot().items():
-                yield _progress_line(site, progress, time.monotonic() - started)
+                yield _progress_line(site, progress, board.seconds)
 
-        return self._display_progress(lambda: progress_table(board.snapshot(), time.monotonic() - started), lines)
+        return self._display_progress(lambda: progress_table(board.snapshot(), board.seconds), lines)
 
     @contextmanager
     def _display_progress(self, table: Callable[[], Table], lines: Callable[[], Iterable[Text]]) -> Iterator[None]:

@@ -90,11 +90,7 @@ def deploy(
         backends = make(workspace, options, terminal)
         plan = make_plan(workspace, options, backends, stop)
         raise_if_interrupted(stop)
-        if refused := next(plan_refusals(plan), None):
-            terminal.show(plan)
-            raise refused
-        if plan.missing_state_error:
-            raise plan.missing_state_error
+        _raise_if_refused(plan, terminal)
         gate(workspace)
         if not (jobs := select_jobs(plan, options)):
             _upgrade_ledger(workspace)
@@ -109,25 +105,30 @@ def deploy(
             share_topology(workspace)
         if plan.is_disruptive or not site_lease:
             prepare(plan.cloud)
-        started_at = time.monotonic()
         board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
         applier = StackApplier(workspace, plan, options, backends, board, rolling.held)
 
         def run(stacks: Sequence[StackPlan], action: StackAction = applier.apply_stack) -> list[JobResult]:
             jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
-            done = run_jobs(jobs, action, options.parallel, stop, workspace.site_checker(backends.check_sites))
-            board.ended = time.monotonic()
-            return done
+            return run_jobs(jobs, action, options.parallel, stop, workspace.site_checker(backends.check_sites))
 
-        stacks, watch = [job.plan for job in jobs], partial(terminal.watch, board)
+        stacks = [job.plan for job in jobs]
         if on_hosts_built and not (site_lease or plan.is_disruptive or plan.failed_stacks):
             configure = partial(on_hosts_built, stop, push_state)
-            results = build_hosts_first(workspace.cloud, stacks, run, applier.apply_stack, watch, configure)
+            results = build_hosts_first(workspace.cloud, stacks, run, applier.apply_stack, board, terminal, configure)
         else:
-            with watch():
+            with terminal.watch(board):
                 results = rolling.run(run(stacks), run, stop)
         report = build_run_report(workspace, plan, results, stop, started_at, backends)
-        return replace(report, waiting=rolling.waiting, seconds=board.ended - started_at)
+        return replace(report, waiting=rolling.waiting, seconds=board.seconds)
+
+
+def _raise_if_refused(plan: PlanReport, terminal: Terminal) -> None:
+    if refused := next(plan_refusals(plan), None):
+        terminal.show(plan)
+        raise refused
+    if plan.missing_state_error:
+        raise plan.missing_state_error
 
 
 def _upgrade_ledger(workspace: Workspace) -> None:

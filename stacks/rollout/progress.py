@@ -45,7 +45,16 @@ class ProgressBoard:
         """Start all counters at zero. `expected` maps each site to its expected number of operations and stacks."""
         self._tallies = {site: SiteProgress(total=ops, all_stacks=stacks) for site, (ops, stacks) in expected.items()}
         self._lock = Lock()
-        self.started = self.ended = time.monotonic()
+        self._started = time.monotonic()
+        self._ended: float | None = None
+
+    def finish(self) -> None:
+        """Stop the clock, because the run has ended while its caller is still busy."""
+        self._ended = time.monotonic()
+
+    @property
+    def seconds(self) -> float:
+        return (self._ended or time.monotonic()) - self._started
 
     def listener(self, site: str) -> ProgressListener:
         """Return an event listener that counts the resource operations at `site`, except reads and no-ops."""
