@@ -12,7 +12,7 @@ from threading import Event
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
 from stacks.rollout.engines import PULUMI
-from stacks.rollout.locking import lock_cloud, warn_unverified_tls
+from stacks.rollout.locking import lock_workspace, warn_unverified_tls
 from stacks.rollout.obsolete_state import archive_obsolete_state, obsolete_records, records_with_generation
 from stacks.rollout.options import RunOptions
 from stacks.rollout.stop import graceful_stop
@@ -31,13 +31,12 @@ def lock_for_build(
 
     That lease is None if the whole cloud is locked.
     """
-    warn_unverified_tls(workspace, note)
     home, is_partial = workspace.home, len(workspace.sites) < len(workspace.cloud.sites)
     if not (is_partial and options.until == "build" and not options.refresh and backend_url(home)):
-        with lock_cloud(home, COMMAND, note) as (stop, push_state):
-            archive_obsolete_state(workspace, note)
+        with lock_workspace(workspace, COMMAND, note) as (stop, push_state):
             yield stop, push_state, None
         return
+    warn_unverified_tls(workspace, note)
     home.make()
     with (
         hold_cloud_lock(home.lock, COMMAND),

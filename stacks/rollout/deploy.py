@@ -54,7 +54,7 @@ def preview(
 ) -> PlanReport:
     """Return the plan of the changes that `deploy` would make, without changing anything at any site."""
     workspace = open_workspace(source, os.environ, options.sites, options.departments)
-    with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as stop:
+    with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as (stop, _):
         _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
         raise_if_interrupted(stop)

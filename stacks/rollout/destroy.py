@@ -42,7 +42,7 @@ def destroy(
     """
     started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites)
-    with lock_workspace(workspace, "govcloud destroy", terminal.note) as stop:
+    with lock_workspace(workspace, "govcloud destroy", terminal.note) as (stop, _):
         backends = make(workspace, options, terminal)
         plan = plan_destruction(workspace, options, backends)
         jobs = [StackJob(stack, job_stage(stack)) for stack in plan.stacks if not stack.error]

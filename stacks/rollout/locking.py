@@ -22,15 +22,15 @@ HoldBackend = Callable[[StateDirectory, str, Callable[[Text], None], Event], Abs
 @contextmanager
 def lock_workspace(
     workspace: Workspace, command: str, note: Callable[[Text], None], *, needed: bool = True
-) -> Iterator[Event]:
+) -> Iterator[tuple[Event, PushState]]:
     """Lock the cloud for `command`, and archive the state of sites whose OpenStack was re-created.
 
-    Yields an event that is set when the user presses Ctrl-C.
+    Yields what `lock_cloud` yields.
     """
     warn_unverified_tls(workspace, note)
-    with lock_cloud(workspace.home, command, note, needed=needed) as (stop, _):
+    with lock_cloud(workspace.home, command, note, needed=needed) as held:
         archive_obsolete_state(workspace, note)
-        yield stop
+        yield held
 
 
 @contextmanager

@@ -69,7 +69,7 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, inputs: Recov
     """
     workspace = open_workspace(source, os.environ, options.sites)
     require_images(workspace.cloud, workspace.images, workspace.folder)
-    with lock_workspace(workspace, "govcloud state recover", terminal.note) as stop:
+    with lock_workspace(workspace, "govcloud state recover", terminal.note) as (stop, _):
         backends = inputs.make(workspace, options, terminal)
         records = known_stacks(workspace.home)
         unreachable = backends.check_sites(workspace.entries(workspace.sites))
