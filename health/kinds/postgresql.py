@@ -23,6 +23,7 @@ from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from topology.derived.timings import MAX_LAG_SECONDS
 from topology.kinds.postgresql import POOLER_PORT
+from topology.model.releases import POSTGRESQL_HOME
 
 LEADER_ROLES = frozenset({"primary", "standby_leader"})
 RUNNING_STATES = frozenset({"running", "streaming"})
@@ -30,7 +31,6 @@ SYNC_STATES = frozenset({"sync", "quorum"})
 MIN_PATRONI_VERSION = (4, 1)
 MAX_LAG_BYTES = 16 << 20
 """Limit on a standby's replication lag: one WAL segment. A smaller lag is normal for WAL in transit."""
-DATA = "/var/lib/postgresql"
 
 
 @dataclass(frozen=True)
@@ -184,7 +184,7 @@ def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseVi
             requires_sync=not follows and any(member.patroni.is_synchronous for member in members),
             servers={server.name: servers[server.name] for server in members if server.name in servers},
             free={
-                server.name: host.free_bytes_at(DATA)
+                server.name: host.free_bytes_at(POSTGRESQL_HOME)
                 for server in members
                 if (host := known_or_none(hosts[server.name]))
             },
