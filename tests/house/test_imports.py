@@ -43,6 +43,31 @@ def test_imports_of_the_product_form_no_circle() -> None:
     TopologicalSorter(imports_among(product)).prepare()
 
 
+def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
+    """Each subpackage imports only those before it in the list."""
+    sources = [source for source in modules() if source.path.startswith("dr_drills/")]
+    order = (
+        "time_source",
+        "workloads",
+        "evidence",
+        "failover",
+        "faults",
+        "drills",
+        "coverage",
+        "papers",
+        "handbook",
+        "repair",
+    )
+    upward = [
+        (module, target)
+        for module, targets in imports_among(sources).items()
+        for target in targets
+        if order.index(target.split(".")[1]) > order.index(module.split(".")[1])
+    ]
+
+    assert upward == []
+
+
 def imports_among_subpackages(sources: Collection[Source]) -> Mapping[str, set[str]]:
     """Treat each subpackage, such as `topology.review`, as one module."""
     graph = defaultdict(set)
