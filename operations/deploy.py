@@ -112,7 +112,9 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     maintenance = Maintenance(path, terminal, yes=build.yes)
     removed = maintenance.prune(build, retire_data=hosts.retire_data)
     services = _list_selected_services(path, build)
-    phase = _ConfigurePhase(maintenance, build, replace(hosts, limit=hosts.limit or services or ()))
+    hosts = replace(hosts, limit=hosts.limit or services or ())
+    phase = _ConfigurePhase(maintenance, build, hosts)
+    should_configure = build.until != "build" and bool(hosts.limit or not build.departments)
     built = build_cloud(
         path,
         build,
@@ -120,17 +122,17 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
         gate=partial(maintenance.require_deployable, hosts.retire_data),
         turn=maintenance.select_next_server,
         prepare=partial(maintenance.prepare, services=services),
-        on_hosts_built=phase.run_during_build if phase.is_wanted else None,
+        on_hosts_built=phase.run_during_build if should_configure else None,
     )
     report = DeployReport(built, phase.report, removed=removed)
-    if not phase.is_wanted or built.exit_code == Interrupted.exit_code:
+    if not should_configure or built.exit_code == Interrupted.exit_code:
         return report
     if built.ended:
         terminal.show_build_result(built)
     try:
-        configured, options = phase.finish(built), phase.options
+        options, configured = phase.finish(built)
         report = replace(report, configure=configured)
-        if configured.exit_code or not (configured.hosts or phase.skipped):
+        if configured.exit_code or not (configured.hosts or options.skip):
             return report
         if hosts.reimage and not report.exit_code:
             report = replace(report, reimage=maintenance.reimage(options))
@@ -151,14 +153,13 @@ class _ConfigurePhase:
     """Configures the hosts once: during the build if their stacks finish early, otherwise after it."""
 
     def __init__(self, maintenance: Maintenance, build: RunOptions, hosts: HostOptions) -> None:
-        from playbooks.controller.selection import ConfigureOptions
+        self._maintenance, self._build, self._hosts = maintenance, build, hosts
+        self._result: tuple[ConfigureOptions, ConfigureReport] | GovcloudError | None = None
 
-        self._maintenance, self._hosts = maintenance, hosts
-        self._error: GovcloudError | None = None
-        self.is_wanted = build.until != "build" and bool(hosts.limit or not build.departments)
-        self.options = ConfigureOptions(hosts.limit, build.sites, build.refresh, build.yes, hosts.move_data)
-        self.skipped = frozenset[str]()
-        self.report: ConfigureReport | None = None
+    @property
+    def report(self) -> ConfigureReport | None:
+        """The report of a configuration that ran during the build."""
+        return self._result[1] if isinstance(self._result, tuple) else None
 
     def run_during_build(self, stop: Event, push_state: PushState) -> None:
         """Configure the hosts under the build's lock. An error is kept for `finish`, so that the build can end."""
@@ -166,28 +167,38 @@ class _ConfigurePhase:
         from topology.load import load_cloud
 
         path, terminal = self._maintenance.path, self._maintenance.terminal
-        self.options = replace(self.options, yes=True)
         try:
-            options = self._inspect_hosts(load_cloud(path).name)
-            self.report = configure_with_lock(path, options, terminal, stop, push_state)
+            options = self._build_options(load_cloud(path).name, is_confirmed=True)
+            self._result = options, configure_with_lock(path, options, terminal, stop, push_state)
         except GovcloudError as error:
-            self._error = error
+            self._result = error
 
-    def finish(self, built: RunReport) -> ConfigureReport:
-        """Return the result, after configuring the hosts if that did not happen during the build."""
+    def finish(self, built: RunReport) -> tuple[ConfigureOptions, ConfigureReport]:
+        """Configure the hosts unless that happened during the build, and return the options used and the report."""
         from playbooks.controller.configure import configure
 
-        if self._error:
-            raise self._error
-        if self.report:
-            return self.report
-        self.options = replace(self.options, yes=self.options.yes or bool(built.ended), again=built.waiting)
-        return configure(self._maintenance.path, self._inspect_hosts(built.cloud), self._maintenance.terminal)
+        if isinstance(self._result, GovcloudError):
+            raise self._result
+        if self._result:
+            return self._result
+        options = replace(self._build_options(built.cloud, is_confirmed=bool(built.ended)), again=built.waiting)
+        return options, configure(self._maintenance.path, options, self._maintenance.terminal)
 
-    def _inspect_hosts(self, cloud: str) -> ConfigureOptions:
-        self.options = replace(self.options, to_patch=self._maintenance.inspect_running_hosts(cloud))
-        self.skipped = self._maintenance.find_hosts_on_other_release() if self._hosts.reimage else frozenset()
-        return replace(self.options, skip=self.skipped, retire_data=self._hosts.retire_data)
+    def _build_options(self, cloud: str, *, is_confirmed: bool) -> ConfigureOptions:
+        """Inspect the running hosts. A user who has confirmed the build is not asked again."""
+        from playbooks.controller.selection import ConfigureOptions
+
+        build, hosts = self._build, self._hosts
+        return ConfigureOptions(
+            hosts.limit,
+            build.sites,
+            build.refresh,
+            build.yes or is_confirmed,
+            hosts.move_data,
+            to_patch=self._maintenance.inspect_running_hosts(cloud),
+            skip=self._maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset(),
+            retire_data=hosts.retire_data,
+        )
 
 
 def _list_selected_services(path: Path, options: RunOptions) -> tuple[str, ...] | None:

@@ -23,7 +23,7 @@ from tests.lab.serve.approvers import create_approvers
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
 REDMINE, KEYCLOAK = "petitions-hotline", "identity-sso"
-FIRST_RECORD_LIMIT_S = 600.0
+FIRST_RECORD_LIMIT_S, AFTER_DATABASE_LIMIT_S = 600.0, 10.0
 OTHER_SITE = {"north": "south", "south": "north"}
 
 
@@ -97,6 +97,15 @@ def test_example_writes_its_first_record_in_minutes(request: pytest.FixtureReque
     assert seconds < FIRST_RECORD_LIMIT_S
 
 
+@pytest.mark.bench
+@pytest.mark.usefixtures("redmine")
+def test_redmine_is_back_soon_after_its_database(city: ApplicationCity) -> None:
+    """An active-active application only has to reconnect."""
+    report = city.run_drill("site-network-loss-fast", "--site", city.find_primary_site())
+
+    assert (report["applications"][REDMINE]["outage"]["after_database_s"] or 0) <= AFTER_DATABASE_LIMIT_S
+
+
 @pytest.mark.usefixtures("redmine")
 def test_attachment_written_at_one_site_is_read_at_all(city: ApplicationCity) -> None:
     """Redmine is active-active, and its DR instance runs too."""
@@ -118,7 +127,6 @@ def test_site_loss_loses_nothing_and_moves_the_single_instance(city: Application
         report = city.run_drill("site-network-loss-fast", "--site", holder.site)
 
     assert set(count_losses(report).values()) == {0}
-    print(f"Redmine was back {report['applications'][REDMINE]['outage']['after_database_s']} s after its database")
     assert max(map(len, history.host_sets)) == 1, history
     assert history.host_sets[0] == {holder.name}
     assert {f"{KEYCLOAK}-{OTHER_SITE[holder.site]}-1"} in history.host_sets

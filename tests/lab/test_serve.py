@@ -57,17 +57,26 @@ def test_status_of_a_healthy_cloud_shows_the_primary(hall: DeployedCity) -> None
     assert ended.code == 0, ended.text
 
 
-def test_status_reports_an_unreachable_site_as_unknown(hall: DeployedCity) -> None:
-    """What cannot be observed is reported as unknown, never as healthy."""
+def run_status_without_a_site(hall: DeployedCity):
     hall.govcloud.run("lab", "cut", hall.path, "--site", "away")
     try:
-        ended = hall.govcloud.run("status", hall.path, "--json", expect=None)
+        return hall.govcloud.run("status", hall.path, "--json", expect=None)
     finally:
         hall.govcloud.run("lab", "heal", hall.path)
 
+
+def test_status_reports_an_unreachable_site_as_unknown(hall: DeployedCity) -> None:
+    """What cannot be observed is reported as unknown, never as healthy."""
+    ended = run_status_without_a_site(hall)
+
     assert ended.code == 5, ended.text
     assert "unknown" in ended.out
-    print(f"status with a dark site: {ended.seconds:.1f} s")
+
+
+@pytest.mark.bench
+def test_status_does_not_wait_long_for_an_unreachable_site(hall: DeployedCity) -> None:
+    """A DR team runs `status` first, when a site is down."""
+    assert run_status_without_a_site(hall).seconds < 15
 
 
 def test_cutting_either_direct_link_is_hardly_noticed(hall: DeployedCity) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
+from threading import Event
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -141,7 +143,7 @@ def test_department_deploy_configures_only_its_own_hosts(
 ) -> None:
     """An empty limit would select every host, and pruning would cover every department."""
     path, limits = tmp_path / "city.yaml", []
-    hangzhou = (Path(__file__).parents[3] / "topology" / "hangzhou.yaml").read_text(encoding="utf-8")
+    hangzhou = (Path(__file__).parents[2] / "topology" / "hangzhou.yaml").read_text(encoding="utf-8")
     added = "\ndepartments:\n  archives: {quota: {vcpus: 1, ram_gb: 1, disk_gb: 1}}\n"
     path.write_text(hangzhou.replace("\ndepartments:\n", added), encoding="utf-8")
     monkeypatch.setattr(
@@ -153,3 +155,48 @@ def test_department_deploy_configures_only_its_own_hosts(
     deploy(path, options, HostOptions(), PlayTerminal(Console("en")))
 
     assert limits == expected
+
+
+@pytest.fixture
+def overlapped(phases, monkeypatch):
+    """The stubs of `phases`, with a build that has the hosts configured before it ends."""
+
+    def build(*_, on_hosts_built, **__):
+        on_hosts_built(Event(), lambda: None)
+        phases["called"].append("build")
+        return phases["build"]
+
+    def configure(*_):
+        phases["called"].append("configure early")
+        if isinstance(phases["configure"], Exception):
+            raise phases["configure"]
+        return phases["configure"]
+
+    monkeypatch.setattr("stacks.rollout.deploy.deploy", build)
+    monkeypatch.setattr("playbooks.controller.configure.configure_with_lock", configure)
+    monkeypatch.setattr("topology.load.load_cloud", lambda _: SimpleNamespace(name="city"))
+    return phases
+
+
+def test_hosts_configured_during_the_build_are_not_configured_again(overlapped):
+    """The later phases still run."""
+    assert run_deploy().configure == DONE
+    assert overlapped["called"] == ["configure early", "build", "patch", "verify"]
+
+
+def test_error_of_an_early_configuration_lets_the_build_end(overlapped):
+    """The error is raised afterwards, and no later phase runs."""
+    overlapped["configure"] = InputInvalid(Text("the bundle is missing", "缺少软件包"))
+
+    with pytest.raises(InputInvalid):
+        run_deploy()
+    assert overlapped["called"] == ["configure early", "build"]
+
+
+def test_interrupted_build_reports_the_hosts_that_were_configured(overlapped):
+    """The operator must learn that hosts were changed before Ctrl-C."""
+    overlapped["build"] = replace(BUILT, interrupted=True)
+
+    report = run_deploy()
+    assert (report.exit_code, report.configure) == (130, DONE)
+    assert overlapped["called"] == ["configure early", "build"]

@@ -31,6 +31,7 @@ THIRD_PARTY_APPLICATION = "network-office-zones"
 """The managed application that the fixture `stage` adds to STAGE."""
 SCENARIOS = Path(scenarios.__file__).parent
 DEPLOY_SECONDS = 1800.0
+"""Only detects a hang. The 30 hosts of ten applications need more than half of it on a slow machine."""
 HEALTH_TIMEOUT_S = 240.0
 
 
