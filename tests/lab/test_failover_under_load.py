@@ -27,7 +27,7 @@ MIB = 2**20
 LAG_BYTES = 8 * MIB
 """Well above the 1 MiB beyond which Patroni by default does not promote a standby."""
 SEGMENTS = 36
-"""More WAL than the 512 MiB that a fixed `wal_keep_size` would keep for pg_rewind."""
+"""More than 512 MiB of WAL, which is far more than `wal_keep_size` keeps for pg_rewind."""
 IGNORE_PINGS = (
     "table inet false_alarm { chain input { type filter hook input priority 0; icmp type echo-request drop; }; }"
 )

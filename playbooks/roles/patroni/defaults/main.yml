@@ -16,7 +16,7 @@ patroni_member_slots_ttl: 35d
 # Only until patroni_catchup.py has sized it by the free disk.
 patroni_slot_keep: 8GB
 # Deliberately small, because pg_rewind copies all WAL of its source. Slots retain what absent replicas need.
-patroni_wal_keep: 512MB
+patroni_wal_keep: 128MB
 # Empty: nothing is archived.
 patroni_archive_command: ""
 # Deliberately empty: an unreachable archive would delay a promotion, which also runs it. Must not exit with 127.
