@@ -28,7 +28,9 @@ GRACE_S = 0.5
 """Extra time after a command's deadline for the host's timeout response to arrive."""
 RECONNECT_DELAY_S = 1.0
 """After a failed login, the delay before reconnecting and the longest wait for the new connection."""
-CONNECT_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 5.0, 0.02
+LOGIN_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 5.0, 0.02
+FIRST_LOGIN_TIMEOUT_S = 40.0
+"""The wait while no login has succeeded, since a run without SSH cannot fence. ssh gives up on silent hosts earlier."""
 MAX_ERROR_CHARACTERS = 800
 MAX_RESPONSE_BYTES = 64 << 20
 """Longer responses are dropped, so that a department's host cannot exhaust the controller's memory."""
@@ -98,8 +100,8 @@ class SshConnection:
         return Text(self._reason, self._reason)
 
     def is_login_overdue(self, usual_s: float) -> bool:
-        """Return whether the login has taken much longer than `usual_s`, or longer than its connect timeout."""
-        limit_s = min(self._connect_timeout_s, RECONNECT_DELAY_S + SLOW_HOST_FACTOR * usual_s)
+        """Return whether the login has taken much longer than `usual_s`, or longer than its timeouts."""
+        limit_s = min(self._connect_timeout_s, LOGIN_TIMEOUT_S, RECONNECT_DELAY_S + SLOW_HOST_FACTOR * usual_s)
         return time.monotonic() - self._started_s > limit_s
 
     def close(self) -> None:
@@ -175,8 +177,8 @@ class SshCommandRunner:
         self._lock = Lock()
         self._connections: dict[str, SshConnection] = {}
 
-    def open(self, hosts: Iterable[str], seconds: float = CONNECT_TIMEOUT_S) -> bool:
-        """Connect to hosts in advance and return whether any login succeeded.
+    def open(self, hosts: Iterable[str], seconds: float = FIRST_LOGIN_TIMEOUT_S) -> bool:
+        """Connect to hosts in advance and return whether any login succeeded within `seconds`.
 
         Logins that take much longer than the fastest one are not waited for, because their site may be unreachable.
         """

@@ -156,6 +156,20 @@ def test_open_does_not_wait_for_an_unreachable_site(monkeypatch: pytest.MonkeyPa
     hosts.close()
 
 
+def test_open_waits_for_the_first_login_when_all_hosts_are_slow(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a recovery on overloaded hosts would run without fencing. Later logins are not waited for."""
+    commands = {"10.0.0.1": ("sh", "-c", 'sleep 1; exec "$@"', "sh", *SERVE), "10.0.0.2": ("sleep", "60")}
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.LOGIN_TIMEOUT_S", 0.1)
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.SLOW_HOST_FACTOR", 100)
+    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda address, _: commands[address])
+    hosts = SshCommandRunner({f"db-{n}": (f"10.0.0.{n}", SshTarget(Path("key"), Path("known"))) for n in (1, 2)})
+    began = time.monotonic()
+
+    assert hosts.open(("db-1", "db-2"))
+    assert time.monotonic() - began < 30
+    hosts.close()
+
+
 def test_open_waits_for_new_logins_beside_an_established_connection(monkeypatch: pytest.MonkeyPatch) -> None:
     """`recover` connects to the database hosts first. The other hosts' logins are just as slow, and must not fail."""
     slow = ("sh", "-c", 'sleep 1; exec "$@"', "sh", *SERVE)
