@@ -101,7 +101,8 @@ def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     assert received(city, "DeployTest")
     city.govcloud.run("restore", city.path, "--service", "records", "--rehearse")
     city.govcloud.run("drill", "run", city.path, city.write_short_scenario("one-line-cut"), expect=None, limit=900)
-    wait("their metrics", lambda: len(query_prometheus(city.web, address, "govcloud_drill_passed")) == 3)
+    published = 'govcloud_drill_passed{scenario="one-line-cut"}'  # other tests may have run other scenarios
+    wait("their metrics", lambda: len(query_prometheus(city.web, address, published)) == 3)
     assert [one for one in sorted(wanted) if not query_prometheus(city.web, address, one)] == []
 
 
