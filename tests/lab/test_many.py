@@ -94,6 +94,7 @@ def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
     wanted |= {panel["targets"][0]["expr"] for panel in panels}
 
+    wanted.remove("database_service")  # a label
     wanted.remove("govcloud_time_source")  # chrony does not run in a container
 
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
@@ -103,7 +104,8 @@ def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     city.govcloud.run("drill", "run", city.path, city.write_short_scenario("one-line-cut"), expect=None, limit=900)
     published = 'govcloud_drill_passed{scenario="one-line-cut"}'  # other tests may have run other scenarios
     wait("their metrics", lambda: len(query_prometheus(city.web, address, published)) == 3)
-    assert [one for one in sorted(wanted) if not query_prometheus(city.web, address, one)] == []
+    missing = [one for one in sorted(wanted) if not query_prometheus(city.web, address, one)]
+    assert not missing, " ".join(missing)
 
 
 def test_weakened_commit_alert_reaches_the_webhook_once(city: DeployedCity) -> None:
