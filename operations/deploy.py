@@ -13,13 +13,14 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from govcloud.errors import GateRefused, GovcloudError, Interrupted
 from govcloud.text import Text
+from operations.deployment_plan import DeploymentPlan
 
 if TYPE_CHECKING:
     from health.smoke_tests.verify import VerifyReport
     from operations.maintenance.deployed_cloud import DeployedCloud
     from operations.maintenance.restart_order import RestartCoordinator
     from operations.maintenance.rollout import HostRollout
-    from playbooks.controller.application_data import DataChange, DataPlan
+    from playbooks.controller.application_data import DataPlan
     from playbooks.controller.configure import ConfigureTerminal
     from playbooks.controller.report import ConfigureReport
     from playbooks.controller.selection import ConfigureOptions
@@ -376,32 +377,3 @@ def _has_hosts(cloud: str) -> bool:
     from inventories.vault import SECRETS_FILE
 
     return (get_state_directory(cloud, os.environ).folder / SECRETS_FILE).exists()
-
-
-@dataclass(frozen=True)
-class DeploymentPlan:
-    """The result of `govcloud plan`: stack changes and host changes. `hosts` is None if they could not be planned."""
-
-    stacks: PlanReport
-    hosts: list[dict[str, Any]] | None
-    removed: list[dict[str, str]]
-    data: Sequence[DataChange] = ()
-    data_refusal: GateRefused | None = None
-
-    @property
-    def exit_code(self) -> int:
-        return self.data_refusal.exit_code if self.data_refusal else self.stacks.exit_code
-
-    @property
-    def messages(self) -> tuple[GovcloudError, ...]:
-        return (*self.stacks.messages, self.data_refusal) if self.data_refusal else self.stacks.messages
-
-    def document(self) -> dict[str, Any]:
-        return {
-            **self.stacks.document(),
-            "ok": self.exit_code == 0,
-            "exit_code": self.exit_code,
-            "hosts": self.hosts,
-            "removed": self.removed,
-            "data": [change.document() for change in self.data],
-        }

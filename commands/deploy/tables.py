@@ -13,7 +13,8 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from health.smoke_tests.verify import VerifyReport
-    from operations.deploy import DeploymentPlan, DeployReport
+    from operations.deploy import DeployReport
+    from operations.deployment_plan import DeploymentPlan
     from operations.maintenance.rollout import HostRollout
 
 _SMOKE_TEST_COLUMNS = (

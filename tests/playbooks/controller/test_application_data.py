@@ -12,7 +12,8 @@ import pytest
 from commands.deploy.tables import deployment_plan_tables
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
-from operations.deploy import DeploymentPlan, HostOptions, deploy
+from operations.deploy import HostOptions, deploy
+from operations.deployment_plan import DeploymentPlan
 from playbooks.controller.application_data import (
     APPLICATION_DATA_FILE,
     DataPlan,
