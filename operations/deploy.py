@@ -135,6 +135,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
         report = replace(report, configure=configured)
         if configured.exit_code or not (configured.hosts or options.skip):
             return report
+        options = replace(options, skip=frozenset())  # the hosts that were not configured are the ones to reimage
         if hosts.reimage and not report.exit_code:
             report = replace(report, reimage=maintenance.reimage(options))
         if hosts.patch and not report.exit_code:

@@ -200,3 +200,21 @@ def test_interrupted_build_reports_the_hosts_that_were_configured(overlapped):
     report = run_deploy()
     assert (report.exit_code, report.configure) == (130, DONE)
     assert overlapped["called"] == ["configure early", "build"]
+
+
+def test_hosts_on_another_release_are_left_to_the_reimaging(phases, monkeypatch):
+    """They are not configured, but the later phases must not skip them."""
+    skipped = {}
+
+    def record(phase, result=None):
+        return lambda _, options, *__: skipped.update({phase: options.skip}) or result
+
+    monkeypatch.setattr("operations.deploy.Maintenance.find_hosts_on_other_release", lambda _: frozenset({"old"}))
+    monkeypatch.setattr("playbooks.controller.configure.configure", record("configure", EMPTY))
+    monkeypatch.setattr("operations.deploy.Maintenance.reimage", record("reimage"))
+    monkeypatch.setattr("operations.deploy.Maintenance.patch", record("patch"))
+
+    deploy(Path("city.yaml"), RunOptions(until="verify", yes=True), HostOptions(reimage=True), PlayTerminal(Console()))
+
+    assert skipped == {"configure": {"old"}, "reimage": set(), "patch": set()}
+    assert phases["called"] == ["build", "verify"]
