@@ -19,7 +19,16 @@ from dr_drills.workloads.objects import ObjectWorkload
 from dr_drills.workloads.waiting import RunningClients
 from dr_drills.workloads.workload_runner import WorkloadRunner
 
-ATTEMPTS_PER_SECOND = 10.0
+MAX_CLIENT_HZ, MIN_CLIENT_HZ, TOTAL_HZ = 10.0, 4.0, 60.0
+"""The range of one client's request rate, and the rate that all clients share within that range.
+
+The clients run in one process. If it cannot keep up, its own delays count as a possible outage and no drill passes.
+"""
+
+
+def choose_client_rate(client_count: int) -> float:
+    """Return the requests per second of each test client."""
+    return max(MIN_CLIENT_HZ, min(MAX_CLIENT_HZ, TOTAL_HZ / max(1, client_count)))
 
 
 class Workload(Protocol):
@@ -64,7 +73,7 @@ class CloudWorkload:
 
     @contextmanager
     def run_clients(self, attempt_log: Path) -> Iterator[WorkloadRunner]:
-        with WorkloadRunner(self._clients, ATTEMPTS_PER_SECOND, attempt_log) as runner:
+        with WorkloadRunner(self._clients, choose_client_rate(len(self._clients)), attempt_log) as runner:
             self._connection.workload_runner = runner
             try:
                 yield runner
