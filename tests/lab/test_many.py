@@ -30,6 +30,15 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(3600)]
 DEPLOY_SECONDS = 2400.0
 ALERT_SECONDS = 75.0
 RECEIVER, RECEIVED = "packages-away-1", "/var/log/alerts.jsonl"
+ABSENT_METRICS = re.compile(
+    r"""govcloud_(
+    time_source  # chrony does not run in a container
+    | failover.+ | flow_.+ | drill_schedule.+ | database_.+ | etcd_filter_up  # features that this city does not use
+    | archive_lost_.+ | archive_queue_.+ | backup_expired_early_.+  # events that have not occurred
+    | diverged_transactions | rewind_refused | tenant_overuse_.+
+    )""",
+    re.VERBOSE,
+)
 
 
 @pytest.fixture(scope="module")
@@ -95,7 +104,7 @@ def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     wanted |= {panel["targets"][0]["expr"] for panel in panels}
 
     wanted.remove("database_service")  # a label
-    wanted.remove("govcloud_time_source")  # chrony does not run in a container
+    wanted = {name for name in wanted if not ABSENT_METRICS.fullmatch(name)}
 
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
     assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2
@@ -155,6 +164,7 @@ def test_logs_reach_a_server_after_its_outage(city: DeployedCity) -> None:
     wait("caught up", lambda: stored("watch-away-1"))
 
 
+@pytest.mark.last
 @pytest.mark.parametrize("site", ["north", "south"])
 def test_both_applications_survive_a_lost_site(city: DeployedCity, site: str) -> None:
     """No row is lost, and the monitoring servers at the other sites raise alerts."""
@@ -178,6 +188,7 @@ PLACEMENTS = {
 }
 
 
+@pytest.mark.last
 def test_placement_changes_under_writing_clients(city: DeployedCity) -> None:
     """No row is lost, no other server changes its address, and etcd has the declared members."""
     change = "placement"
