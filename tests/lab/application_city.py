@@ -37,8 +37,7 @@ from lab.injector import LabInjector
 from lab.layout import resolve_layout
 from lab.up import load_sites
 from tests.lab.command import CommandResult, RunningCommand
-from tests.lab.conftest import deployed
-from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.deployed_city import DeployedCity, deployed
 from topology.derived.applications import find_application
 from topology.load import load_cloud
 

@@ -1,11 +1,10 @@
-"""One small lab of three real OpenStack sites, raised once for all tests that ask for it."""
+"""The labs that several test modules share, and an order of the tests in which only one lab runs at a time."""
 
 from __future__ import annotations
 
 import os
-import time
-from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,12 +15,15 @@ from lab.check import check_basics, check_prerequisites
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
-from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity
+from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed
+from tests.soak.city import LabCity, open_city
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
 STAGE_VARIABLE = "GOVCLOUD_TEST_STAGE"
-STAGE_LIFETIME = pytest.StashKey[ExitStack]()
+SHARED_LABS = ("stage", "hall", "soak_city", "testcity")
+"""The fixtures whose lab serves several modules, in the order in which their tests run."""
+RUNNING_LABS = pytest.StashKey[dict[str, ExitStack]]()
 APPLICATION_OWNER = """\
   network-office:
     sites: [south, away]
@@ -60,7 +62,7 @@ def missing(cloud: Cloud, place: LabLayout) -> str:
 
 
 @pytest.fixture(scope="session")
-def testcity(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCity]:
+def testcity(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[TestCity]:
     """A running lab of its own root and clouds.yaml, sharing the machine's cache; taken down after the last test."""
     home = tmp_path_factory.mktemp("testcity")
     cloud = read_city()
@@ -75,23 +77,25 @@ def testcity(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCity]:
     if lacking:
         pytest.skip(f"this machine cannot raise a lab: {lacking}")
     tear_down_lab(cloud.name, place)  # an earlier session may have been killed
-    before = os.environ.get("OS_CLIENT_CONFIG_FILE")
-    os.environ["OS_CLIENT_CONFIG_FILE"] = str(place.clouds_yaml)
-    try:
+    with register_lab(pytestconfig, "testcity") as lifetime:
+        lifetime.enter_context(pytest.MonkeyPatch.context()).setenv("OS_CLIENT_CONFIG_FILE", str(place.clouds_yaml))
+        lifetime.callback(tear_down_lab, cloud.name, place)
         yield TestCity(cloud, place, start_lab(cloud, place, lambda *_: None))
-    finally:
-        tear_down_lab(cloud.name, place)
-        if before is None:
-            del os.environ["OS_CLIENT_CONFIG_FILE"]
-        else:
-            os.environ["OS_CLIENT_CONFIG_FILE"] = before
 
 
 @pytest.fixture(scope="session")
-def hall(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
-    """The city, built and configured; taken down after the last test."""
-    with deployed(DeployedCity(tmp_path_factory.mktemp("hall"))) as made:
-        yield made
+def hall(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
+    """A deployed city that, unlike `stage`, has DNS and the demo application at all three sites."""
+    with register_lab(pytestconfig, "hall") as lifetime:
+        yield lifetime.enter_context(deployed(DeployedCity(tmp_path_factory.mktemp("hall"))))
+
+
+@pytest.fixture(scope="session")
+def soak_city(pytestconfig: pytest.Config) -> Iterator[LabCity]:
+    """The soak test's city, or the running lab whose topology GOVCLOUD_TEST_TOPOLOGY names."""
+    topology = os.environ.get("GOVCLOUD_TEST_TOPOLOGY")
+    with register_lab(pytestconfig, "soak_city") as lifetime:
+        yield lifetime.enter_context(open_city(Path(topology) if topology else None))
 
 
 @pytest.fixture(scope="session")
@@ -103,8 +107,7 @@ def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config)
     if folder := os.environ.get(STAGE_VARIABLE):
         yield DeployedCity(Path(folder), STAGE)
         return
-    with ExitStack() as lifetime:
-        pytestconfig.stash[STAGE_LIFETIME] = lifetime
+    with register_lab(pytestconfig, "stage") as lifetime:
         city = DeployedCity(tmp_path_factory.mktemp("stage"), STAGE)
         yield lifetime.enter_context(deployed(city, add_third_party_application))
 
@@ -116,47 +119,31 @@ def add_third_party_application(city: DeployedCity) -> None:
     city.govcloud.run("app", "add", city.path, "network-office", "zones", *options)
 
 
-def uses_stage(item: pytest.Item | None) -> bool:
-    return item is not None and "stage" in getattr(item, "fixturenames", ()) and bool(item.get_closest_marker("lab"))
+def register_lab(config: pytest.Config, fixture: str) -> ExitStack:
+    """Return a stack that is closed after the last test that uses the shared lab."""
+    return config.stash.setdefault(RUNNING_LABS, {}).setdefault(fixture, ExitStack())
+
+
+def find_shared_lab(item: pytest.Item | None) -> str | None:
+    """Return the fixture of the shared lab that a test uses, if any."""
+    if item is None or not item.get_closest_marker("lab"):
+        return None
+    return next((fixture for fixture in SHARED_LABS if fixture in getattr(item, "fixturenames", ())), None)
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the tests of `stage` before any other lab is raised: in random order, but those marked `last` at the end."""
-    items.sort(key=lambda item: (not uses_stage(item), item.get_closest_marker("last") is not None))
+    """Run the tests of each lab together, so that it is raised once. Those marked `last` run at the end of their lab."""
+    labs = [*SHARED_LABS, *(item.path for item in items)]
+    positions = {lab: position for position, lab in enumerate(dict.fromkeys(labs))}
+    items.sort(key=lambda item: (positions[find_shared_lab(item) or item.path], bool(item.get_closest_marker("last"))))
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None]:
-    """Take `stage` down after its last test. pytest would keep it running beside the other labs until the end."""
+    """Take a shared lab down after its last test. pytest would keep it running beside the other labs until the end."""
     try:
         yield
     finally:
-        if uses_stage(item) and not uses_stage(nextitem) and STAGE_LIFETIME in item.config.stash:
-            item.config.stash[STAGE_LIFETIME].close()
-
-
-@contextmanager
-def deployed(
-    made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _: None, lab_options: Sequence[str] = ()
-) -> Iterator[DeployedCity]:
-    made.copy_topology()
-    edit(made)
-    tear_down_lab(made.cloud.name, made.layout)  # an earlier session may have been killed
-    lacking = "; ".join(
-        row.what.en for row in check_prerequisites(made.cloud, made.layout) if not row.ok and not row.fixed_by_up
-    )
-    if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
-    try:
-        made.govcloud.run("lab", "up", made.path, *lab_options)
-        made.govcloud.run("bundle", made.path)
-        began = time.monotonic()
-        ended = made.govcloud.start("deploy", made.path, "--yes", "--json").wait(DEPLOY_SECONDS)
-        assert ended.code == 0, ended.text
-        if made.cloud.services:
-            assert {row["verdict"] for row in ended.document["verify"]["rows"]} == {"pass"}
-        print(f"deployed and proven in {time.monotonic() - began:.0f} s, {ended.cpu:.0f} s of CPU")
-        yield made
-    finally:
-        tear_down_lab(made.cloud.name, made.layout)
+        if (fixture := find_shared_lab(item)) and fixture != find_shared_lab(nextitem):
+            register_lab(item.config, fixture).close()

@@ -16,7 +16,7 @@ import yaml
 
 from tests.lab.command import CommandResult
 from tests.soak import cluster
-from tests.soak.city import LabCity, open_test_city
+from tests.soak.city import LabCity
 from tests.soak.cluster import require, wait_for, wait_for_roles
 from tests.soak.failover import lose_primary, wait_for_failover
 from tests.soak.load import Load, LoadOptions, run_load
@@ -27,8 +27,8 @@ TIMEOUT_S = 600.0
 
 
 @pytest.fixture(scope="module")
-def load() -> Iterator[Load]:
-    with open_test_city() as city, run_load(city, LoadOptions(scale=20, clients=2, rate=20)) as running:
+def load(soak_city: LabCity) -> Iterator[Load]:
+    with run_load(soak_city, LoadOptions(scale=20, clients=2, rate=20)) as running:
         yield running
 
 

@@ -1,4 +1,4 @@
-"""The lab fixtures: when the shared city is up, and what happens on a machine that cannot run a lab."""
+"""The lab fixtures: when each lab is up."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ ROOT = Path(__file__).parents[2]
 CONFTEST = """
 from contextlib import contextmanager
 import tests.lab.conftest
-from tests.lab.conftest import pytest_collection_modifyitems, pytest_runtest_teardown, stage
+from tests.lab.conftest import hall, pytest_collection_modifyitems, pytest_runtest_teardown, stage
 
 @contextmanager
-def announce(city, edit):
+def announce(city, edit=None):
     print("\\nevent up")
     yield city
     print("\\nevent down")
@@ -24,15 +24,23 @@ tests.lab.conftest.deployed = announce
 """
 MODULE = """
 import pytest
+import tests.lab.conftest
 pytestmark = pytest.mark.lab
-def test_other(): print("\\nevent other")
-def test_shared(stage): print("\\nevent shared")
+@pytest.fixture(scope="module")
+def own():
+    with tests.lab.conftest.deployed(None):
+        yield
+@pytest.mark.last
+def test_own_last(own): print("\\nevent last")
+def test_own(own): print("\\nevent own")
+def test_hall(hall): print("\\nevent hall")
+def test_stage(stage): print("\\nevent stage")
 """
 
 
 @pytest.mark.slow
-def test_stage_is_raised_once_and_is_down_before_other_tests(tmp_path: Path) -> None:
-    """Three modules in random order share one city."""
+def test_each_lab_is_raised_once_and_is_down_before_the_next(tmp_path: Path) -> None:
+    """Three modules in random order share two cities, and each has one of its own."""
     (tmp_path / "conftest.py").write_text(CONFTEST)
     for name in "abc":
         (tmp_path / f"test_{name}.py").write_text(MODULE)
@@ -41,4 +49,5 @@ def test_stage_is_raised_once_and_is_down_before_other_tests(tmp_path: Path) -> 
     done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=120, check=True)
 
     events = [line.split()[1] for line in done.stdout.splitlines() if line.startswith("event")]
-    assert events == ["up", *["shared"] * 3, "down", *["other"] * 3]
+    shared = [event for lab in ("stage", "hall") for event in ("up", lab, lab, lab, "down")]
+    assert events == [*shared, *["up", "own", "last", "down"] * 3]

@@ -31,8 +31,8 @@ from operations.isolated_failover.plan import SUBNET_CANDIDATES
 from operations.isolated_failover.record import PHASE_TITLES
 from tests.lab.application_city import ApplicationCity
 from tests.lab.command import RunningCommand
-from tests.lab.conftest import STAGE_VARIABLE, add_third_party_application, deployed
-from tests.lab.serve.deployed_city import STAGE, THIRD_PARTY_APPLICATION, DeployedCity
+from tests.lab.conftest import STAGE_VARIABLE, add_third_party_application
+from tests.lab.serve.deployed_city import STAGE, THIRD_PARTY_APPLICATION, DeployedCity, deployed
 
 pytestmark = [
     pytest.mark.lab,

@@ -12,7 +12,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from tests.soak import cluster
-from tests.soak.city import LabCity, open_test_city
+from tests.soak.city import LabCity
 from tests.soak.endpoints import TimedConnection
 from tests.soak.failover import wait_for_failover
 from tests.soak.load import READY_TIMEOUT_S, Load, LoadOptions, run_load
@@ -28,9 +28,9 @@ STALL_WATCH = "govcloud-stall-watch"
 
 
 @pytest.fixture(scope="module")
-def load() -> Iterator[Load]:
+def load(soak_city: LabCity) -> Iterator[Load]:
     options = LoadOptions(scale=1, clients=2, rate=20, attempt_timeout_s=2.0)
-    with open_test_city() as city, run_load(city, options) as running:
+    with run_load(soak_city, options) as running:
         yield running
 
 

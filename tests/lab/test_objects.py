@@ -23,8 +23,7 @@ from health.probes.credentials import create_tls_context
 from health.probes.http_client import ProbeClient
 from health.probes.objects import get_local_object, list_object_stores, put_object
 from inventories.fleet import Host
-from tests.lab.conftest import deployed
-from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed
 from tests.lab.single_site import LAB
 from tests.lab.test_drills import run_drill
 from topology.model import SiteRole

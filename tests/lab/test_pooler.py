@@ -9,14 +9,13 @@ import re
 import resource
 import statistics
 import subprocess
-from collections.abc import Iterator
 from dataclasses import replace
 
 import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from tests.soak.city import LabCity, open_test_city
+from tests.soak.city import LabCity
 from tests.soak.cluster import find_primary, require, wait_for, wait_for_roles
 from tests.soak.endpoints import Endpoint
 from tests.soak.pgbench import find_pgbench, provide_tables
@@ -28,9 +27,8 @@ ROUNDS, ROUND_S = 5, 8
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[LabCity]:
-    with open_test_city() as opened:
-        yield opened
+def city(soak_city: LabCity) -> LabCity:
+    return soak_city
 
 
 @pytest.fixture

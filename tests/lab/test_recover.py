@@ -17,10 +17,9 @@ from health.probes.patroni import read_patroni
 from inventories.components import Component
 from lab.up import load_sites
 from tests.lab.command import Govcloud
-from tests.lab.conftest import deployed
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.background_clients import BackgroundClients, ClientImpact
-from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed
 from tests.lab.serve.on_call import OnCallOperator, without_lab
 from tests.lab.single_site import LAB
 

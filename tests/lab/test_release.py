@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.conftest import deployed
+from tests.lab.serve.deployed_city import deployed
 from tests.lab.serve.year import YEAR, YearCity
 from tests.lab.single_site import LAB
 

@@ -16,7 +16,7 @@ from health.probes import objects
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Host
 from inventories.settings.object_store import OPERATOR_ACCOUNT, secret_name
-from tests.soak.city import LabCity, open_test_city
+from tests.soak.city import LabCity
 from tests.soak.cluster import require, wait_for, wait_for_roles
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(2400)]
@@ -27,9 +27,8 @@ PARTS, PART_BYTES = 1001, 5 * 2**20
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[LabCity]:
-    with open_test_city() as opened:
-        yield opened
+def city(soak_city: LabCity) -> LabCity:
+    return soak_city
 
 
 @contextmanager

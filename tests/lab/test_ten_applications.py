@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.lab.application_city import TOPOLOGY, ApplicationCity
-from tests.lab.conftest import deployed
-from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.deployed_city import DeployedCity, deployed
 from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.bench, pytest.mark.timeout(3600)]

@@ -20,7 +20,7 @@ from health.probes.exporter import PORT, parse_samples
 from inventories.fleet import Host
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.tenant_accidents import ACCIDENTS
-from tests.soak.city import LabCity, open_city, open_test_city
+from tests.soak.city import LabCity, open_city
 from tests.soak.endpoints import Endpoint, NotAcknowledged, TimedConnection
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
@@ -36,9 +36,8 @@ WRITE = "INSERT INTO public.accident_victim DEFAULT VALUES RETURNING true"
 if os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
 
     @pytest.fixture(scope="module", name="city")
-    def attach_city() -> Iterator[LabCity]:
-        with open_test_city() as city:
-            yield city
+    def attach_city(soak_city: LabCity) -> LabCity:
+        return soak_city
 
 else:
 

@@ -24,8 +24,7 @@ from health.probes.http_client import ProbeClient
 from operations.usage import hosts, sites
 from operations.usage.record import RecordingResult, record_usage
 from operations.usage.store import locate_usage_file
-from tests.lab.conftest import deployed
-from tests.lab.serve.deployed_city import CITY, DeployedCity
+from tests.lab.serve.deployed_city import CITY, DeployedCity, deployed
 from tests.lab.single_site import LAB
 from topology.derived.applications import list_needs_of_service
 from topology.load import load_cloud

@@ -13,8 +13,7 @@ from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
 from dr_drills.workloads.workload_runner import WorkloadRunner
-from tests.lab.conftest import deployed
-from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity
+from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity, deployed
 from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]

@@ -15,7 +15,7 @@ from health.probes import etcd
 from health.probes.database import DatabaseLogin, query_row
 from health.probes.http_client import ProbeClient
 from tests.lab import test_restore
-from tests.lab.conftest import deployed
+from tests.lab.serve.deployed_city import deployed
 from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.serve.year import SECONDS, YEAR, YearCity
 from tests.lab.single_site import LAB

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import tempfile
 from collections.abc import Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,8 +20,7 @@ from lab import power
 from lab.injector import LabInjector
 from lab.layout import resolve_layout
 from tests.lab.command import CommandResult, RunningCommand
-from tests.lab.conftest import deployed
-from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.deployed_city import DeployedCity, deployed
 from tests.soak.endpoints import Endpoint
 from topology.load import load_cloud
 
@@ -135,9 +134,3 @@ def open_city(topology: Path | None, environ: Mapping[str, str] = os.environ) ->
             return
         with deployed(DeployedCity(Path(name), TOPOLOGY)) as hall:
             yield LabCity(hall.path, hall.govcloud.environ, Path(name))
-
-
-def open_test_city() -> AbstractContextManager[LabCity]:
-    """Open the running lab city whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one."""
-    topology = os.environ.get("GOVCLOUD_TEST_TOPOLOGY")
-    return open_city(Path(topology) if topology else None)

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import os
 import shutil
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
 import openstack
+import pytest
 
 import topology
 from dr_drills.drills import scenarios
@@ -19,6 +23,8 @@ from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
 from inventories.loading import open_inventory
 from inventories.operator_credentials import issue_operator_credentials
+from lab.check import check_prerequisites
+from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from tests.lab.command import Govcloud
 from topology.load import load_cloud
@@ -108,3 +114,30 @@ class DeployedCity:
         """Return a connection to a site as its administrator."""
         config = openstack.config.OpenStackConfig(config_files=[str(self.folder / "clouds.yaml")])
         return openstack.connection.Connection(config=config.get_one(cloud=self.cloud.sites[site].openstack))
+
+
+@contextmanager
+def deployed(
+    made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _: None, lab_options: Sequence[str] = ()
+) -> Iterator[DeployedCity]:
+    """Raise a lab, deploy the city after `edit` has changed its topology, and take the lab down afterwards."""
+    made.copy_topology()
+    edit(made)
+    tear_down_lab(made.cloud.name, made.layout)  # an earlier session may have been killed
+    lacking = "; ".join(
+        row.what.en for row in check_prerequisites(made.cloud, made.layout) if not row.ok and not row.fixed_by_up
+    )
+    if lacking:
+        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+    try:
+        made.govcloud.run("lab", "up", made.path, *lab_options)
+        made.govcloud.run("bundle", made.path)
+        began = time.monotonic()
+        ended = made.govcloud.start("deploy", made.path, "--yes", "--json").wait(DEPLOY_SECONDS)
+        assert ended.code == 0, ended.text
+        if made.cloud.services:
+            assert {row["verdict"] for row in ended.document["verify"]["rows"]} == {"pass"}
+        print(f"deployed and proven in {time.monotonic() - began:.0f} s, {ended.cpu:.0f} s of CPU")
+        yield made
+    finally:
+        tear_down_lab(made.cloud.name, made.layout)
