@@ -31,6 +31,7 @@ class BackgroundClients:
         self._clients = build_test_clients(town.fleet, town.credentials, name)
         self._markers = MarkerTables(town.fleet, town.credentials, name)
         self._record = town.folder / f"{name}.attempts"
+        self._record.unlink(missing_ok=True)  # The rows of an earlier test are deleted, and would count as lost.
         self._watch = WorkloadRunner(self._clients, HZ, self._record)
 
     def __enter__(self) -> Self:
