@@ -12,6 +12,9 @@
   govcloud_run:
     argv: [runuser, -u, postgres, --, psql, -X, -c, "{{ lookup('ansible.builtin.file', 'account.sql') }}"]
   register: telemetry_account
+  until: telemetry_account is succeeded  # Patroni may be restarting the server.
+  retries: 20
+  delay: 3
   changed_when: "'account created' in telemetry_account.stderr"
   when: telemetry_postgresql
 
