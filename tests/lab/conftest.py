@@ -145,5 +145,8 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
     try:
         yield
     finally:
-        if (fixture := find_shared_lab(item)) and fixture != find_shared_lab(nextitem):
-            register_lab(item.config, fixture).close()
+        needed = find_shared_lab(nextitem)
+        # Until a module ends, its fixtures may still need their lab to clean up.
+        if needed or nextitem is None or nextitem.path != item.path:
+            for fixture in set(SHARED_LABS) - {needed}:
+                register_lab(item.config, fixture).close()

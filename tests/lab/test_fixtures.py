@@ -36,18 +36,37 @@ def test_own(own): print("\\nevent own")
 def test_hall(hall): print("\\nevent hall")
 def test_stage(stage): print("\\nevent stage")
 """
+MIXED_MODULE = """
+import pytest
+pytestmark = pytest.mark.lab
+@pytest.fixture(scope="module")
+def tenant(hall):
+    yield
+    print("\\nevent cleanup")
+def test_with_lab(tenant): pass
+def test_without_lab(): pass
+"""
+
+
+def list_events(folder: Path, *modules: str) -> list[str]:
+    """Run test modules with the lab fixtures, and return what they announce."""
+    (folder / "conftest.py").write_text(CONFTEST)
+    for number, module in enumerate(modules):
+        (folder / f"test_{number}.py").write_text(module)
+    argv = [sys.executable, "-m", "pytest", "-qs", "-p", "no:cacheprovider", f"--rootdir={folder}", str(folder)]
+    done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=120, check=True)
+    return [line.split()[1] for line in done.stdout.splitlines() if line.startswith("event")]
 
 
 @pytest.mark.slow
 def test_each_lab_is_raised_once_and_is_down_before_the_next(tmp_path: Path) -> None:
     """Three modules in random order share two cities, and each has one of its own."""
-    (tmp_path / "conftest.py").write_text(CONFTEST)
-    for name in "abc":
-        (tmp_path / f"test_{name}.py").write_text(MODULE)
-
-    argv = [sys.executable, "-m", "pytest", "-qs", "-p", "no:cacheprovider", f"--rootdir={tmp_path}", str(tmp_path)]
-    done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=120, check=True)
-
-    events = [line.split()[1] for line in done.stdout.splitlines() if line.startswith("event")]
     shared = [event for lab in ("stage", "hall") for event in ("up", lab, lab, lab, "down")]
-    assert events == [*shared, *["up", "own", "last", "down"] * 3]
+
+    assert list_events(tmp_path, *[MODULE] * 3) == [*shared, *["up", "own", "last", "down"] * 3]
+
+
+@pytest.mark.slow
+def test_lab_outlives_the_fixtures_that_use_it(tmp_path: Path) -> None:
+    """The module's last test needs no lab, and its fixture cleans up only after that test."""
+    assert list_events(tmp_path, MIXED_MODULE) == ["up", "cleanup", "down"]
