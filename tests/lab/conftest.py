@@ -11,11 +11,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-from lab.check import check_basics, check_prerequisites
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
-from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed
+from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed, require_lab
 from tests.soak.city import LabCity, open_city
 from topology.model import Cloud
 
@@ -53,14 +52,6 @@ def read_city() -> Cloud:
     return Cloud.model_validate(yaml.safe_load(CITY.read_text(encoding="utf-8")))
 
 
-def missing(cloud: Cloud, place: LabLayout) -> str:
-    """Return what the machine lacks for a lab, empty when nothing."""
-    rows = check_basics(cloud, place)
-    if all(row.ok for row in rows):
-        rows = check_prerequisites(cloud, place)
-    return "; ".join(row.what.en for row in rows if not row.ok and not row.fixed_by_up)
-
-
 @pytest.fixture(scope="session")
 def testcity(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[TestCity]:
     """A running lab of its own root and clouds.yaml, sharing the machine's cache; taken down after the last test."""
@@ -73,9 +64,7 @@ def testcity(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Conf
         run=RUN_DIR / cloud.name,
         clouds_yaml=home / "clouds.yaml",
     )
-    lacking = missing(cloud, place)
-    if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+    require_lab(cloud, place)
     tear_down_lab(cloud.name, place)  # an earlier session may have been killed
     with register_lab(pytestconfig, "testcity") as lifetime:
         lifetime.enter_context(pytest.MonkeyPatch.context()).setenv("OS_CLIENT_CONFIG_FILE", str(place.clouds_yaml))

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import pytest
 import yaml
 
 from lab import network
@@ -20,9 +19,9 @@ from lab.hosts.spec import MachineSpec, NicSpec
 from lab.layout import RUN_DIR, LabLayout
 from lab.passwords import ensure_passwords
 from lab.site import LabSite, plan_sites
-from tests.lab.conftest import missing
 from tests.lab.edge.town import small_site
 from tests.lab.neutron import Neutron
+from tests.lab.serve.deployed_city import require_lab
 from tests.lab.wires import plug, sync
 from topology.model import Cloud
 
@@ -93,9 +92,7 @@ def network_only_lab(home: Path) -> Iterator[NetworkOnlyLab]:
     """Yield a network-only lab of three sites with two hosts each."""
     cloud = Cloud.model_validate(topology())
     place = LabLayout(cloud.name, home / "lab" / cloud.name, home / "cache", RUN_DIR / cloud.name, home / "clouds.yaml")
-    lacking = missing(cloud, place)
-    if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+    require_lab(cloud, place)
     tear_down_lab(cloud.name, place)
     sites = {site.name: site for site in plan_sites(cloud, place, SLOT, {})}
     neutrons = {name: small_site(name, number) for number, name in enumerate(sites, 1)}

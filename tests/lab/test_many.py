@@ -30,15 +30,27 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(3600)]
 DEPLOY_SECONDS = 2400.0
 ALERT_SECONDS = 75.0
 RECEIVER, RECEIVED = "packages-away-1", "/var/log/alerts.jsonl"
-ABSENT_METRICS = re.compile(
-    r"""govcloud_(
-    time_source  # chrony does not run in a container
-    | failover.+ | flow_.+ | drill_schedule.+ | database_.+ | etcd_filter_up  # features that this city does not use
-    | archive_lost_.+ | archive_queue_.+ | backup_expired_early_.+  # events that have not occurred
-    | diverged_transactions | rewind_refused | tenant_overuse_.+
-    )""",
-    re.VERBOSE,
-)
+ABSENT_METRICS = {
+    "govcloud_time_source",  # chrony does not run in a container.
+    # Features that this city does not use.
+    *(f"govcloud_database_{name}" for name in ("limit_bytes", "over_limit", "size_bytes")),
+    *(f"govcloud_drill_schedule_{name}" for name in ("first_timestamp_seconds", "window_seconds")),
+    *(f"govcloud_drill_scheduled_{name}" for name in ("next_timestamp_seconds", "timestamp_seconds")),
+    *(f"govcloud_failover_{name}" for name in ("agent_timestamp_seconds", "last_timestamp_seconds")),
+    *(
+        f"govcloud_flow_{name}"
+        for name in ("current_timestamp_seconds", "differing_rows", "max_lag_seconds", "problem")
+    ),
+    "govcloud_failovers_remaining",
+    "govcloud_etcd_filter_up",
+    # Events that have not occurred.
+    "govcloud_archive_lost_timestamp_seconds",
+    "govcloud_archive_queue_oldest_timestamp_seconds",
+    "govcloud_backup_expired_early_timestamp_seconds",
+    "govcloud_diverged_transactions",
+    "govcloud_rewind_refused",
+    "govcloud_tenant_overuse_timestamp_seconds",
+}
 
 
 @pytest.fixture(scope="module")
@@ -104,7 +116,7 @@ def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     wanted |= {panel["targets"][0]["expr"] for panel in panels}
 
     wanted.remove("database_service")  # a label
-    wanted = {name for name in wanted if not ABSENT_METRICS.fullmatch(name)}
+    wanted -= ABSENT_METRICS
 
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
     assert status(city)["things"]["monitoring"]["watch"]["may_lose"] == 2

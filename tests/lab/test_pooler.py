@@ -26,17 +26,12 @@ CLIENTS, TRANSACTIONS_EACH = 1000, 3
 ROUNDS, ROUND_S = 5, 8
 
 
-@pytest.fixture(scope="module")
-def city(soak_city: LabCity) -> LabCity:
-    return soak_city
-
-
 @pytest.fixture
-def pooler(city: LabCity) -> Endpoint:
+def pooler(soak_city: LabCity) -> Endpoint:
     """The pool port of the first proxy."""
-    proxy = city.proxies[0]
-    port = get_pool_port(city.cloud, city.find_host(proxy.name).service, city.scope)
-    assert port, f"services.{city.scope} needs `pooler: transaction`"
+    proxy = soak_city.proxies[0]
+    port = get_pool_port(soak_city.cloud, soak_city.find_host(proxy.name).service, soak_city.scope)
+    assert port, f"services.{soak_city.scope} needs `pooler: transaction`"
     return replace(proxy, port=port)
 
 
@@ -55,11 +50,11 @@ def run_pgbench(endpoint: Endpoint, conninfo: str, *options: str, script: str = 
     return done.stdout
 
 
-def test_pooler_serves_a_thousand_clients_at_once(city: LabCity, pooler: Endpoint) -> None:
+def test_pooler_serves_a_thousand_clients_at_once(soak_city: LabCity, pooler: Endpoint) -> None:
     """All are connected before the first writes. The server has far fewer connections, and every write arrives."""
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    with city.proxies[0].connect() as direct:
+    with soak_city.proxies[0].connect() as direct:
         assert direct.execute("SELECT current_setting('max_connections')::int < %s", [CLIENTS]).fetchone() == (True,)
         direct.execute("DROP TABLE IF EXISTS public.pooled; CREATE TABLE public.pooled (client int)")
         options = (f"--client={CLIENTS}", "--jobs=4", f"--transactions={TRANSACTIONS_EACH}", "--file=-")
@@ -79,24 +74,24 @@ def test_pooler_requires_tls_and_the_application_login(pooler: Endpoint, wrong: 
         psycopg.connect(build_conninfo(pooler, **right | wrong))
 
 
-def test_stopped_pooler_of_the_standby_is_reported_and_started(city: LabCity) -> None:
+def test_stopped_pooler_of_the_standby_is_reported_and_started(soak_city: LabCity) -> None:
     """No client uses it, so only the next failover would show the fault."""
-    standby = wait_for_roles(city, 120).standby.name
-    city.run_on(standby, "systemctl", "stop", "pgbouncer")
+    standby = wait_for_roles(soak_city, 120).standby.name
+    soak_city.run_on(standby, "systemctl", "stop", "pgbouncer")
 
-    remarks = city.run_govcloud("status", "--json").document["remarks"]
-    recovered = city.run_govcloud("recover", "--yes", "--json")
+    remarks = soak_city.run_govcloud("status", "--json").document["remarks"]
+    recovered = soak_city.run_govcloud("recover", "--yes", "--json")
 
     assert ("S18", standby) in {(one["rule"], one["where"]) for one in remarks}
     assert recovered.code == 0, recovered.text
     assert [(one["action"], one["host"]) for one in recovered.document["repairs"]] == [("start-service", standby)]
 
 
-def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None:
+def test_pool_port_follows_a_switchover(soak_city: LabCity, pooler: Endpoint) -> None:
     """A session from before is ended, so it cannot stay on the former primary."""
     conninfo = build_conninfo(pooler, password=pooler.password, connect_timeout="5")
-    wait_for_roles(city, 120)
-    primary, timeline = find_primary(city, city.proxies[0])
+    wait_for_roles(soak_city, 120)
+    primary, timeline = find_primary(soak_city, soak_city.proxies[0])
 
     def write_on_new_timeline() -> None:
         try:
@@ -108,19 +103,19 @@ def test_pool_port_follows_a_switchover(city: LabCity, pooler: Endpoint) -> None
 
     with psycopg.connect(conninfo, autocommit=True) as earlier:
         earlier.execute("SELECT 1")
-        city.run_on(primary.name, "patronictl", "switchover", "--force")
+        soak_city.run_on(primary.name, "patronictl", "switchover", "--force")
         wait_for(write_on_new_timeline, 60)
         with pytest.raises(psycopg.OperationalError):
             earlier.execute("SELECT 1")
-    wait_for_roles(city, 180)
+    wait_for_roles(soak_city, 180)
 
 
 @pytest.mark.bench
-def test_proxy_keeps_nine_tenths_of_direct_throughput(city: LabCity) -> None:
+def test_proxy_keeps_nine_tenths_of_direct_throughput(soak_city: LabCity) -> None:
     """The TPC-B-like load through the proxy at the primary's site and directly, in alternating rounds."""
-    primary, _ = find_primary(city, city.proxies[0])
-    direct = next(server for server in city.servers if server.name == primary.name)
-    proxy = next(one for one in city.proxies if city.find_host(one.name).site == primary.site)
+    primary, _ = find_primary(soak_city, soak_city.proxies[0])
+    direct = next(server for server in soak_city.servers if server.name == primary.name)
+    proxy = next(one for one in soak_city.proxies if soak_city.find_host(one.name).site == primary.site)
     tps: dict[Endpoint, list[float]] = {direct: [], proxy: []}
     with provide_tables(direct, 8):
         for turn in range(ROUNDS):

@@ -26,68 +26,65 @@ PARTS, PART_BYTES = 1001, 5 * 2**20
 """One part more than Swift allows by default, each of the smallest size that S3 allows."""
 
 
-@pytest.fixture(scope="module")
-def city(soak_city: LabCity) -> LabCity:
-    return soak_city
-
-
 @contextmanager
-def exhaust_budget(city: LabCity, host: str) -> Iterator[None]:
+def exhaust_budget(soak_city: LabCity, host: str) -> Iterator[None]:
     """Make a repository take 76 % of its volume, with a file that no expiry removes."""
     ballast = f"{REPOSITORY}/ballast"
-    volume_bytes = int(city.run_on(host, "df", "-B1", "--output=size", REPOSITORY).split()[-1])
-    assert city.run_on(host, "findmnt", "-no", "TARGET", "--target", REPOSITORY).strip() != "/"
+    volume_bytes = int(soak_city.run_on(host, "df", "-B1", "--output=size", REPOSITORY).split()[-1])
+    assert soak_city.run_on(host, "findmnt", "-no", "TARGET", "--target", REPOSITORY).strip() != "/"
     try:
-        city.run_on(host, "fallocate", "--length", str(volume_bytes * 76 // 100), ballast)
+        soak_city.run_on(host, "fallocate", "--length", str(volume_bytes * 76 // 100), ballast)
         yield
     finally:
-        city.run_on(host, "rm", "-f", ballast)
+        soak_city.run_on(host, "rm", "-f", ballast)
 
 
-def is_budget_reported(city: LabCity, host: str) -> bool:
-    remarks = city.run_govcloud("status", "--json").document["remarks"]
+def is_budget_reported(soak_city: LabCity, host: str) -> bool:
+    remarks = soak_city.run_govcloud("status", "--json").document["remarks"]
     return any(one["rule"] == "S63" and host in one["where"] for one in remarks)
 
 
-def is_archived(city: LabCity, host: str, segment: str) -> bool:
-    return bool(city.run_on(host, "find", f"{REPOSITORY}/archive/{city.scope}", "-name", f"{segment}-*").strip())
+def is_archived(soak_city: LabCity, host: str, segment: str) -> bool:
+    return bool(
+        soak_city.run_on(host, "find", f"{REPOSITORY}/archive/{soak_city.scope}", "-name", f"{segment}-*").strip()
+    )
 
 
-def test_full_repository_delays_wal_and_still_stores_objects(city: LabCity) -> None:
+def test_full_repository_delays_wal_and_still_stores_objects(soak_city: LabCity) -> None:
     """The other repository gets the WAL at once. The full one gets it without an operator, once it has space.
 
     A repository with several full backups expires the older ones, and `status` then reports S63 for a day.
     """
-    full, other = city.backup_hosts
-    primary = wait_for_roles(city, 120).primary.name
-    web, server, name = ProbeClient(city.web.keys, 30.0), city.find_host(full), secrets.token_hex(4)
-    assert not is_budget_reported(city, full)
+    full, other = soak_city.backup_hosts
+    primary = wait_for_roles(soak_city, 120).primary.name
+    web, server, name = ProbeClient(soak_city.web.keys, 30.0), soak_city.find_host(full), secrets.token_hex(4)
+    assert not is_budget_reported(soak_city, full)
 
-    with exhaust_budget(city, full):
-        wait_for(lambda: require(is_budget_reported(city, full), "status does not report S63"), 300, 10)
-        city.run_sql_on(primary, "SELECT pg_logical_emit_message(true, 'test', '')")
-        segment = city.run_sql_on(primary, "SELECT pg_walfile_name(pg_switch_wal())")
-        wait_for(lambda: require(is_archived(city, other, segment), f"{other} lacks {segment}"), 120, 2)
+    with exhaust_budget(soak_city, full):
+        wait_for(lambda: require(is_budget_reported(soak_city, full), "status does not report S63"), 300, 10)
+        soak_city.run_sql_on(primary, "SELECT pg_logical_emit_message(true, 'test', '')")
+        segment = soak_city.run_sql_on(primary, "SELECT pg_walfile_name(pg_switch_wal())")
+        wait_for(lambda: require(is_archived(soak_city, other, segment), f"{other} lacks {segment}"), 120, 2)
         objects.put_object(web, server, name, b"kept")
         wait_for(lambda: require(objects.get_local_object(web, server, name) == b"kept", "no local replica"), 60, 2)
         objects.delete_object(web, server, name)
-        assert city.run_govcloud("status").code == 1
-        assert not is_archived(city, full, segment)
+        assert soak_city.run_govcloud("status").code == 1
+        assert not is_archived(soak_city, full, segment)
 
-    wait_for(lambda: require(is_archived(city, full, segment), f"{full} lacks {segment}"), 300, 5)
-    city.run_on(full, "systemctl", "start", f"govcloud-backup-incremental@{city.scope}", timeout_s=900)
+    wait_for(lambda: require(is_archived(soak_city, full, segment), f"{full} lacks {segment}"), 300, 5)
+    soak_city.run_on(full, "systemctl", "start", f"govcloud-backup-incremental@{soak_city.scope}", timeout_s=900)
 
 
-def open_bucket(city: LabCity, server: Host) -> S3Store:
+def open_bucket(soak_city: LabCity, server: Host) -> S3Store:
     """Return a client that sends its own requests. The product's probes only sign with it."""
-    keys = city.web.keys
+    keys = soak_city.web.keys
     signer = objects._bucket(objects._endpoint(server), keys.passwords[secret_name(server.service, OPERATOR_ACCOUNT)])
     return S3Store(config=signer.config, client_options={"root_certificate": keys.ca_certificate, "timeout": "600s"})
 
 
-def test_upload_of_more_than_a_thousand_parts(city: LabCity) -> None:
+def test_upload_of_more_than_a_thousand_parts(soak_city: LabCity) -> None:
     """Each part starts with its number, and another site reads some back. The replicas take 15 GB of disk space."""
-    writer, reader = (open_bucket(city, city.find_host(host)) for host in city.backup_hosts)
+    writer, reader = (open_bucket(soak_city, soak_city.find_host(host)) for host in soak_city.backup_hosts)
     name = secrets.token_hex(4)
     parts = (number.to_bytes(4).ljust(PART_BYTES, b"\0") for number in range(PARTS))
 

@@ -12,6 +12,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
+import psycopg
 import pytest
 
 from govcloud.parallel import NoAnswer
@@ -83,8 +84,17 @@ def neighbours(city: LabCity) -> Iterator[Neighbours]:
         session.execute("DROP TABLE public.accident_victim")
 
 
+@pytest.fixture
+def kept(neighbours: Neighbours) -> Iterator[psycopg.Connection]:
+    """A session of the victim that is open from before the accident until after it."""
+    with neighbours.victim.connect() as session:
+        yield session
+
+
 @pytest.mark.parametrize(("name", "route"), [*((name, "proxy") for name in ACCIDENTS), ("connections", "direct")])
-def test_victim_keeps_writing_and_offender_is_named(neighbours: Neighbours, name: str, route: str) -> None:
+def test_victim_keeps_writing_and_offender_is_named(
+    neighbours: Neighbours, kept: psycopg.Connection, name: str, route: str
+) -> None:
     """Every write has a login of its own. The victim's open session survives, so nothing restarted or failed over."""
     offender, victim = neighbours.offender, neighbours.victim
     if route == "direct":
@@ -94,7 +104,7 @@ def test_victim_keeps_writing_and_offender_is_named(neighbours: Neighbours, name
     since = time.time() + 1
     time.sleep(2)  # The metrics have whole seconds, and the previous accident must not count.
 
-    with victim.connect() as kept, ACCIDENTS[name](offender.connect):
+    with ACCIDENTS[name](offender.connect):
         started = polled = time.monotonic()
         times, end = [started], started + (MAX_SECONDS if wanted else MIN_SECONDS)
         while time.monotonic() < end:
@@ -108,12 +118,12 @@ def test_victim_keeps_writing_and_offender_is_named(neighbours: Neighbours, name
             if wanted <= blamed:
                 end = min(end, time.monotonic() + MIN_SECONDS)
             time.sleep(0.1)
-        kept.execute("SELECT")  # This takes no lock, so it also works at a moment when the lock table is full.
         pause = max(after - before for before, after in pairwise([*times, time.monotonic()]))
 
     print(f"\n{name} ({route}): longest pause {pause:.1f} s, {len(times) - 1} writes, blamed {sorted(blamed)}")
     busy = f"SELECT count(*) FROM pg_stat_activity WHERE usename = '{offender.user}' AND xact_start < now() - '2s'::interval"
     assert wait_until(lambda: neighbours.city.run_sql_on(neighbours.primary.name, busy) == "0", 60, 1)
+    kept.execute(WRITE)
     assert pause <= MAX_PAUSE_SECONDS
     assert wanted <= blamed
     assert {role for role, _ in blamed} <= {offender.user}

@@ -12,9 +12,8 @@ from govcloud.polling import wait_until
 from lab.down import tear_down_lab
 from tests.lab import town
 from tests.lab.command import Govcloud
-from tests.lab.conftest import missing
 from tests.lab.fault_proxy import Fault
-from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.deployed_city import DeployedCity, require_lab
 from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment
 
@@ -28,8 +27,7 @@ def twin(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment
     city = DeployedCity(tmp_path_factory.mktemp("twindesk"), Path(__file__).with_name("two_controllers.yaml"))
     city.copy_topology()
     tear_down_lab(city.cloud.name, city.layout)  # an earlier session may have been killed
-    if lacking := missing(city.cloud, city.layout):
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+    require_lab(city.cloud, city.layout)
     try:
         city.govcloud.run("lab", "up", city.path, limit=LIMIT_S)
         twin = TwoSiteDeployment(

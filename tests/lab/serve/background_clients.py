@@ -6,13 +6,14 @@ import time
 from dataclasses import dataclass
 from typing import Self
 
+from dr_drills.drills.workload import choose_client_rate
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
 from dr_drills.workloads.measure import MeasurementInput, compute_measurements
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from tests.lab.serve.deployed_city import DeployedCity
 
-HZ, HOLD_S = 10.0, 3.0
+HOLD_S = 3.0
 
 
 @dataclass(frozen=True)
@@ -32,7 +33,7 @@ class BackgroundClients:
         self._markers = MarkerTables(town.fleet, town.credentials, name)
         self._record = town.folder / f"{name}.attempts"
         self._record.unlink(missing_ok=True)  # The rows of an earlier test are deleted, and would count as lost.
-        self._watch = WorkloadRunner(self._clients, HZ, self._record)
+        self._watch = WorkloadRunner(self._clients, choose_client_rate(len(self._clients)), self._record)
 
     def __enter__(self) -> Self:
         self._markers.prepare()

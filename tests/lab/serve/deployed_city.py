@@ -23,7 +23,7 @@ from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
 from inventories.loading import open_inventory
 from inventories.operator_credentials import issue_operator_credentials
-from lab.check import check_prerequisites
+from lab.check import check_basics, check_prerequisites
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from tests.lab.command import Govcloud
@@ -116,6 +116,15 @@ class DeployedCity:
         return openstack.connection.Connection(config=config.get_one(cloud=self.cloud.sites[site].openstack))
 
 
+def require_lab(cloud: Cloud, layout: LabLayout) -> None:
+    """Skip the test if this machine lacks something that the cloud's lab needs."""
+    rows = check_basics(cloud, layout)
+    if all(row.ok for row in rows):
+        rows = check_prerequisites(cloud, layout)
+    if lacking := "; ".join(row.what.en for row in rows if not row.ok and not row.fixed_by_up):
+        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+
+
 @contextmanager
 def deployed(
     made: DeployedCity, edit: Callable[[DeployedCity], None] = lambda _: None, lab_options: Sequence[str] = ()
@@ -124,11 +133,7 @@ def deployed(
     made.copy_topology()
     edit(made)
     tear_down_lab(made.cloud.name, made.layout)  # an earlier session may have been killed
-    lacking = "; ".join(
-        row.what.en for row in check_prerequisites(made.cloud, made.layout) if not row.ok and not row.fixed_by_up
-    )
-    if lacking:
-        pytest.skip(f"this machine cannot raise a lab: {lacking}")
+    require_lab(made.cloud, made.layout)
     try:
         made.govcloud.run("lab", "up", made.path, *lab_options)
         made.govcloud.run("bundle", made.path)
