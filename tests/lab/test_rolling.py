@@ -23,6 +23,7 @@ from tests.lab.test_restore import until
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
 
 SERVERS = {"records-north-1", "records-south-1", "records-away-1"}
+FLAVOR = "flavor: {vcpus: 1, ram_gb: 1, disk_gb: 12}"
 GAP_S = 15.0
 """A switchover, or a synchronous copy that goes: clients wait for either, never for a server to boot."""
 HZ = 10.0
@@ -33,19 +34,22 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     """The city for rehearsals, with applications and their ways to the database at both active sites."""
     source = tmp_path_factory.mktemp("source") / "city.yaml"
     text = STAGE.read_text(encoding="utf-8").replace("placement: {south: 1}", "placement: {north: 1, south: 1}")
-    source.write_text(text.replace("kind: postgresql", f"kind: postgresql, {flavor(ram_gb=1)}"), encoding="utf-8")
+    source.write_text(text.replace("kind: postgresql", f"kind: postgresql, {FLAVOR}"), encoding="utf-8")
     with deployed(DeployedCity(tmp_path_factory.mktemp("rolling"), source)) as made:
         yield made
 
 
-def flavor(ram_gb: int, disk_gb: int = 12) -> str:
-    return f"flavor: {{vcpus: 1, ram_gb: {ram_gb}, disk_gb: {disk_gb}}}"
-
-
-def want(city: DeployedCity, wanted: str) -> None:
+def edit_flavor(city: DeployedCity, **values: int) -> None:
     """Give the database servers another size in the topology."""
-    text = city.path.read_text(encoding="utf-8")
-    city.path.write_text(re.sub(r"flavor: \{[^}]*\}", wanted, text), encoding="utf-8")
+    with YearCity(city.folder).edit() as data:
+        data["services"]["records"]["flavor"].update(values)
+
+
+def declare_other_memory(city: DeployedCity) -> int:
+    """Declare the memory size that the servers do not have, whichever test ran before, and return it in MiB."""
+    ram_gb = 2 if set(sizes(city).values()) == {1024} else 1
+    edit_flavor(city, ram_gb=ram_gb)
+    return ram_gb * 1024
 
 
 def sizes(city: DeployedCity) -> dict[str, int]:
@@ -60,7 +64,7 @@ def sizes(city: DeployedCity) -> dict[str, int]:
 
 def test_database_is_resized_under_writing_clients_without_losing_a_row(city: DeployedCity, tmp_path: Path) -> None:
     """The plan names the servers, and clients wait for seconds rather than for a whole reboot."""
-    want(city, flavor(ram_gb=2))
+    wanted = declare_other_memory(city)
     (planned,) = city.govcloud.run("plan", city.path, "--json").document["servers"]
     assert (planned["effect"], set(planned["servers"])) == ("resizes", SERVERS)
     markers = MarkerTables(city.fleet, city.credentials, "rolling")
@@ -86,7 +90,7 @@ def test_database_is_resized_under_writing_clients_without_losing_a_row(city: De
     print(f"resized in {ended.seconds:.0f} s; longest gaps {gaps}; {len(lost)} of {len(told)} rows lost")
     print(ended.err)
     assert ended.code == 0, ended.text
-    assert set(sizes(city).values()) == {2048}
+    assert set(sizes(city).values()) == {wanted}
     assert not lost
     assert max(gaps.values()) < GAP_S
     markers.delete_markers()
@@ -98,7 +102,7 @@ def longest_gap(ends: list[float]) -> float:
 
 def test_deployment_killed_between_two_servers_resumes(city: DeployedCity) -> None:
     """After kill -9, the next run resizes the remaining servers and the service is healthy."""
-    want(city, flavor(ram_gb=1))
+    wanted = declare_other_memory(city)
     started = city.govcloud.start("deploy", city.path, "--yes")
     started.wait_for_stderr("records 2/3")
     started.signal(signal.SIGKILL)
@@ -108,20 +112,22 @@ def test_deployment_killed_between_two_servers_resumes(city: DeployedCity) -> No
     ended = city.govcloud.start("deploy", city.path, "--yes", "--json").wait(DEPLOY_SECONDS)
 
     assert ended.code == 0, ended.text
-    assert set(sizes(city).values()) == {1024}
+    assert set(sizes(city).values()) == {wanted}
     assert city.govcloud.run("status", city.path, "--json", expect=None).code == 0
 
 
 def test_smaller_disk_is_refused_before_any_change(city: DeployedCity) -> None:
     """Both `plan` and `deploy` refuse it and give the minimum size."""
-    want(city, flavor(ram_gb=2, disk_gb=10))
+    before, text = sizes(city), city.path.read_text(encoding="utf-8")
+    declare_other_memory(city)
+    edit_flavor(city, disk_gb=10)
     try:
         for words in (("plan", city.path), ("deploy", city.path, "--yes")):
             ended = city.govcloud.run(*words, expect=4)
             assert "disk_gb to 12" in ended.err, ended.text
     finally:
-        want(city, flavor(ram_gb=1))
-    assert set(sizes(city).values()) == {1024}
+        city.path.write_text(text, encoding="utf-8")
+    assert sizes(city) == before
 
 
 def test_removed_primary_switches_over_first(city: DeployedCity) -> None:

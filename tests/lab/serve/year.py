@@ -121,27 +121,15 @@ class YearCity(DeployedCity):
         assert not ended.returncode, ended.stdout + ended.stderr
         return json.loads(ended.stdout)
 
-    def drill(self, scenario: str, tries: int = 3) -> dict[str, Any]:
-        """Run a drill that must pass; repeat it if it lost no row but was inconclusive, as when this machine stalls."""
+    def drill(self, scenario: str) -> None:
+        """Run a drill that must pass and lose no row."""
         self.well()
+        path = self.write_short_scenario(scenario)
         targets = {"site": self.primary().split("-")[-2], "link": "north-south-one"}
-        words = [
-            f"--{need}={targets[need]}"
-            for need in yaml.safe_load(self.write_short_scenario(scenario).read_text()).get("needs", ())
-        ]
-        ended = self.run("drill run", self.write_short_scenario(scenario), *words, "--json", expect=None)
-        found = ended.document
-        if ended.code == 4 and "S62" in ended.err and tries > 1:  # the lab's lines are slow while the machine is busy
-            return self.drill(scenario, tries - 1)
-        assert found.get("rows"), ended.text
-        print(
-            f"  drill {scenario} {' '.join(words)}: {found['verdict']}, {found['whole']['seconds']} s, {found['rows']['acknowledged']} rows"
-        )
-        if found["verdict"] == "unknown" and found["rows"]["lost"] == 0 and tries > 1:
-            print("   ", *ended.err.splitlines()[-2:-1])
-            return self.drill(scenario, tries - 1)
-        assert (ended.code, found["rows"]["lost"]) == (0, 0), ended.text
-        return found
+        options = [f"--{need}={targets[need]}" for need in yaml.safe_load(path.read_text()).get("needs", ())]
+        found = self.run("drill run", path, *options, "--json").document
+        print(f"  drill {scenario} {' '.join(options)}: {found['whole']['seconds']} s, rows {found['rows']}")
+        assert found["rows"]["lost"] == 0 < found["rows"]["acknowledged"]
 
     @contextmanager
     def used(self, change: str, most_gap: float = 15.0) -> Iterator[None]:
