@@ -19,8 +19,11 @@ def run_ip_batch(namespace: str, lines: Iterable[str]) -> None:
 
 
 def delete_namespace(name: str) -> None:
-    """Delete the namespace, and with it the NICs, if it exists."""
+    """Delete the namespace and its NICs, if it exists."""
     if (NETNS / name).exists():
+        # Unclosed connections keep a deleted namespace alive, and a new server on the same port needs the veth's name.
+        links = json.loads(run_command("ip", "-n", name, "-j", "link", "show", "type", "veth") or "[]")
+        run_ip_batch(name, [f"link delete {link['ifname']}" for link in links])
         run_command("ip", "netns", "delete", name)
 
 

@@ -252,11 +252,13 @@ def test_failed_boot_reports_the_console_output(ground: Ground) -> None:
 
 
 def test_remove_leaves_nothing_of_the_host(ground: Ground) -> None:
-    """No process, namespace, interface, mount, cgroup or file remains."""
+    """No process, namespace, interface, mount, cgroup or file remains, even if something still uses the namespace."""
     gone = ground.machine(3)
     gone.save(ground.spec(gone, "10.96.7.12"))
     gone.boot()
-    gone.remove()
+    with Path("/run/netns", gone.namespace).open("rb"):  # An unclosed TCP connection has the same effect.
+        gone.remove()
+        devices = run_command("ip", "-n", gone.edge, "link")
 
     mounts = Path("/proc/self/mounts").read_text()
     assert not gone.running()
@@ -264,7 +266,7 @@ def test_remove_leaves_nothing_of_the_host(ground: Ground) -> None:
     assert gone.namespace not in {path.name for path in Path("/run/netns").iterdir()}
     assert gone.uuid not in mounts
     assert not any(folder.exists() for folder in cgroups.directories(gone.group))
-    assert f"tap{gone.uuid[:11]}" not in run_command("ip", "-n", gone.edge, "link")
+    assert f"tap{gone.uuid[:11]}" not in devices
 
 
 def test_down_after_kill_of_everything_leaves_no_trace_of_hosts(ground: Ground, tmp_path: Path) -> None:
