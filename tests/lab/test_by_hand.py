@@ -157,7 +157,7 @@ def test_manual_site_failover_loses_no_row(reader: Reader) -> None:
             wait_for_receipts(citizen)
         finally:
             hall.govcloud.run("lab", "heal", hall.path)
-        reader.type(SITE_LOST, 3)
+            reader.type(SITE_LOST, 3)  # A fence that is left in place would fail all later tests.
 
     assert shut.count("drop") >= len([p for p in hall.fleet.hosts if p.site != reader.a])
     assert lost(hall, citizen) == []
