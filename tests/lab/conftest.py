@@ -122,10 +122,11 @@ def find_shared_lab(item: pytest.Item | None) -> str | None:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the tests of each lab together, so that it is raised once. Those marked `last` run at the end of their lab."""
+    """Run the tests of each lab together, so that it is raised once. The markers `first` and `last` apply within a lab."""
     labs = [*SHARED_LABS, *(item.path for item in items)]
     positions = {lab: position for position, lab in enumerate(dict.fromkeys(labs))}
-    items.sort(key=lambda item: (positions[find_shared_lab(item) or item.path], bool(item.get_closest_marker("last"))))
+    items.sort(key=lambda item: bool(item.get_closest_marker("last")) - bool(item.get_closest_marker("first")))
+    items.sort(key=lambda item: positions[find_shared_lab(item) or item.path])
 
 
 @pytest.hookimpl(wrapper=True)

@@ -33,6 +33,8 @@ def own():
 @pytest.mark.last
 def test_own_last(own): print("\\nevent last")
 def test_own(own): print("\\nevent own")
+@pytest.mark.first
+def test_own_first(own): print("\\nevent first")
 def test_hall(hall): print("\\nevent hall")
 def test_stage(stage): print("\\nevent stage")
 """
@@ -63,7 +65,7 @@ def test_each_lab_is_raised_once_and_is_down_before_the_next(tmp_path: Path) -> 
     """Three modules in random order share two cities, and each has one of its own."""
     shared = [event for lab in ("stage", "hall") for event in ("up", lab, lab, lab, "down")]
 
-    assert list_events(tmp_path, *[MODULE] * 3) == [*shared, *["up", "own", "last", "down"] * 3]
+    assert list_events(tmp_path, *[MODULE] * 3) == [*shared, *["up", "first", "own", "last", "down"] * 3]
 
 
 @pytest.mark.slow

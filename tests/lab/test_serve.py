@@ -29,8 +29,9 @@ LAG_S = 5.0
 CITIZENS = 4
 
 
+@pytest.mark.first
 def test_deploy_again_changes_nothing_on_any_host(hall: DeployedCity) -> None:
-    """A second run of every play on every host reports no changed task."""
+    """A second run of every play on every host reports no changed task. It would undo other tests' manual changes."""
     ended = hall.govcloud.start("deploy", hall.path, "--yes", "--json", "--refresh").wait(DEPLOY_SECONDS)
 
     assert ended.code == 0, ended.text
