@@ -22,14 +22,14 @@ def delete_namespace(name: str) -> None:
     """Delete the namespace and its NICs, if it exists."""
     if (NETNS / name).exists():
         # Unclosed connections keep a deleted namespace alive, and a new server on the same port needs the veth's name.
-        links = json.loads(run_command("ip", "-n", name, "-j", "link", "show", "type", "veth") or "[]")
-        run_ip_batch(name, [f"link delete {link['ifname']}" for link in links])
+        run_ip_batch(name, [f"link delete {device}" for device in list_devices(name, "type", "veth")])
         run_command("ip", "netns", "delete", name)
 
 
-def list_devices(namespace: str) -> set[str]:
-    """Return the names of the network devices in the namespace."""
-    return {link["ifname"] for link in json.loads(run_command("ip", "-n", namespace, "-j", "link", "show") or "[]")}
+def list_devices(namespace: str, *selector: str) -> set[str]:
+    """Return the names of the network devices in the namespace, or of those that an `ip link` selector matches."""
+    links = json.loads(run_command("ip", "-n", namespace, "-j", "link", "show", *selector) or "[]")
+    return {link["ifname"] for link in links}
 
 
 def plug_nics(host: str, edge: str, nics: Iterable[NicSpec]) -> None:
