@@ -10,7 +10,6 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-import yaml
 
 from dr_drills.workloads.attempts import ClientKind
 from dr_drills.workloads.clients import build_test_clients
@@ -204,11 +203,11 @@ PLACEMENTS = {
 def test_placement_changes_under_writing_clients(city: DeployedCity) -> None:
     """No row is lost, no other server changes its address, and etcd has the declared members."""
     change = "placement"
-    before, data = replace(city), yaml.safe_load(city.path.read_text(encoding="utf-8"))
+    before = replace(city)
     addresses = {one.name: one.address for one in before.fleet.hosts}
-    for service, placement in PLACEMENTS.items():
-        data["services"][service]["placement"] = placement
-    city.path.write_text(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), encoding="utf-8")
+    with city.edit() as data:
+        for service, placement in PLACEMENTS.items():
+            data["services"][service]["placement"] = placement
     planned = city.govcloud.run("plan", city.path, expect=None)
     deleted = re.findall(r"--delete '?(urn:[^\s']+)", planned.text)
     markers = MarkerTables(before.fleet, city.credentials, change)

@@ -41,7 +41,7 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
 
 def edit_flavor(city: DeployedCity, **values: int) -> None:
     """Give the database servers another size in the topology."""
-    with YearCity(city.folder).edit() as data:
+    with city.edit() as data:
         data["services"]["records"]["flavor"].update(values)
 
 
@@ -119,6 +119,7 @@ def test_deployment_killed_between_two_servers_resumes(city: DeployedCity) -> No
 def test_smaller_disk_is_refused_before_any_change(city: DeployedCity) -> None:
     """Both `plan` and `deploy` refuse it and give the minimum size."""
     before, text = sizes(city), city.path.read_text(encoding="utf-8")
+    assert set(before) == SERVERS
     declare_other_memory(city)
     edit_flavor(city, disk_gb=10)
     try:

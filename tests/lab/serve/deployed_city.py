@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import time
@@ -10,9 +11,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 import openstack
 import pytest
+import yaml
 
 import topology
 from dr_drills.drills import scenarios
@@ -80,6 +83,15 @@ class DeployedCity:
         self.folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(self.source, self.path)
         shutil.copytree(Path(topology.__path__[0]) / "images", self.folder / "images", dirs_exist_ok=True)
+
+    @contextmanager
+    def edit(self) -> Iterator[dict[str, Any]]:
+        """Yield the topology as plain data, and write it back afterwards."""
+        data = yaml.safe_load(self.path.read_text(encoding="utf-8"))
+        yield data
+        self.path.write_text(
+            yaml.safe_dump(json.loads(json.dumps(data)), sort_keys=False, allow_unicode=True), encoding="utf-8"
+        )
 
     def write_short_scenario(self, name: str) -> Path:
         """Write a copy of a built-in scenario with a shorter hold time, and return its path."""

@@ -89,14 +89,6 @@ class YearCity(DeployedCity):
         places = (place for place in now.fleet.hosts if place.service == service)
         return next(place.name for place in places if read_patroni(now.web, place.address).role == "primary")
 
-    @contextmanager
-    def edit(self) -> Iterator[dict[str, Any]]:
-        data = yaml.safe_load(self.path.read_text(encoding="utf-8"))
-        yield data
-        self.path.write_text(
-            yaml.safe_dump(json.loads(json.dumps(data)), sort_keys=False, allow_unicode=True), encoding="utf-8"
-        )
-
     def age_certificates(self, days: int) -> list[int]:
         """Hosts share this machine's clock, so their certificates are signed anew with earlier ends instead."""
         home = get_state_directory(self.cloud.name, self.govcloud.environ)
