@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 import uuid
 from contextlib import ExitStack, contextmanager, suppress
 
@@ -66,9 +67,22 @@ class PatroniProcess:
                 process.send_signal(number)
 
     def kill(self):
+        """End everything that runs on the node, as a crash does: a rewind or a starting server outlives Patroni."""
         self._process.kill()
         self._process.wait()
-        self.signal_server(9)
+        while processes := self._list_processes():
+            for process in processes:
+                with suppress(psutil.NoSuchProcess):
+                    process.kill()
+            time.sleep(0.05)
+
+    def _list_processes(self):
+        """Return the processes that work in the node's folder or name it in their arguments."""
+        return [
+            process
+            for process in psutil.process_iter(["cwd", "cmdline"])
+            if any(str(self.root) in word for word in (process.info["cwd"] or "", *(process.info["cmdline"] or ())))
+        ]
 
     def expire_lease(self):
         """Revoke the node's lease, which is what etcd does 20 s after the last renewal."""
