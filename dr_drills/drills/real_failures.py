@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import NamedTuple
@@ -26,6 +27,8 @@ MIN_FAILED_PROBES, MIN_FAILED_S = 3, 6.0
 """A probe must fail this often and this long, because the surviving hosts are busy during a failover."""
 STOPPED_STATES = frozenset({"stopped", "crashed", "start failed", "restart failed"})
 """The member states that Patroni reports when it is running but its PostgreSQL is down."""
+MAX_REWIND_S = 120.0
+"""How long a database may be stopped after a failover. Patroni reports no other state while it rewinds a replica."""
 PLANS_WITHOUT_RESTARTS = frozenset(
     {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE, PlanKind.REPROTECT, PlanKind.SWITCHOVER}
 )
@@ -69,6 +72,28 @@ class RealFailureDetector:
         return build_real_failure_error(down)
 
 
+class DatabaseProbe:
+    """Raises NoAnswer if a server's Patroni does not answer or reports that PostgreSQL is down.
+
+    An asynchronous replica may hold WAL that the promoted standby never received. Patroni then stops and rewinds that
+    replica, which is a result of the drill's fault, so the state `stopped` is tolerated for `rewind_s`.
+    """
+
+    def __init__(self, read_state: Callable[[], str], rewind_s: float, seconds: Callable[[], float]) -> None:
+        self._read_state, self._rewind_s, self._seconds = read_state, rewind_s, seconds
+        self._down_since_s: float | None = None
+
+    def __call__(self) -> None:
+        state, now_s = self._read_state(), self._seconds()
+        if state not in STOPPED_STATES:
+            self._down_since_s = None
+            return
+        if self._down_since_s is None:
+            self._down_since_s = now_s
+        if state != "stopped" or now_s - self._down_since_s >= self._rewind_s:
+            raise NoAnswer(Text(f"Patroni reports: {state}", f"Patroni 报告：{state}"), code="database-stopped")
+
+
 def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved: ResolvedScenario) -> LivenessProbes:
     """Return liveness checks for the platform's hosts and services that the drill's faults do not target.
 
@@ -76,6 +101,8 @@ def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved:
     """
     client = ProbeClient(credentials, PROBE_TIMEOUT_S)
     restarts = any(plan.kind not in PLANS_WITHOUT_RESTARTS for plan in (*resolved.courses, *resolved.afterwards))
+    fails_over = any(plan.kind in {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE} for plan in resolved.courses)
+    rewind_s = MAX_REWIND_S if fails_over else 0.0
     targets = {(fault.kind, fault.name) for fault in resolved.faults}
     probes: dict[str, Callable[[], object]] = {}
     for host in fleet.hosts:
@@ -86,12 +113,12 @@ def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved:
         if host.runs(Component.PROXY):
             probes[f"{host.name} (HAProxy)"] = partial(read_proxy, client, host.address)
         if host.runs(Component.PATRONI) and not restarts:
-            probes[f"{host.name} (PostgreSQL)"] = partial(_require_running_database, client, host)
+            read_state = partial(_read_database_state, client, host)
+            probes[f"{host.name} (PostgreSQL)"] = DatabaseProbe(read_state, rewind_s, time.monotonic)
         if host.runs(Component.ETCD) and not restarts:
             probes[f"{host.name} (etcd)"] = partial(read_etcd, client, host.etcd.address)
     return probes
 
 
-def _require_running_database(client: ProbeClient, host: Host) -> None:
-    if (state := read_patroni(client, host.address).state) in STOPPED_STATES:
-        raise NoAnswer(Text(f"Patroni reports: {state}", f"Patroni 报告：{state}"), code="database-stopped")
+def _read_database_state(client: ProbeClient, host: Host) -> str:
+    return read_patroni(client, host.address).state

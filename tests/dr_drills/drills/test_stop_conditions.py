@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -11,7 +12,13 @@ import pytest
 
 from dr_drills.drills.client_limits import MAX_CLIENT_SILENCE_S, ClientOutageLimit
 from dr_drills.drills.masked_power import MaskedPowerControl
-from dr_drills.drills.real_failures import MIN_FAILED_S, RealFailureDetector, build_liveness_probes
+from dr_drills.drills.real_failures import (
+    MAX_REWIND_S,
+    MIN_FAILED_S,
+    DatabaseProbe,
+    RealFailureDetector,
+    build_liveness_probes,
+)
 from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.watchdog import StopCondition
 from govcloud.parallel import NoAnswer
@@ -51,6 +58,25 @@ def test_only_a_lasting_failure_counts_as_real() -> None:
     assert [hosts.poll("a", MIN_FAILED_S), hosts.poll("", 1), hosts.poll("a", MIN_FAILED_S)] == ["", "", ""]
     assert hosts.poll("a", 1) == "drill-real-failure"
     assert hosts.poll("ab", 1) == "drill-probes-blind"
+
+
+@pytest.mark.parametrize(
+    ("rewind_s", "states", "is_down"),
+    [
+        (MAX_REWIND_S, {0: "stopped", MAX_REWIND_S - 1: "stopped"}, False),
+        (MAX_REWIND_S, {0: "stopped", 30: "running", MAX_REWIND_S: "stopped"}, False),
+        (MAX_REWIND_S, {0: "stopped", MAX_REWIND_S: "stopped"}, True),
+        (MAX_REWIND_S, {0: "stopped", 1: "start failed"}, True),
+        (0, {0: "stopped"}, True),
+    ],
+)
+def test_replica_may_stop_only_for_a_rewind(rewind_s: float, states: dict[float, str], *, is_down: bool) -> None:
+    """`states` is what Patroni reports at each time. A drill without a failover causes no rewind."""
+    probe = DatabaseProbe(iter(states.values()).__next__, rewind_s, iter(states).__next__)
+
+    with raises_code(NoAnswer, "database-stopped") if is_down else nullcontext():
+        for _ in states:
+            probe()
 
 
 @pytest.mark.parametrize(("kind", "name"), [("site", "donghai"), ("host", "citizen-db-donghai-1"), ("link", "any")])
