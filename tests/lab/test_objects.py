@@ -105,7 +105,8 @@ def upload(city: DeployedCity, name: str, size: int, secret: str = "") -> Iterat
         yield line
 
 
-def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: DeployedCity) -> None:
+@pytest.mark.parametrize("count", [1000, pytest.param(10_000, marks=pytest.mark.bench)])
+def test_objects_survive_a_site_loss_and_a_partition(city: DeployedCity, count: int) -> None:
     """Faults start and end while eight clients write; afterwards every object is read at every site."""
     client = ObjectUploader(
         list_object_stores(city.fleet)["files"],
@@ -113,17 +114,17 @@ def test_ten_thousand_objects_survive_a_site_loss_and_a_partition(city: Deployed
         secrets.token_hex(4),
     )
     with ThreadPoolExecutor(8) as pool:
-        writes = [pool.submit(client.attempt, str(number)) for number in range(10_000)]
-        writes[2000].result()
+        writes = [pool.submit(client.attempt, str(number)) for number in range(count)]
+        writes[count // 5].result()
         with cut(city, "--site=north"):
-            writes[4000].result()
-        writes[8000].result()
+            writes[count * 2 // 5].result()
+        writes[count * 4 // 5].result()
         with cut(city, *PARTITION):
             attempts = [write.result() for write in writes]
     seconds, ledger = healed(city), client.verify_objects(attempts)
     print(f"written in {attempts[-1].ended_s - attempts[0].began_s:.0f} s, healed in {seconds:.0f} s: {ledger}")
 
-    assert ledger["acknowledged"] == ledger["at_every_site"] == 10_000
+    assert ledger["acknowledged"] == ledger["at_every_site"] == count
 
 
 def test_large_object_throughput_is_compared_with_the_disk(city: DeployedCity, web: ProbeClient) -> None:
@@ -245,7 +246,9 @@ def test_application_without_a_scan_needs_no_object_store(city: DeployedCity, we
 
 def test_drill_counts_objects_as_well_as_rows(city: DeployedCity) -> None:
     """Objects appear in the result and the report, but the uploader does not count toward the RTO."""
-    until(lambda: city.govcloud.run("status", city.path, expect=None).code == 0)
+    city.wait_until_healthy()
+    # Only south has a proxy, so clients are served in a partition only if the primary is there too.
+    city.govcloud.run("switchover", city.path, "--to", "south", "--yes", expect=None)
     document = run_drill(city, "city-partition")
 
     (store,) = document["objects"]
