@@ -49,6 +49,7 @@ ABSENT_METRICS = {
     "govcloud_diverged_transactions",
     "govcloud_rewind_refused",
     "govcloud_tenant_overuse_timestamp_seconds",
+    "govcloud_write_stalled_seconds",
 }
 
 
