@@ -35,6 +35,7 @@ rm -rf root/etc/systemd/system/*.wants root/lib/systemd/system/timers.target.wan
 systemd-machine-id-setup --root=root
 echo {HOST_NAME} > root/etc/hostname
 chroot root useradd --uid {UID} --no-create-home --home-dir {HOME} {ACCOUNT}
+chmod o+x root/root # The checkout may be in root's home.
 exec systemd-nspawn --directory=root "$@" systemd.unit=basic.target
 """
 
