@@ -179,7 +179,7 @@ def test_refused_and_missed_runs_raise_alerts(city: DeployedCity, controller: Ti
     name, unit = fire_site_loss(city, controller, is_permitted=False)
 
     alert = wait_for_alert(city, alertname="ScheduledDrillRefused", schedule=name)
-    assert (alert["code"], alert["controller"]) == ("rehearsals-not-enabled", HOST_NAME)
+    assert (alert["code"], alert["controller"]) == ("lab-required", HOST_NAME)
     assert controller.read_property(unit, "ExecMainStatus") == "4"
     assert not list(controller.files.rglob("journal.jsonl"))
     wait_for_alert(city, alertname="ScheduledDrillMissed", schedule="tabletop")
