@@ -41,7 +41,7 @@ EXPECTED = {
         "kt-bridges/kt-bridges-desk anti-affinity kt-bridges-desk-1",
         "kt-canals/kt-canals-desk anti-affinity kt-canals-desk-1",
     ],
-    "floating addresses": [f"kt-archive/{server} on {server}" for server in SERVERS[:2]],
+    "floating addresses": [f"kt-archive/govcloud {NAME}.SITE.kt-archive {one} on {one}" for one in SERVERS[:2]],
     "security groups": sorted(
         [f"admin/{NAME}.base", *(f"{name}/{group}" for name in DEPARTMENTS for group in ("default", f"{name}-desk"))]
     ),
