@@ -28,8 +28,8 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
 PEOPLE = ("li.na", "chen.jing")
 BOOT_S = 60.0
 """Longer than databases need to lead after their hosts have booted, where nothing keeps them from it."""
-SERVING = ("{south: 1}", "{south: 1, away: 1}")
-"""The stage has who serves citizens at one site only; here the DR site can do it, too."""
+REPOSITORY = ("{south: 1}", "{south: 1, away: 1}")
+"""The stage has its package repository at south only; here the DR site has one too."""
 MORE = (
     "  quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}}",
     (
@@ -38,7 +38,6 @@ MORE = (
     ),
 )
 """Five members, and a second database that no application of the topology uses."""
-USES = ("kind: app\n", "kind: app\n    uses: [records]\n")
 
 
 @dataclass(frozen=True)
@@ -67,7 +66,7 @@ def built(folder: Path) -> Iterator[Town]:
     hall = DeployedCity(folder / "hall", folder / "source.yaml")
     for place in (*stores.values(), hall.folder):
         place.mkdir()
-    text = STAGE.read_text(encoding="utf-8").replace(*SERVING).replace(*MORE).replace(*USES)
+    text = STAGE.read_text(encoding="utf-8").replace(*REPOSITORY).replace(*MORE)
     hall.source.write_text(text.replace("drillcity", "dutycity"), encoding="utf-8")
     shared = {"GOVCLOUD_STORE": " ".join(f"file://{place}" for place in stores.values())}
     hall.govcloud.environ.update(shared)
