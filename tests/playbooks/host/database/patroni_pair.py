@@ -6,7 +6,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 import uuid
 from contextlib import ExitStack, contextmanager, suppress
 
@@ -70,19 +69,19 @@ class PatroniProcess:
         """End everything that runs on the node, as a crash does: a rewind or a starting server outlives Patroni."""
         self._process.kill()
         self._process.wait()
-        while processes := self._list_processes():
-            for process in processes:
-                with suppress(psutil.NoSuchProcess):
-                    process.kill()
-            time.sleep(0.05)
+        assert wait_until(lambda: not self._kill_processes(), 30, 0.05), "a process of the node did not end"
 
-    def _list_processes(self):
-        """Return the processes that work in the node's folder or name it in their arguments."""
-        return [
+    def _kill_processes(self):
+        """Kill the processes that work in the node's folder or name it in their arguments, and return them."""
+        processes = [
             process
             for process in psutil.process_iter(["cwd", "cmdline"])
             if any(str(self.root) in word for word in (process.info["cwd"] or "", *(process.info["cmdline"] or ())))
         ]
+        for process in processes:
+            with suppress(psutil.NoSuchProcess):
+                process.kill()
+        return processes
 
     def expire_lease(self):
         """Revoke the node's lease, which is what etcd does 20 s after the last renewal."""
