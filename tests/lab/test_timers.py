@@ -38,10 +38,9 @@ def city(stage: DeployedCity) -> DeployedCity:
 
     The server stays, so the tests that use it are marked `last`.
     """
-    data = yaml.safe_load(stage.path.read_text(encoding="utf-8"))
-    if "watch" not in data["services"]:
-        data["services"]["watch"], data["drills"] = WATCH, {"tabletop": TABLETOP}
-        stage.path.write_text(yaml.safe_dump(data, allow_unicode=True, sort_keys=False), encoding="utf-8")
+    if "watch" not in stage.path.read_text(encoding="utf-8"):
+        with stage.edit() as data:
+            data["services"]["watch"], data["drills"] = WATCH, {"tabletop": TABLETOP}
         stage.govcloud.run("bundle", stage.path, limit=DEPLOY_SECONDS)
         stage.govcloud.run("deploy", stage.path, "--yes", limit=DEPLOY_SECONDS)
     return DeployedCity(stage.folder, stage.source)
