@@ -112,24 +112,25 @@ def list_warnings(state: CloudState) -> tuple[RepairFinding, ...]:
 
 
 def _find_lost_sites(state: CloudState) -> set[str]:
-    """Return the sites where neither OpenStack nor any host answers."""
+    """Return the sites where no host answers, and OpenStack does not answer or cannot be asked."""
     alive = {
         host.host.site
         for host in state.hosts
         if host.report or host.server or "S71" not in state.list_failing_rules(host.name)
     }
-    return set(state.api_errors) - alive
+    unasked = state.sites_without_api & {host.host.site for host in state.hosts}
+    return {*state.api_errors, *unasked} - alive
 
 
 def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[RepairFinding]:
+    for site in sorted(lost):
+        cause = Text(
+            "none of the site's hosts responds, and its OpenStack API is out of reach: it has lost power or its links",
+            "其主机均无应答，且无法访问其 OpenStack 接口：该中心已断电或线路中断",
+        )
+        yield RepairFinding("site-unreachable", FailedComponent.SITE, site, cause, needs_operator=True)
     for site, error in state.api_errors.items():
-        if site in lost:
-            cause = Text(
-                "neither the site's hosts nor its OpenStack API respond: it has lost power or its network links",
-                "其主机与 OpenStack 均无应答：该中心已断电或线路中断",
-            )
-            yield RepairFinding("site-unreachable", FailedComponent.SITE, site, cause, needs_operator=True)
-        else:
+        if site not in lost:
             cause = Text(
                 f"the site's OpenStack API does not respond: {error.en}", f"该中心的 OpenStack 接口无应答：{error.zh}"
             )

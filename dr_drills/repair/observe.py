@@ -59,6 +59,7 @@ class CloudInspector:
         entries = {server.name: cloud.sites[server.site].openstack for server in opened.fleet.hosts}
         self.nova = NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in self._ids.items()})
         self._unconfirmed_apis = {name: site.openstack for name, site in cloud.sites.items()}
+        self._sites_without_api: frozenset[str] = frozenset()
 
     def observe(self) -> CloudState:
         """Return the state of the cloud now. Changes nothing."""
@@ -89,9 +90,8 @@ class CloudInspector:
         instances = {name: reading for name, reading in readings if not isinstance(reading, Unknown)}
         # A data flow resumes by itself or needs its owner, and its far end may be away for days.
         findings = tuple(finding for finding in report.findings if finding.rule not in FLOW_RULE_IDS)
-        return CloudState(
-            hosts, states, findings, fenced, api_errors.result(), clients, lag, instances, report.warnings
-        )
+        state = CloudState(hosts, states, findings, fenced, api_errors.result(), clients, lag, instances)
+        return replace(state, warnings=report.warnings, sites_without_api=self._sites_without_api)
 
     def _probe_apis(self) -> dict[str, Text]:
         """Log in to each site's OpenStack API and return the errors by site.
@@ -106,6 +106,7 @@ class CloudInspector:
         for message in dict.fromkeys(Text(error.say("en"), error.say("zh")) for error in mistakes):
             self._note(message)
         down = {site: error.what for site, error in errors.items() if isinstance(error, OutsideFailed)}
+        self._sites_without_api |= {site for site, error in errors.items() if isinstance(error, InputInvalid)}
         self._unconfirmed_apis = {site: self._unconfirmed_apis[site] for site in down}
         return down
 

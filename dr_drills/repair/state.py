@@ -123,7 +123,7 @@ class CloudState:
     `checks` are the checks of `status` that do not pass, `fenced` the sites that at least one host blocks,
     `api_errors` the OpenStack API errors by site, and `lag_bytes` how far each replica is behind.
     `instances` has the state of each application instance that answered. `warnings` are those of `status`, such as
-    saved commits, which leave the cloud healthy.
+    saved commits, which leave the cloud healthy. This machine has no credentials for the `sites_without_api`.
     """
 
     hosts: tuple[HostState, ...]
@@ -135,6 +135,7 @@ class CloudState:
     lag_bytes: Mapping[str, int] = field(default_factory=dict)
     instances: Mapping[str, InstanceReading] = field(default_factory=dict)
     warnings: tuple[CheckResult, ...] = ()
+    sites_without_api: frozenset[str] = frozenset()
 
     def list_database_hosts(self, service: str) -> tuple[HostState, ...]:
         return tuple(host for host in self.hosts if host.is_database and host.host.service == service)

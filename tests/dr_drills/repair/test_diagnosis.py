@@ -157,6 +157,15 @@ def test_etcd_is_not_started_for_a_database_that_was_given_up_and_still_runs(uni
     assert not list_repairs(change_report(state, PRIMARY, database=DatabaseHostState(running=True)))
 
 
+def test_lost_site_is_one_finding_without_credentials_for_its_api() -> None:
+    """An operator at the DR site has only that site's credentials, and must not wait for each host of a lost site."""
+    state = replace(ModelCloud(STATES["site-lost"][0]).observe(), api_errors={}, sites_without_api=frozenset(SITES))
+
+    lost = get_only_finding(state)
+
+    assert (lost.id, lost.where, lost.needs_operator) == ("site-unreachable", "b", True)
+
+
 def test_lost_site_is_one_finding_and_a_fence_needs_a_plan() -> None:
     """Its hosts are not listed one by one, and no repair lifts a fence."""
     lost = get_only_finding(ModelCloud(STATES["site-lost"][0]).observe())
