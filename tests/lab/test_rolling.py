@@ -31,9 +31,9 @@ HZ = 10.0
 
 @pytest.fixture(scope="module")
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
-    """The city for rehearsals, with applications and their ways to the database at both active sites."""
+    """The city for drills, with the application, and thus a writer, at both active sites."""
     source = tmp_path_factory.mktemp("source") / "city.yaml"
-    text = STAGE.read_text(encoding="utf-8").replace("placement: {south: 1}", "placement: {north: 1, south: 1}")
+    text = STAGE.read_text(encoding="utf-8").replace("    placement: {south: 1", "    placement: {north: 1, south: 1")
     source.write_text(text.replace("kind: postgresql", f"kind: postgresql, {FLAVOR}"), encoding="utf-8")
     with deployed(DeployedCity(tmp_path_factory.mktemp("rolling"), source)) as made:
         yield made
