@@ -34,7 +34,9 @@ _STATUSES = {
 }
 _CAVEATS = {
     "before-readings": Text("Readings had not begun, so nothing is billed.", "尚未开始采集，未计费。"),
-    "unmeasured": Text("This source could not be measured, and is not billed.", "此来源未能测量，未计费。"),
+    "unmeasured": Text(
+        "This source or department could not be measured, and is not billed.", "此来源或部门未能测量，未计费。"
+    ),
     "gap": Text(
         "The usage was derived later. Resources that were deleted in this time may be missing.",
         "用量为事后补算；其间删除的资源可能未计入。",

@@ -17,6 +17,7 @@ MAX_GAP_S = 2 * 3600
 MIB_PER_GIB = 1024
 BYTES_PER_MIB = 1024**2
 Amounts = Mapping[str, int]
+CaveatKind = Literal["before-readings", "unmeasured", "gap", "server-history", "unread", "unpriced"]
 
 
 @dataclass(frozen=True)
@@ -49,11 +50,13 @@ class UsageReading:
     """A snapshot of the billable resources of one source, such as a site's volumes, by resource ID.
 
     Only a reading of servers has `events`: each server's starts, stops and resizes since the previous reading.
+    `doubts` has the kind and the subject of a caveat for each department or server that could not be measured.
     """
 
     at: int
     resources: Mapping[str, MeteredResource]
     events: Mapping[str, Sequence[ServerEvent]] | None = None
+    doubts: Sequence[tuple[CaveatKind, str]] = ()
 
 
 class UsageSpan(NamedTuple):
@@ -74,7 +77,7 @@ class Caveat(NamedTuple):
     `subject` names the affected server or usage source, and is empty if the whole cloud is affected.
     """
 
-    kind: Literal["before-readings", "unmeasured", "gap", "server-history", "unread", "unpriced"]
+    kind: CaveatKind
     subject: str
     start: int
     end: int
@@ -92,6 +95,7 @@ def derive_usage(source: str, previous: UsageReading, current: UsageReading) -> 
     """Yield the usage between two consecutive readings of a source, and a caveat for each period that is uncertain."""
     if current.at - previous.at > MAX_GAP_S:
         yield Caveat("gap", source, previous.at, current.at)
+    yield from (Caveat(kind, subject, previous.at, current.at) for kind, subject in current.doubts)
     for key, new in current.resources.items():
         old = previous.resources.get(key)
         start = previous.at if old else min(max(previous.at, new.created), current.at)
@@ -101,15 +105,15 @@ def derive_usage(source: str, previous: UsageReading, current: UsageReading) -> 
             periods = list(_replay_events(old, new, current.events.get(key, ()), start, current.at))
         for begin, end, amounts in (period for period in periods if period[0] < period[1]):
             if amounts is None:
-                yield Caveat("server-history", _name_server(new), begin, end)
+                yield Caveat("server-history", name_server(new), begin, end)
             for meter, amount in (amounts or {}).items():
                 yield UsageSpan(key, new.department, new.site, meter, amount, begin, end)
     for key, old in previous.resources.items():
         if current.events is not None and key not in current.resources and old.is_running:
-            yield Caveat("server-history", _name_server(old), previous.at, current.at)
+            yield Caveat("server-history", name_server(old), previous.at, current.at)
 
 
-def _name_server(server: MeteredResource) -> str:
+def name_server(server: MeteredResource) -> str:
     return f"{server.site}/{server.department}/{server.name}"
 
 

@@ -10,7 +10,8 @@ from typing import Any, Literal
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from operations.usage.readings import MIB_PER_GIB, MeteredResource, ServerEvent, UsageReading
+from operations.usage.projects import map_projects
+from operations.usage.readings import MIB_PER_GIB, CaveatKind, MeteredResource, ServerEvent, UsageReading, name_server
 from stacks.paging import Query, list_all_pages
 from stacks.sites import connect, list_objects, response_json
 from topology.model import Cloud
@@ -27,7 +28,7 @@ _EVENT_KINDS: dict[str, Literal["start", "stop", "resize"]] = {
     **dict.fromkeys(("resize", "revertResize"), "resize"),
 }
 _RUNNING_STATES = frozenset({"active", "paused", "rescued"})
-_POWER_RUNNING = 1
+_POWER_UNKNOWN, _POWER_RUNNING, _POWER_PAUSED = 0, 1, 3
 _UNUSABLE_VOLUME_STATES = frozenset({"creating", "error", "deleting", "error_deleting"})
 
 
@@ -37,8 +38,7 @@ class SiteUsageReader:
     def __init__(self, cloud: Cloud, site: str) -> None:
         self._site = site
         self._connection = connect(cloud.sites[site].openstack, max(cloud.sites[site].limits.api, MIN_TIMEOUT_S))
-        projects = list_objects(self._connection, "identity", "projects", {"tags": f"govcloud,{cloud.name}"})
-        self._departments: dict[str, str] = {project["id"]: project["name"] for project in projects}
+        self._departments, self._without_project = map_projects(self._connection, cloud, site)
         self._check_clock()
 
     def _check_clock(self) -> None:
@@ -55,10 +55,13 @@ class SiteUsageReader:
         }
         existing, changed = self._list_servers({}), self._list_servers(since)
         servers = {}
+        doubts: list[tuple[CaveatKind, str]] = [("unmeasured", f"{self._site}/{one}") for one in self._without_project]
         for key, row in (existing | changed).items():
             # The project of a removed department is deleted together with its servers.
             if department := known[key].department if key in known else self._departments.get(row["tenant_id"]):
                 servers[key] = self._parse_server(row, department)
+                if is_server_running(row) is None:
+                    doubts.append(("server-history", name_server(servers[key])))
         for key in known.keys() - servers.keys():
             if known[key].is_running:
                 # Nova omits the servers of an unreachable cell from listings. This request fails for such a server.
@@ -68,7 +71,7 @@ class SiteUsageReader:
             for key, row in changed.items()
             if previous and key in servers
         }
-        return UsageReading(at, servers, events)
+        return UsageReading(at, servers, events, doubts)
 
     def _get_from_nova(self, path: str, query: Query | None = None) -> Any:
         return self._connection.compute.get(path, params=query, microversion=NOVA_VERSION)
@@ -80,10 +83,6 @@ class SiteUsageReader:
         return {row["id"]: row for row in list_all_pages(get_page, "servers", {"all_tenants": 1, **query})}
 
     def _parse_server(self, row: Mapping[str, Any], department: str) -> MeteredResource:
-        state = row["OS-EXT-STS:vm_state"]
-        is_running = state in _RUNNING_STATES or (
-            state == "resized" and row["OS-EXT-STS:power_state"] == _POWER_RUNNING
-        )
         addresses = {
             one["OS-EXT-IPS:type"]: one["addr"]
             for network in row["addresses"].values()
@@ -96,7 +95,7 @@ class SiteUsageReader:
             self._site,
             {"vcpu_hour": row["flavor"]["vcpus"], "ram_gb_hour": row["flavor"]["ram"]},
             _parse_time(row["created"]),
-            is_running and row["status"] != "DELETED",
+            bool(is_server_running(row)),
             addresses.get("fixed", ""),
             addresses.get("floating", ""),
         )
@@ -143,6 +142,17 @@ class SiteUsageReader:
         details = response_json("compute", self._get_from_nova(f"/servers/{server}/diagnostics"))
         times = [cpu["time"] for cpu in details["cpu_details"]]
         return sum(times) / 1e9 if times and None not in times else None
+
+
+def is_server_running(row: Mapping[str, Any]) -> bool | None:
+    """Return whether the guest of a server in Nova's listing runs, or None if Nova does not know."""
+    state, power = row["OS-EXT-STS:vm_state"], row["OS-EXT-STS:power_state"]
+    if row["status"] == "DELETED":
+        return False
+    if state == "error" and power == _POWER_UNKNOWN and row["OS-SRV-USG:launched_at"]:
+        return None
+    # A failed migration or reboot puts a server into ERROR, although its guest may keep running.
+    return state in _RUNNING_STATES or (state in {"resized", "error"} and power in {_POWER_RUNNING, _POWER_PAUSED})
 
 
 def correct_events(events: list[ServerEvent], row: Mapping[str, Any], server: MeteredResource) -> list[ServerEvent]:

@@ -39,6 +39,7 @@ CREATE TABLE loads (
 PRAGMA user_version = {FORMAT_VERSION};
 COMMIT;
 """
+_EXTEND_CAVEAT = "UPDATE caveats SET until = ? WHERE kind = ? AND subject = ? AND until = ?"
 _EXTEND_SPAN = (
     "UPDATE spans SET until = ? WHERE (resource, department, site, meter, amount, until) = (?, ?, ?, ?, ?, ?)"
 )
@@ -113,9 +114,10 @@ class UsageStore:
                 )
 
     def _add(self, entry: UsageSpan | Caveat) -> None:
-        """Store a caveat or a period of usage. A period that continues a stored one with the same amount extends it."""
+        """Store a caveat or a period of usage. One that continues an equal, stored one extends it."""
         if isinstance(entry, Caveat):
-            self._database.execute("INSERT INTO caveats VALUES (?, ?, ?, ?)", entry)
+            if not self._database.execute(_EXTEND_CAVEAT, (entry.end, *entry[:-1])).rowcount:
+                self._database.execute("INSERT INTO caveats VALUES (?, ?, ?, ?)", entry)
         elif entry.amount and not self._database.execute(_EXTEND_SPAN, (entry.end, *entry[:-1])).rowcount:
             self._database.execute("INSERT INTO spans VALUES (?, ?, ?, ?, ?, ?, ?)", entry)
 

@@ -160,6 +160,27 @@ def test_suspended_and_shelved_time_is_not_billed(city: DeployedCity) -> None:
     assert billed == pytest.approx(timed.cost, abs=8 * hourly / 3600)
 
 
+@pytest.mark.parametrize(
+    ("edit", "is_billed"),
+    [({"name": "Renamed"}, True), ({"tags": []}, True), ({"name": "Renamed", "tags": []}, False)],
+    ids=["renamed", "untagged", "both"],
+)
+def test_edited_project_is_billed_or_has_a_caveat(city: DeployedCity, edit: dict[str, Any], *, is_billed: bool) -> None:
+    """A project that the tagged listing omits is looked up by name, as it is after a truncated listing."""
+    site = next(iter(city.cloud.sites))
+    keystone = city.connect(site).identity
+    project = keystone.find_project("transport", ignore_missing=False)
+    path, original = f"/projects/{project.id}", {"name": project.name, "tags": list(project.tags)}
+    assert keystone.patch(path, json={"project": edit}).ok
+    try:
+        reading = take_reading(city).sources[f"{site}/servers"]
+    finally:
+        keystone.patch(path, json={"project": original})
+
+    assert ("transport" in {one.department for one in reading.resources.values()}) is is_billed
+    assert list(reading.doubts) == ([] if is_billed else [("unmeasured", f"{site}/transport")])
+
+
 def test_controller_with_a_wrong_clock_reads_no_site(city: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> None:
     """It would bill an hour that has not passed."""
     monkeypatch.setattr(sites, "time", SimpleNamespace(time=lambda: time.time() + 3600))

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GovcloudError
+from operations.usage.readings import Caveat, UsageReading
 from operations.usage.store import LoadSample, UsageStore, open_usage_store
 from tests.operations.usage.county import record_servers
 
@@ -70,3 +71,12 @@ def test_restarts_and_long_gaps_are_not_measured_as_idle_time(store: UsageStore)
         store.add_load_samples({"a": LoadSample(*sample)})
 
     assert store.sum_loads(0) == {"a": (200, 250, 2, 100, 300)}
+
+
+def test_department_without_a_project_gets_one_caveat_for_the_whole_time(store: UsageStore) -> None:
+    """The caveat ends with the last reading that missed the project."""
+    for at in (100, 200, 300, 400):
+        doubts = [("unmeasured", "east/roads")] if at < 400 else []
+        store.add_readings(at, {"east/servers": UsageReading(at, {}, {}, doubts)})
+
+    assert store.list_caveats()[1:] == [Caveat("unmeasured", "east/roads", 100, 300)]
