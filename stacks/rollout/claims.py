@@ -65,7 +65,9 @@ def match_claims(shards: Sequence[Shard], existing: Iterable[ExistingObject]) ->
     holders: dict[str, ExistingObject] = {}
     marked = 0
     for candidate in existing:
-        stack = stack_by_key.get((candidate.type, candidate.name))
+        # Keystone compares names without case, and the names of departments are in lower case.
+        name = candidate.name.lower() if candidate.type == PROJECT else candidate.name
+        stack = stack_by_key.get((candidate.type, name))
         if stack is None:
             marked += parse_owner(candidate.mark_text).partition(".")[0] == shards[0].typed.cloud
             continue

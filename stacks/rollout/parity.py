@@ -104,6 +104,8 @@ def _compare_departments(site: str, expected: SiteSummary, actual: SiteSummary) 
 def _compare_access(
     site: str, department: str, wanted: frozenset[tuple[str, str]], found: frozenset[tuple[str, str]]
 ) -> Iterator[ParityDifference]:
+    # Keystone compares role names without case.
+    wanted, found = (frozenset((group, role.lower()) for group, role in pairs) for pairs in (wanted, found))
     for group, role in sorted(wanted ^ found):
         absent = (group, role) in wanted
         yield ParityDifference(

@@ -45,7 +45,7 @@ def _check_login(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Prefligh
         return
     login, entry = facts.login, needs.declared.openstack
     yield passed(Text(f"{login.seconds:.1f} s", f"{login.seconds:.1f} 秒"))
-    if ADMIN not in login.roles:
+    if ADMIN not in _lower_names(login.roles):
         actual = ", ".join(sorted(login.roles)) or "-"
         yield failed(
             Text(
@@ -145,9 +145,9 @@ def _format_version(version: tuple[int, ...]) -> str:
 
 
 def _check_roles(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
-    observed = require_fact(facts.roles)
+    observed = _lower_names(require_fact(facts.roles))
     for role, name in needs.roles.items():
-        if name in observed:
+        if name.lower() in observed:
             continue
         actual = ", ".join(sorted(observed))
         substitute = next(
@@ -171,15 +171,21 @@ def _check_roles(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Prefligh
             Text(f"openstack domain create {domain}", f"openstack domain create {domain}"),
             Text(f"correct {needs.key}.domain", f"更正 {needs.key}.domain"),
         )
-    for finding in _check_role_rights(needs, observed, require_fact(facts.implied_roles)):
+    implied = {role.lower(): _lower_names(others) for role, others in require_fact(facts.implied_roles).items()}
+    for finding in _check_role_rights(needs, observed, implied):
         yield replace(finding, stops_deploy=False)
+
+
+def _lower_names(roles: frozenset[str]) -> frozenset[str]:
+    """Return role names in lower case, because Keystone and the services' policies compare them without case."""
+    return frozenset(role.lower() for role in roles)
 
 
 def _check_role_rights(
     needs: SiteRequirements, existing: frozenset[str], implied: Mapping[str, frozenset[str]]
 ) -> Iterator[PreflightFinding]:
     """Check that the operators' role has a member's rights, and that the supervisors' role does not."""
-    manager, member, reader = needs.roles["manager"], needs.roles["member"], needs.roles["reader"]
+    manager, member, reader = (needs.roles[role].lower() for role in ("manager", "member", "reader"))
     # A role of another name has the rights that the site's own policy gives it, which no API shows.
     if manager == "manager" and manager in existing and member not in _expand_role(manager, implied):
         request, fix = _format_implication_command(needs), f"{needs.key}.roles: {{manager: {member}}}"

@@ -48,10 +48,12 @@ def test_changed_quota_is_one_difference() -> None:
 
 
 def test_removed_and_added_roles_are_differences() -> None:
-    """Both a missing role and an undeclared role are found."""
+    """Both a missing role and an undeclared role are found. The case of a role's name makes no difference."""
     data = expected().departments["data"]
     stranger, own = ("visitors", "admin"), ("data-use", "member")
-    changed = replace(data, access=(data.access - {own}) | {stranger})
+    changed = replace(
+        data, access=frozenset({(group, role.title()) for group, role in data.access - {own}} | {stranger})
+    )
 
     assert compare_site("east", expected(), with_department(expected(), "data", changed)) == (
         ParityDifference("east", ParityAspect.ACCESS, "data.data-use", "member", ""),

@@ -11,14 +11,17 @@ import pytest
 from govcloud.errors import GovcloudError, SiteUnreachable, StateMissing
 from govcloud.text import Text
 from stacks.engine.events import Op
-from stacks.rollout.claims import match_claims, read_claims
+from stacks.rollout.claims import PROJECT, ExistingObject, match_claims, read_claims
 from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.destroy import destroy
 from stacks.rollout.drift import drift
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
 from stacks.rollout.workspace import open_workspace
+from stacks.shards import plan_shards
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
+from topology.addressing.ledger import load_address_plan
+from topology.load import load_cloud
 
 TWO = {"health": 4, "roads": 4}
 
@@ -191,3 +194,14 @@ def test_claims_of_an_empty_site_are_none(tmp_path: Path) -> None:
     """No stack's name is in use at an empty site."""
     shards = open_workspace(write_city(tmp_path, TWO), {}, ("east",)).shards
     assert match_claims(shards, []).holders == {}
+
+
+def test_project_whose_name_differs_only_in_case_is_a_clash(tmp_path: Path) -> None:
+    """Keystone would refuse to create `health` beside `Health`."""
+    cloud = load_cloud(path := write_city(tmp_path, TWO))
+    planned = plan_shards(cloud, load_address_plan(cloud, path), dict.fromkeys(cloud.images, ""))
+    foreign = ExistingObject(PROJECT, "Health", "")
+
+    claims = match_claims([shard for shard in planned if shard.site == "east"], [foreign])
+
+    assert claims.holders == {"smalltown.east.health": foreign}
