@@ -28,7 +28,7 @@ from topology.language.init import write_template
 from topology.load import load_cloud
 from topology.model import Cloud, Drill
 from topology.review.context import ReviewContext
-from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_windows
+from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_allowed_runs, list_windows
 
 NOW = datetime(2027, 1, 4, tzinfo=UTC)
 
@@ -38,11 +38,15 @@ def evaluate(*expressions: str) -> Any:
     return evaluate_schedules(expressions, NOW, "Asia/Shanghai")
 
 
-def review(changes: dict[str, Any]) -> list[tuple[str, Any]]:
+def build_context(changes: dict[str, Any]) -> ReviewContext:
     cloud = build_rehearsal_town(changes)
     expressions = [drill.schedule for drill in cloud.drills.values() if drill.schedule]
     expressions += (window.schedule for window in list_windows(cloud))
-    context = ReviewContext(cloud, evaluate(*expressions), now=NOW)
+    return ReviewContext(cloud, evaluate(*expressions), now=NOW)
+
+
+def review(changes: dict[str, Any]) -> list[tuple[str, Any]]:
+    context = build_context(changes)
     return [(one.rule.id, problem) for one in REHEARSAL_REVIEWS for problem in one.run(context)]
 
 
@@ -51,6 +55,15 @@ def test_rehearsal_rule_triggers_only_beyond_its_limit(case: dict[str, Any]) -> 
     """One change violates exactly this rule, and its near miss violates none."""
     assert {rule for rule, _ in review(case["fails"])} == {case["rule"]}
     assert review(case["passes"]) == []
+
+
+@pytest.mark.parametrize(("level", "day"), [("full", 15), ("tabletop", 8)])
+def test_next_run_is_the_first_outside_the_blackouts(level: str, day: int) -> None:
+    """A tabletop drill touches nothing, so a blackout does not refuse it. The days are in UTC."""
+    blackouts = [{"start": "2027-01-09", "until": "2027-01-10"}]
+    context = build_context({"rehearsals.blackouts": blackouts, "drills.weekly.level": level})
+
+    assert list_allowed_runs(context)["weekly"][0].day == day
 
 
 def test_findings_give_the_alternative_and_the_line_to_add() -> None:

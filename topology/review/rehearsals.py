@@ -21,7 +21,7 @@ from topology.derived.calendars import ITERATIONS
 from topology.derived.links import link_names
 from topology.derived.production_faults import SCENARIO_FAULTS, find_drill_obstacle
 from topology.derived.rehearsal_windows import NEVER, find_period_end, merge_periods
-from topology.derived.rehearsals import list_missing_consents, map_host_services
+from topology.derived.rehearsals import describe_blackout, find_blackout, list_missing_consents, map_host_services
 from topology.diagnostics.rules import Problem
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.suggestions import suggest_value
@@ -173,8 +173,8 @@ def _find_applications_without_consent(context: ReviewContext) -> Iterator[Probl
     return (problem for is_error, problem in _list_consent_problems(context.cloud) if not is_error)
 
 
-def _list_missed_windows(context: ReviewContext) -> Iterator[tuple[str, datetime, bool]]:
-    """Yield (drill, first missed run, whether all runs miss) for each drill scheduled outside the allowed windows."""
+def _list_missed_windows(context: ReviewContext) -> Iterator[tuple[str, list[datetime], bool]]:
+    """Yield (drill, missed runs, whether all runs miss) for each drill scheduled outside the allowed windows."""
     windows, schedules = list_windows(context.cloud), context.schedules or {}
     if not windows or any(one.schedule not in schedules or not schedules[one.schedule].valid for one in windows):
         return
@@ -188,7 +188,39 @@ def _list_missed_windows(context: ReviewContext) -> Iterator[tuple[str, datetime
         runs = [time for time in schedule.times if first <= time <= last] if name in drills else []
         missed = [time for time in runs if (find_period_end(periods, time) or time) < time + MIN_TIME_LEFT]
         if missed:
-            yield name, missed[0], len(missed) == len(runs)
+            yield name, missed, len(missed) == len(runs)
+
+
+def list_allowed_runs(context: ReviewContext) -> dict[str, list[datetime]]:
+    """Return the coming runs of each scheduled drill, without those that a blackout or a window would refuse."""
+    missed = {name: set(times) for name, times, _ in _list_missed_windows(context)}
+    return {
+        name: [
+            time
+            for time in schedule.times
+            if time not in missed.get(name, ()) and not _is_blacked_out(context, name, time)
+        ]
+        for name, _, schedule in list_scheduled_drills(context)
+    }
+
+
+def _is_blacked_out(context: ReviewContext, drill: str, time: datetime) -> bool:
+    return context.cloud.drills[drill].level != "tabletop" and find_blackout(context.cloud, time) is not None
+
+
+def _find_drills_in_blackouts(context: ReviewContext) -> Iterator[Problem]:
+    for name, _, schedule in list_scheduled_drills(context):
+        # Blackouts are declared about a year ahead, so a later run proves nothing.
+        runs = [time for time in schedule.times if time <= context.now + timedelta(days=366)]
+        is_known = 0 < len(runs) < ITERATIONS and all(_is_blacked_out(context, name, time) for time in runs)
+        if is_known and (blackout := find_blackout(context.cloud, runs[0])):
+            first = describe_blackout(blackout)
+            message = Text(
+                f"every run of this drill in the next year is refused: {first.en}",
+                f"该演练未来一年的每次执行都会被拒绝：{first.zh}",
+            )
+            fix = Text("schedule the drill outside the blackouts", "请将演练安排在禁演期之外")
+            yield Problem(("drills", name, "schedule"), message, fix)
 
 
 _WINDOW_FIX = Text(
@@ -207,9 +239,9 @@ def _find_drills_outside_windows(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_runs_outside_windows(context: ReviewContext) -> Iterator[Problem]:
-    for name, time, always in _list_missed_windows(context):
+    for name, missed, always in _list_missed_windows(context):
         if not always:
-            when = format_local_time(context.cloud, time)
+            when = format_local_time(context.cloud, missed[0])
             message = Text(f"the run at {when} fits no rehearsal window", f"{when} 的演练不在允许的窗口内")
             yield Problem(("drills", name, "schedule"), message, _WINDOW_FIX)
 
@@ -284,5 +316,11 @@ REHEARSAL_REVIEWS = (
         "A cloud with rehearsal windows or blackouts declares its `time_zone`.",
         "声明了演练时间窗口或禁演期的云应声明 `time_zone`。",
         _find_missing_time_zone,
+    ),
+    warning_rule(
+        "T651",
+        "A scheduled drill has a run in the next year that is outside the blackouts.",
+        "定时演练在未来一年内应有一次不在禁演期内的执行。",
+        _find_drills_in_blackouts,
     ),
 )

@@ -47,7 +47,7 @@ from topology.review.program_settings import PROGRAM_SETTING_REVIEWS
 from topology.review.program_units import PROGRAM_UNIT_REVIEWS
 from topology.review.reachability import REACHABILITY_REVIEWS
 from topology.review.redundancy import REDUNDANCY_REVIEWS
-from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_windows
+from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_allowed_runs, list_windows
 from topology.review.secrets import SECRET_REVIEWS
 
 REVIEW_RULES = (
@@ -147,12 +147,8 @@ def _collect_rule_ids(reviews: Iterable[ReviewRule]) -> frozenset[str]:
 
 
 def _describe_next_drill(context: ReviewContext) -> Iterator[Text]:
-    """Yield the time of the next drill with its time zone, which may differ from the reader's."""
-    coming = [
-        (known.times[0], name)
-        for name, drill in context.cloud.drills.items()
-        if (known := (context.schedules or {}).get(drill.schedule or "")) and known.times
-    ]
+    """Yield the time of the next allowed drill with its time zone, which may differ from the reader's."""
+    coming = [(times[0], name) for name, times in list_allowed_runs(context).items() if times]
     if coming:
         time, name = min(coming)
         when = format_local_time(context.cloud, time)

@@ -43,4 +43,7 @@
   fails: {drills.weekly.schedule: "Sun 02:00"}
   passes: {drills.weekly: {scenario: switchover-and-back, schedule: "Sun 02:00"}}
 - {rule: T649, fails: {drills.weekly.schedule: "*-*-01 02:00"}, passes: {drills.weekly.schedule: "Sat *-*-1..7 02:00"}}
+- rule: T651
+  fails: {drills.weekly.schedule: "Sat *-10-1..7 02:00", rehearsals.blackouts: [{start: "2027-10-01", until: "2027-10-07"}]}
+  passes: {drills.weekly.schedule: "Sat *-10-8..14 02:00", rehearsals.blackouts: [{start: "2027-10-01", until: "2027-10-07"}]}
 - {rule: T650, fails: {time_zone: null}, passes: {time_zone: null, rehearsals: {}}}
