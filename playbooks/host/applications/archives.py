@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import codecs
 import lzma
 import os
+import re
 import shutil
 import stat
+import struct
 import tarfile
+import unicodedata
 import zipfile
 import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import IO
@@ -17,6 +22,11 @@ from typing import IO
 from playbooks.host.applications.reporting import report_progress
 
 PROGRESS_ENTRIES = 200
+MAX_SCRIPT_BYTES = 1 << 20
+_DESKTOP_FILE = re.compile(r"__MACOSX|\.DS_Store|\._.*|Thumbs\.db|desktop\.ini")
+_WINDOWS_MODES = (0, 0o666)
+"""The modes that archivers record on a file system that has none."""
+_ZIP_UNIX, _ZIP_UTF8_FLAG, _ZIP_UNICODE_PATH = 3, 0x800, 0x7075
 _READ_ERRORS = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, KeyError)
 
 
@@ -39,18 +49,21 @@ def unpack_archive(archive: Path, folder: Path) -> Path:
     """Unpack a tar or zip archive into the new directory `folder`, and return the root of its content.
 
     The root is the archive's top-level directory if that is its only top-level entry, and `folder` otherwise.
+    The files that macOS and Windows add to folders are left out.
     """
     folder.mkdir(parents=True)
     links: dict[Path, str] = {}
     try:
         for count, entry in enumerate(_read_entries(archive), 1):
-            name = PurePosixPath(entry.name)
+            name = PurePosixPath(unicodedata.normalize("NFC", entry.name))  # macOS stores accents separately
             if name.is_absolute() or ".." in name.parts:
                 raise ArchiveRefused(f"its entry {entry.name!r} lies outside the folder")
+            if any(map(_DESKTOP_FILE.fullmatch, name.parts)):
+                continue
             if entry.link is None:
                 _write_entry(entry, folder / name)
             else:
-                links[folder / name] = entry.link
+                links[folder / name] = unicodedata.normalize("NFC", entry.link)
             if count % PROGRESS_ENTRIES == 0:
                 report_progress(f"unpacked {count} files")
         # Links are made last, so that nothing is ever written through one.
@@ -78,9 +91,30 @@ def _write_entry(entry: ArchiveEntry, path: Path) -> None:
     if entry.content is not None:
         with entry.content, path.open("wb") as stream:
             shutil.copyfileobj(entry.content, stream)
-        path.chmod(0o755 if entry.mode & stat.S_IXUSR else 0o644)
+        with path.open("rb") as stream:
+            start = stream.read(8).removeprefix(codecs.BOM_UTF8)
+        is_program = stat.S_IMODE(entry.mode) in _WINDOWS_MODES and start.startswith((b"#!", b"\x7fELF"))
+        path.chmod(0o755 if entry.mode & stat.S_IXUSR or is_program else 0o644)
+        if start.startswith(b"#!") and path.stat().st_size <= MAX_SCRIPT_BYTES:
+            _repair_script(path)
         if entry.modified is not None:
             os.utime(path, (entry.modified, entry.modified))
+
+
+def _repair_script(path: Path) -> None:
+    """Remove the BOM and the CRLF line ends of a script that cannot start because of them."""
+    script = path.read_bytes()
+    is_broken = script.startswith(codecs.BOM_UTF8) or script.partition(b"\n")[0].endswith(b"\r")
+    if is_broken and b"\0" not in script:
+        path.write_bytes(script.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n"))
+
+
+def _decode_name(raw: bytes) -> str:
+    """Decode a name whose encoding the archive does not declare. Chinese Windows uses GBK, a subset of GB 18030."""
+    for encoding in ("utf-8", "gb18030"):
+        with suppress(UnicodeDecodeError):
+            return raw.decode(encoding)
+    raise ArchiveRefused(f"the name of its entry {raw!r} is neither UTF-8 nor GBK")
 
 
 def _read_entries(archive: Path) -> Iterator[ArchiveEntry]:
@@ -95,10 +129,11 @@ def _read_entries(archive: Path) -> Iterator[ArchiveEntry]:
 def _read_tar(archive: Path) -> Iterator[ArchiveEntry]:
     with tarfile.open(archive) as opened:
         for member in opened:
+            name = _decode_name(os.fsencode(member.name))
             if member.isdir() or member.issym():
-                yield ArchiveEntry(member.name, link=member.linkname if member.issym() else None)
+                yield ArchiveEntry(name, link=_decode_name(os.fsencode(member.linkname)) if member.issym() else None)
             elif member.isfile() or member.islnk():
-                yield ArchiveEntry(member.name, member.mode, opened.extractfile(member), modified=member.mtime)
+                yield ArchiveEntry(name, member.mode, opened.extractfile(member), modified=member.mtime)
             else:
                 raise ArchiveRefused(f"its entry {member.name!r} is a device or a pipe")
 
@@ -106,8 +141,28 @@ def _read_tar(archive: Path) -> Iterator[ArchiveEntry]:
 def _read_zip(archive: Path) -> Iterator[ArchiveEntry]:
     with zipfile.ZipFile(archive) as opened:
         for member in opened.infolist():
-            mode = member.external_attr >> 16
+            name, mode = _read_zip_name(member), member.external_attr >> 16
             if stat.S_ISLNK(mode):
-                yield ArchiveEntry(member.filename, link=os.fsdecode(opened.read(member)))
+                yield ArchiveEntry(name, link=_decode_name(opened.read(member)))
             else:
-                yield ArchiveEntry(member.filename, mode, None if member.is_dir() else opened.open(member))
+                yield ArchiveEntry(name, mode, None if name.endswith("/") else opened.open(member))
+
+
+def _read_zip_name(member: zipfile.ZipInfo) -> str:
+    name = member.orig_filename
+    if not member.flag_bits & _ZIP_UTF8_FLAG:
+        name = _decode_name(_find_unicode_path(member.extra) or name.encode("cp437"))
+    if "\0" in name:
+        raise ArchiveRefused(f"the name of its entry {name!r} has a null character")
+    # Only now, because the second byte of a GBK character can be that of a backslash.
+    return name if member.create_system == _ZIP_UNIX else name.replace("\\", "/")
+
+
+def _find_unicode_path(extra: bytes) -> bytes:
+    """Return the UTF-8 name that WinRAR and 7-Zip add to a zip entry, or b"". A version and a checksum precede it."""
+    while len(extra) >= 4:
+        kind, size = struct.unpack_from("<HH", extra)
+        if kind == _ZIP_UNICODE_PATH:
+            return extra[9 : 4 + size]
+        extra = extra[4 + size :]
+    return b""
