@@ -28,11 +28,12 @@ class InstanceState(StrEnum):
 
 @dataclass(frozen=True)
 class JobRun:
-    """The last run of a scheduled job. `started` is an ISO 8601 time."""
+    """The last run of a scheduled job. `started`, and `missed` for a later run that no host started, are ISO times."""
 
     name: str
     started: str
     has_succeeded: bool
+    missed: str = ""
 
 
 @dataclass(frozen=True)
@@ -50,7 +51,7 @@ def read_agent(address: str, timeouts: RequestTimeouts) -> InstanceReading:
     try:
         document = json.loads(response.text)
         jobs = tuple(
-            JobRun(name, _format_field(job["last_run"]), job["ok"] is True)
+            JobRun(name, _format_field(job["last_run"]), job["ok"] is True, _format_field(job.get("missed")))
             for name, job in (document.get("jobs") or {}).items()
             if JOB_NAME.fullmatch(name) and job["ok"] is not None
         )

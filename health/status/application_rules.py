@@ -91,7 +91,14 @@ def _check_dns_answers(view: ApplicationStatusView) -> Iterator[HealthFinding]:
 
 def _check_jobs(view: ApplicationStatusView) -> Iterator[HealthFinding]:
     for job in view.last_job_runs:
-        if not job.has_succeeded:
+        if job.missed:
+            yield failed(
+                "",
+                f"the job {job.name} has not run since it was due at {job.missed}: "
+                f"see journalctl -u govcloud-job-{job.name}",
+                f"定时任务 {job.name} 自 {job.missed} 到期后一直未执行：请查看 journalctl -u govcloud-job-{job.name}",
+            )
+        elif not job.has_succeeded:
             yield failed(
                 "",
                 f"the job {job.name} failed at {job.started}: see journalctl -u govcloud-job-{job.name}",
@@ -159,7 +166,11 @@ APPLICATION_RULES = (
         Text("An application's DNS name resolves to ready instances.", "应用的域名指向就绪的实例。"),
         _check_dns_answers,
     ),
-    HealthRule("S37", Text("The last run of every job succeeded.", "每个定时任务最近一次执行均成功。"), _check_jobs),
+    HealthRule(
+        "S37",
+        Text("Every job ran when it was last due, and succeeded.", "每个定时任务最近一次到期时均已执行且成功。"),
+        _check_jobs,
+    ),
     HealthRule(
         "S38",
         Text("An application's databases are within their size limits.", "应用的数据库未超过容量上限。"),

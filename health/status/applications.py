@@ -119,7 +119,7 @@ class ApplicationStatusView:
     def last_job_runs(self) -> tuple[JobRun, ...]:
         """The newest run of each job that any instance reports."""
         runs = (job for one in self.readings.values() if isinstance(one, InstanceReading) for job in one.jobs)
-        return tuple({job.name: job for job in sorted(runs, key=lambda job: job.started)}.values())
+        return tuple({job.name: job for job in sorted(runs, key=lambda job: (job.started, job.missed))}.values())
 
     def judge_health(self, verdict: Verdict) -> ApplicationHealth:
         """Return the overall status, given the combined verdict of the application's health rules."""
@@ -153,7 +153,11 @@ class ApplicationStatusView:
             "database_services": {service: {"has_primary": found} for service, found in self.primaries.items()},
             "other_needs": {name: {"available": found} for name, found in self.other_needs.items()},
             "databases": {name: asdict(size) for name, size in self.sizes.items()},
-            "jobs": {job.name: {"last_run": job.started, "ok": job.has_succeeded} for job in self.last_job_runs},
+            "jobs": {
+                job.name: {"last_run": job.started or None, "ok": job.has_succeeded}
+                | ({"missed": job.missed} if job.missed else {})
+                for job in self.last_job_runs
+            },
             "certificate_days": min((int(one.days_left) for one in certificates), default=None),
         }
 

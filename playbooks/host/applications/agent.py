@@ -17,6 +17,7 @@ from playbooks.host.applications.checks import BackgroundCheck, DatabaseWatch, f
 from playbooks.host.applications.coordinator import Coordinator, LeaseView
 from playbooks.host.applications.fence import take_agent_lock
 from playbooks.host.applications.health import Health, HealthServer
+from playbooks.host.applications.jobs import JobTimer
 from playbooks.host.applications.kill_timer import KillTimer, read_boot_clock
 from playbooks.host.applications.lease import LeasePolicy
 from playbooks.host.applications.program_units import ProgramUnits
@@ -24,6 +25,7 @@ from playbooks.host.applications.proxy import ProxyControl
 from playbooks.host.applications.records import PostgresRecords, build_conninfo
 from playbooks.host.applications.settings import HostPaths, Settings
 from playbooks.host.applications.supervisor import Hold, Phase, SupervisedHost, Supervisor
+from playbooks.host.applications.unit_files import job_timer_name
 from playbooks.host.systemd import notify_ready, notify_watchdog
 
 STEADY_STEP_S, CHANGING_STEP_S = 1.0, 0.4
@@ -41,10 +43,11 @@ def run_agent(settings: Settings, paths: HostPaths) -> None:
     signal.signal(signal.SIGTERM, lambda number, _: signals.add(number))
     coordinator = _create_coordinator(settings)
     supervisor = Supervisor(settings, _build_supervised_host(settings, paths, coordinator, stop))
-    version, jobs = settings.version, list(settings.program.jobs)
+    version, jobs = settings.version, settings.program.jobs
 
     def describe() -> Health:
-        results = coordinator.describe_jobs(jobs) if coordinator else {}
+        timers = {name: JobTimer(job.schedule, _read_install_time(paths, name)) for name, job in jobs.items()}
+        results = coordinator.describe_jobs(timers) if coordinator else {}
         health = replace(supervisor.health, version=version, lease_database=settings.lease_database)
         return replace(health, lease_holder=supervisor.lease.holder, jobs=results)
 
@@ -67,6 +70,13 @@ def run_agent(settings: Settings, paths: HostPaths) -> None:
         supervisor.step(Hold.EXITING)
         stop.set()
         coordination.join(RELEASE_TIMEOUT_S)
+
+
+def _read_install_time(paths: HostPaths, job: str) -> float:
+    try:
+        return (paths.units / job_timer_name(job)).stat().st_mtime
+    except FileNotFoundError:  # an update is adding or removing the job
+        return time.time()
 
 
 def _create_coordinator(settings: Settings) -> Coordinator | None:

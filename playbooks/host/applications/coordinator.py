@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from playbooks.host.applications.jobs import describe_jobs
+from playbooks.host.applications.jobs import JobTimer, describe_jobs
 from playbooks.host.applications.lease import HOLD_SECONDS, ROUND_SECONDS, Candidacy, LeasePolicy
 from playbooks.host.applications.records import DatabaseUnavailable, RecordStore, Snapshot
 
@@ -52,8 +52,8 @@ class Coordinator:
             holder = self._policy.holder if is_reachable else None
             return LeaseView(self._policy.deadline, holder, self._policy.is_handover_due, is_reachable)
 
-    def describe_jobs(self, names: list[str]) -> dict[str, Any]:
-        return describe_jobs(self._snapshot, names)
+    def describe_jobs(self, timers: Mapping[str, JobTimer]) -> dict[str, Any]:
+        return describe_jobs(self._snapshot, timers)
 
     def run(self, stop: threading.Event) -> None:
         """Poll the database until `stop` is set; a final round then lets a single instance release its lease."""

@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Any
 
 from playbooks.host.applications.processes import run_tool
@@ -23,28 +24,55 @@ It applies to a DR host while the primary is at an active site, and the other wa
 """
 CLOCK_MARGIN_S = 30
 RETRY_SECONDS = 1.0
+NEW_JOB_GRACE_S = 3600
+"""How long after its timer was installed or changed a job may miss runs, because the program is still starting."""
 
 
 def find_scheduled_time(schedule: str, now: float) -> int | None:
     """Return the last Unix time at which a systemd calendar expression was due within the past minute, or None."""
-    base = f"--base-time=@{int(now) - WINDOW_SECONDS}"
-    output = run_tool("systemd-analyze", "calendar", base, f"--iterations={WINDOW_SECONDS}", "--", schedule)
-    found = re.findall(r"(?:Next elapse|#\d+): \w+ (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", output)
-    times = (int(datetime.fromisoformat(f"{text}+00:00").timestamp()) for text in found)
+    times = _list_scheduled_times(schedule, int(now) - WINDOW_SECONDS, WINDOW_SECONDS)
     return max((moment for moment in times if moment <= now), default=None)
 
 
-def describe_jobs(snapshot: Snapshot, names: list[str]) -> dict[str, Any]:
-    """Return `{last_run, ok}` for each scheduled job, whichever host ran it; `ok` is None until a run has finished."""
+@lru_cache(maxsize=64)
+def _list_scheduled_times(schedule: str, after: int, count: int) -> tuple[int, ...]:
+    output = run_tool("systemd-analyze", "calendar", f"--base-time=@{after}", f"--iterations={count}", "--", schedule)
+    found = re.findall(r"(?:Next elapse|#\d+): \w+ (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", output)
+    return tuple(int(datetime.fromisoformat(f"{text}+00:00").timestamp()) for text in found)
+
+
+@dataclass(frozen=True)
+class JobTimer:
+    """A job's calendar expression, and the Unix time at which this host got it."""
+
+    schedule: str
+    installed: float
+
+
+def describe_jobs(snapshot: Snapshot, timers: Mapping[str, JobTimer]) -> dict[str, Any]:
+    """Return `{last_run, ok}` for each scheduled job, whichever host ran it; `ok` is None until a run has finished.
+
+    If a later run was due and no host started it, `missed` has its time and `ok` is False.
+    """
     described = {}
-    for name in names:
+    for name, timer in timers.items():
         run = snapshot.find(f"job/{name}").value
-        is_abandoned = bool(run) and run["ok"] is None and snapshot.time > run["busy_until"]
-        described[name] = {
-            "last_run": datetime.fromtimestamp(run["scheduled"], UTC).isoformat() if run else None,
-            "ok": False if is_abandoned else run.get("ok"),
+        is_unfinished = bool(run) and run["ok"] is None
+        entry = described[name] = {
+            "last_run": _format_time(run["scheduled"]) if run else None,
+            "ok": False if is_unfinished and snapshot.time > run["busy_until"] else run.get("ok"),
         }
+        # A run that is due while the previous one has not ended is skipped on purpose.
+        since = int(max(timer.installed + NEW_JOB_GRACE_S, run.get("ended", run.get("busy_until", 0))))
+        limit = snapshot.time - WINDOW_SECONDS - CLOCK_MARGIN_S
+        for missed in _list_scheduled_times(timer.schedule, since, 1) if since < limit else ():
+            if missed < limit:
+                entry.update(ok=False, missed=_format_time(missed))
     return described
+
+
+def _format_time(moment: float) -> str:
+    return datetime.fromtimestamp(moment, UTC).isoformat()
 
 
 @dataclass
@@ -103,6 +131,7 @@ class JobRun:
             with suppress(DatabaseUnavailable):
                 snapshot = self.store.read()
                 last = snapshot.find(f"job/{self.name}").value
-                if last.get("id") != self._id or self.store.swap(snapshot, f"job/{self.name}", {**last, "ok": is_ok}):
+                result = {**last, "ok": is_ok, "ended": snapshot.time}
+                if last.get("id") != self._id or self.store.swap(snapshot, f"job/{self.name}", result):
                     return
             time.sleep(RETRY_SECONDS)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import platform
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -174,11 +175,14 @@ class Settings:
     def version(self) -> str:
         """The program's version: a hash of its packages, artifacts, files, user and hooks in the topology.
 
-        It is the same on every host, and is computed without any secret.
+        It is the same on every host of one Debian release, and is computed without any secret. The release is included
+        because it decides the packages' versions. Debian 12 adds nothing, so that its recorded versions stay valid.
         """
         program = self.document["program"]
         hooks = {name: hook.command for name, hook in self.program.hooks.items()}
-        return compute_digest([program[key] for key in ("packages", "debconf", "artifacts", "files", "user")], hooks)
+        parts = [program[key] for key in ("packages", "debconf", "artifacts", "files", "user")]
+        release = platform.freedesktop_os_release().get("VERSION_ID")
+        return compute_digest(parts, hooks, *([] if release == "12" else [release]))
 
 
 def compute_digest(*parts: Any) -> str:

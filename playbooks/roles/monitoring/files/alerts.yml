@@ -379,7 +379,7 @@ groups:
         expr: max by (service) (probe_failed_due_to_regex{job="application-jobs"}) == 1
         labels: {rule: S37, severity: warning}
         annotations:
-          summary: "The last run of a job of {{ $labels.service }} failed. govcloud status names the job"
+          summary: "The last run of a job of {{ $labels.service }} failed or was missed. govcloud status names the job"
           summary_zh: "{{ $labels.service }} 的某个定时任务最近一次执行失败。govcloud status 会指出该任务"
       - alert: DatabaseNearSizeLimit
         expr: max by (service, database) (govcloud_database_size_bytes / govcloud_database_limit_bytes) > 0.9

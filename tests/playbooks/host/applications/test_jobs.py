@@ -10,10 +10,12 @@ from datetime import datetime
 import pytest
 
 from playbooks.host.applications import jobs
-from playbooks.host.applications.jobs import JobRun, describe_jobs, find_scheduled_time
-from playbooks.host.applications.records import DatabaseUnavailable
+from playbooks.host.applications.jobs import JobRun, JobTimer, describe_jobs, find_scheduled_time
+from playbooks.host.applications.records import DatabaseUnavailable, Record, Snapshot
 
 THREE_IN_SHANGHAI = int(datetime.fromisoformat("2030-05-01T03:00:00+08:00").timestamp())
+DAY = 86400
+TIMERS = dict.fromkeys(("prune", "other"), JobTimer("2099-01-01", 0))
 
 
 @pytest.mark.parametrize(
@@ -47,7 +49,7 @@ def test_job_runs_once_for_each_scheduled_time(connect) -> None:
             list(pool.map(fire, ["east", "west", "far"], [scheduled] * 3))
 
     assert runs == [now - 2, now - 1]
-    described = describe_jobs(connect().read(), ["prune", "other"])
+    described = describe_jobs(connect().read(), TIMERS)
     assert datetime.fromisoformat(described["prune"]["last_run"]).timestamp() == now - 1
     assert (described["prune"]["ok"], described["other"]) == (False, {"last_run": None, "ok": None})
 
@@ -59,13 +61,13 @@ def test_job_does_not_overlap_its_previous_run(connect) -> None:
     def run_long() -> bool:
         JobRun(store, "prune", now, 60, "west", lambda _: True).run(lambda: runs.append("west") or True)
         snapshot = store.read()
-        runs.extend(describe_jobs(replace(snapshot, time=now + late), ["prune"])["prune"]["ok"] for late in (1, 600))
+        runs.extend(describe_jobs(replace(snapshot, time=now + late), TIMERS)["prune"]["ok"] for late in (1, 600))
         return True
 
     JobRun(connect(), "prune", now - 1, 60, "east", lambda _: True).run(run_long)
 
     assert runs == [None, False]
-    assert describe_jobs(store.read(), ["prune"])["prune"]["ok"] is True
+    assert describe_jobs(store.read(), TIMERS)["prune"]["ok"] is True
 
 
 @pytest.mark.parametrize(("ahead", "is_ready"), [(3600, True), (0, False)])
@@ -94,3 +96,26 @@ def test_unconfirmed_claim_is_repeated_before_the_job_runs(connect, monkeypatch)
     JobRun(store, "prune", int(time.time()), 60, "east", lambda _: True).run(lambda: events.append("run") or True)
 
     assert events == [True, True, "run", True]
+
+
+@pytest.mark.parametrize(
+    ("installed", "ended", "now", "missed"),
+    [
+        (-9 * DAY, 5, DAY + 60, None),
+        (-9 * DAY, 5, DAY + 120, DAY),
+        (-9 * DAY, 5, 30 * DAY, DAY),
+        (-9 * DAY, DAY + 100, DAY + 900, None),
+        (5 * DAY - 60, 5, 5 * DAY + 7200, None),
+        (-9 * DAY, None, 0, -8 * DAY),
+    ],
+    ids=["may-still-start", "skipped", "stopped", "long-run", "new-schedule", "never-ran"],
+)
+def test_job_that_stopped_running_is_not_ok(installed: int, ended: int | None, now: int, missed: int | None) -> None:
+    """The times are seconds after the job's last run, which succeeded."""
+    run = {"scheduled": THREE_IN_SHANGHAI, "ok": True, "ended": THREE_IN_SHANGHAI + (ended or 0)}
+    snapshot = Snapshot("", {"job/prune": Record(value=run)} if ended else {}, time=THREE_IN_SHANGHAI + now)
+
+    found = describe_jobs(snapshot, {"prune": JobTimer("03:00 Asia/Shanghai", THREE_IN_SHANGHAI + installed)})["prune"]
+
+    assert found["ok"] is (missed is None)
+    assert missed is None or datetime.fromisoformat(found["missed"]).timestamp() == THREE_IN_SHANGHAI + missed

@@ -11,6 +11,7 @@ from playbooks.host.applications import migration
 from playbooks.host.applications.migration import MIGRATION, Migration
 from playbooks.host.applications.records import PostgresRecords
 from playbooks.host.applications.reporting import InstallFailed
+from tests.playbooks.host.applications.hosts import build_settings
 
 
 def fail_hook() -> None:
@@ -90,3 +91,13 @@ def test_migration_does_not_run_without_its_database(tmp_path) -> None:
         Migration(PostgresRecords(f"host={tmp_path}"), "v1", "east", "first", 600, 1).run(fail_hook)
 
     assert raised.value.code == "needs"
+
+
+def test_new_debian_release_is_a_new_version_of_the_program(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its packages are newer, so the migrate hook must run again."""
+    versions = set()
+    for release in ("12", "13", "12"):
+        monkeypatch.setattr("platform.freedesktop_os_release", lambda release=release: {"VERSION_ID": release})
+        versions.add(build_settings().version)
+
+    assert len(versions) == 2
