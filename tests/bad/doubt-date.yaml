@@ -1,8 +1,8 @@
-# expect: T014 departments.health.title.en 22:26
+# expect: T014 sites.east.role 5:16
 # A date.
 cloud: smalltown
 sites:
-  east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
+  east: {role: 2026-07-01, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
   west: {role: dr, city: far, openstack: west, capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
 links:
   - {between: [east, west], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: telecom, duct: d1}
@@ -19,7 +19,7 @@ services:
   records: {kind: repository, department: health, placement: {east: 1, west: 1}, zone: extranet}
 departments:
   health:
-    title: {zh: 卫生局, en: 2026-07-01}
+    title: {zh: 卫生局, en: Health}
     quota: {vcpus: 8, ram_gb: 16, disk_gb: 100}
     applications: {portal: {template: small, tier: standard}}
 drills:

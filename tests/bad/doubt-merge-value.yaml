@@ -1,8 +1,8 @@
-# expect: T014 sites.east.city 5:30
+# expect: T014 sites.east.role 5:16
 # A YAML merge key as a value.
 cloud: smalltown
 sites:
-  east: {role: active, city: <<, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
+  east: {role: <<, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
   west: {role: dr, city: far, openstack: west, capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
 links:
   - {between: [east, west], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: telecom, duct: d1}

@@ -1,8 +1,8 @@
-# expect: T014 sites.east.city 5:30
-# A city named `no`, which YAML 1.1 reads as false.
+# expect: T014 sites.east.role 5:16
+# The word `no`, which YAML 1.1 reads as false.
 cloud: smalltown
 sites:
-  east: {role: active, city: no, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
+  east: {role: no, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
   west: {role: dr, city: far, openstack: west, capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
 links:
   - {between: [east, west], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: telecom, duct: d1}

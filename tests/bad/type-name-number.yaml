@@ -1,4 +1,4 @@
-# expect: T105 sites.east.city 5:30
+# expect: T109 sites.east.city 5:30
 # A number where a name belongs.
 cloud: smalltown
 sites:

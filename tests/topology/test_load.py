@@ -119,7 +119,7 @@ def test_load_cloud_of_bad_topology_raises_every_error_at_once(tmp_path: Path) -
     """YAML, schema, reference and check errors are reported in one run, in file order."""
     path = write_town(
         tmp_path,
-        ("city: home", "city: no"),
+        ("city: home", "city: home, city: home"),
         ("role: dr", "role: passive"),
         ("between: [east, west]", "between: [east, east]"),
         ("tier: standard, count", "tier: gold, count"),
@@ -131,7 +131,7 @@ def test_load_cloud_of_bad_topology_raises_every_error_at_once(tmp_path: Path) -
 
     found = [(f.id, f.path) for f in caught.value.findings]
     assert found == [
-        ("T014", "sites.east.city"),
+        ("T012", "sites.east.city"),
         ("T112", "sites.west.role"),
         ("T301", "links.0.between.1"),
         ("T101", "departments.health.quota.vcpu"),

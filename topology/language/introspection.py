@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import types
 from collections.abc import Iterator, Mapping, Sequence
+from datetime import date
 from typing import Any, Union, get_args, get_origin
+
+from pydantic import BeforeValidator
 
 from topology.diagnostics.rules import Path
 from topology.model import Cloud
@@ -13,13 +16,24 @@ from topology.model.values import Strict
 
 def object_at(path: Path) -> type[Strict] | None:
     """Return the model class at `path`, or None if the path does not lead to an object."""
+    here = unwrap_type(_find_type(path))
+    return here if _is_object(here) else None
+
+
+def takes_only_text(path: Path) -> bool:
+    """Return whether the value at `path` is always written as text, such as a name, a schedule or a day."""
+    annotation = _find_type(path)
+    marks = (mark for one in (annotation, *get_args(annotation)) for mark in getattr(one, "__metadata__", ()))
+    # A text with a converter, such as an amount of money, also takes numbers.
+    has_converter = any(isinstance(mark, BeforeValidator) for mark in marks)
+    return unwrap_type(annotation) is date or (unwrap_type(annotation) is str and not has_converter)
+
+
+def _find_type(path: Path) -> Any:
     here: Any = Cloud
     for part in path:
         here = _child_type(unwrap_type(here), part)
-        if here is None:
-            return None
-    here = unwrap_type(here)
-    return here if _is_object(here) else None
+    return here
 
 
 def empty_value_at(path: Path) -> dict[str, Any] | list[Any] | None:

@@ -58,8 +58,9 @@ KEY = ValidationRule("T013", Text("Keys must be strings.", "键必须是字符�
 AMBIGUOUS_SCALAR = ValidationRule(
     "T014",
     Text(
-        "Unquoted values such as no, 1:30 or 0777 are interpreted differently by different YAML parsers.",
-        "no、1:30、0777 之类的写法在不同的 YAML 解析器中含义不同。",
+        "Unquoted values such as no, 1:30 or 0777 are interpreted differently by different YAML parsers. Where a key "
+        "takes only text, they are read as written.",
+        "no、1:30、0777 之类的写法在不同的 YAML 解析器中含义不同。只接受文本的键按原样读取。",
     ),
 )
 TEMPLATE_BRACES = ValidationRule(

@@ -14,7 +14,7 @@ from topology.diagnostics.findings import Finding, Place
 from topology.diagnostics.rules import MAX_FINDINGS, Path, ValidationRule, format_value
 from topology.language import scalars, text_rules, typos
 from topology.language.decoding import INVISIBLE_CHARACTERS, decode, describe_invisible
-from topology.language.introspection import empty_value_at
+from topology.language.introspection import empty_value_at, takes_only_text
 from topology.language.positions import Mark, Marks
 from topology.language.source import TopologyFile
 
@@ -59,12 +59,15 @@ class _Frame:
     key_mark: Place | None = None
 
 
-def parse_yaml(source: TopologyFile) -> YamlDocument:
-    """Parse one file and return its data and YAML-level findings. Never raises, whatever the content."""
+def parse_yaml(source: TopologyFile, section: Path = ()) -> YamlDocument:
+    """Parse one file and return its data and YAML-level findings. Never raises, whatever the content.
+
+    `section` is the place in a topology at which the file's content belongs.
+    """
     text, findings = decode(source.name, source.content)
     if findings:
         return YamlDocument(source.name, {}, {}, findings, is_complete=False)
-    composer = _DocumentBuilder(source.name)
+    composer = _DocumentBuilder(source.name, section)
     try:
         for event in yaml.parse(text, Loader=yaml.CSafeLoader):
             composer.handle_event(event)
@@ -80,8 +83,8 @@ def parse_yaml(source: TopologyFile) -> YamlDocument:
 class _DocumentBuilder:
     """Builds data from YAML parser events. It uses a stack, so deep nesting cannot hit the recursion limit."""
 
-    def __init__(self, file: str) -> None:
-        self.file = file
+    def __init__(self, file: str, section: Path) -> None:
+        self.file, self.section = file, section
         self.findings: list[Finding] = []
         self.marks: Marks = {}
         self.stack: list[_Frame] = []
@@ -234,6 +237,9 @@ class _DocumentBuilder:
                 self._add(text_rules.TAG_VALUE, place, what, Text("remove the tag", "请去掉标签"))
             else:
                 self._reject_tag(place, _CORE + tag)
+            return text
+        is_typed = tag is None and (ambiguity or kind not in {"str", "null"})
+        if is_typed and not self._expects_key() and takes_only_text((*self.section, *self._path())):
             return text
         merges = text == "<<" and self._expects_key()
         if merges:

@@ -9,7 +9,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.topology.town import TOWN, render_large_topology
+from tests.topology.town import ROOT, TOWN, render_large_topology
 from topology.diagnostics.rules import MAX_FINDINGS
 from topology.language import yaml_parser
 from topology.language.decoding import MAX_INVISIBLE_FINDINGS
@@ -136,3 +136,21 @@ def test_invisible_character_findings_are_capped() -> None:
 def test_number_of_findings_is_capped() -> None:
     """Parsing stops after MAX_FINDINGS findings."""
     assert finding_ids("a: 1\n" * 5_000) == ["T012"] * MAX_FINDINGS
+
+
+@pytest.mark.parametrize("text", ["03:00", "no", "0777", "2027-01-01", "1.10", "5", "true"])
+def test_scalar_is_read_as_written_where_only_text_is_allowed(text: str) -> None:
+    """The same scalar keeps its YAML meaning, or is refused, at a key that takes a number."""
+    result = parse_text(f"drills:\n  loss:\n    schedule: {text}\n")
+    elsewhere = parse_text(f"templates:\n  small:\n    count: {text}\n")
+
+    assert (result.data["drills"]["loss"]["schedule"], result.findings) == (text, ())
+    assert elsewhere.findings or elsewhere.data["templates"]["small"]["count"] != text
+
+
+def test_quanzhou_means_the_same_after_pyyaml_has_rewritten_it() -> None:
+    """PyYAML writes 03:00 without quotes."""
+    text = (ROOT / "topology/quanzhou.yaml").read_text(encoding="utf-8")
+    result = parse_text(yaml.safe_dump(yaml.safe_load(text)))
+
+    assert (result.data, result.findings) == (parse_text(text).data, ())
