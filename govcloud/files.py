@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 PRIVATE_MODE = 0o600
@@ -25,6 +25,8 @@ def write_atomically(
 ) -> None:
     """Replace a file atomically, so that readers see the old or the new content in full, also after a crash.
 
+    A replaced file keeps its owner and group, as far as this account may set them.
+
     Missing parent directories are created for the owner only. With `create_parents=False` they raise
     FileNotFoundError, so that a mistyped path or a deleted directory is noticed.
     """
@@ -38,6 +40,7 @@ def write_atomically(
         ):
             file.write(content.encode() if isinstance(content, str) else content)
             file.flush()
+            copy_owner(path, file.fileno())
             if mode != PRIVATE_MODE:  # file systems without permissions, such as FAT, refuse every chmod
                 os.fchmod(file.fileno(), mode)
             os.fsync(file.fileno())
@@ -46,6 +49,13 @@ def write_atomically(
         temporary.unlink(missing_ok=True)
         raise
     sync_folder(path.parent)
+
+
+def copy_owner(source: Path, target: Path | int) -> None:
+    """Give a file or an open descriptor the owner and group of `source`, if that exists and this account may do so."""
+    with suppress(OSError):
+        status = source.stat()
+        os.chown(target, status.st_uid if os.geteuid() == 0 else -1, status.st_gid)
 
 
 def sync_folder(folder: Path) -> None:

@@ -22,12 +22,31 @@ def add(
     database: a.Database = None,
     store: a.Store = None,
     dns: a.Dns = None,
+    dr_count: a.DrCount = None,
+    sizes: a.Sizes = None,
+    drills: a.Drills = None,
 ) -> int:
     from commands.app.tables import print_added_application
     from topology.editing.add_application import NewApplication, add_application
 
-    request = NewApplication(department, name, template, tier, database, store, dns, source)
+    request = NewApplication(
+        department, name, template, tier, database, store, dns, source, dr_count, sizes or (), drills or ()
+    )
     return print_added_application(console, path, add_application(path, request))
+
+
+@command(applications, "probe", "app")
+def probe(
+    console: Console,
+    source: a.ProbeSource,
+    url: a.ProbeUrl,
+    name: a.ProbedName = "",
+    secrets: a.ProbeSecrets = None,
+    ca_file: a.CaFile = None,
+) -> int:
+    from commands.app.probe import try_probe
+
+    return try_probe(console, source, name, url, secrets or (), ca_file)
 
 
 @command(applications, "list", "app")

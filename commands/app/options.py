@@ -44,6 +44,34 @@ Dns = Annotated[
     str | None,
     build_option("--dns", "the dns service, if the cloud has several", "有多个 dns 服务时指定其一", "SERVICE"),
 ]
+DrCount = Annotated[
+    int | None,
+    build_option(
+        "--dr-count",
+        "servers at each DR site, instead of the template's",
+        "每个灾备中心的台数，替代模板的值",
+        "N",
+        min=0,
+    ),
+]
+Sizes = Annotated[
+    list[str] | None,
+    build_option(
+        "--size-gb",
+        "the size limit of each database, bucket and folder, or NEED=GB for one; repeatable",
+        "各数据库、存储桶与文件夹的容量上限，或用 需求=GB 指定其一；可重复",
+        "GB",
+    ),
+]
+Drills = Annotated[
+    list[str] | None,
+    build_option(
+        "--allow-drills",
+        "the drills on production that its owner allows: all, or some of test-failover,service,host,partition,site",
+        "其负责人许可的生产环境演练：all，或 test-failover,service,host,partition,site 中的若干项",
+        "KINDS",
+    ),
+]
 AccessFolder = Annotated[
     Path | None,
     build_option(
@@ -65,3 +93,21 @@ CertificateFile = Annotated[
     build_option("--certificate", "PEM certificate, followed by its intermediates", "PEM 证书，其后为中间证书", "FILE"),
 ]
 KeyFile = Annotated[Path, build_option("--key", "PEM private key, not encrypted", "未加密的 PEM 私钥", "FILE")]
+ProbeSource = Annotated[
+    Path,
+    build_argument(
+        "SOURCE",
+        "a folder with application.yaml, an example's name, or a topology followed by APP",
+        "含 application.yaml 的文件夹、示例的名称，或拓扑文件（其后须写 APP）",
+    ),
+]
+ProbedName = Annotated[str, build_argument("APP", "DEPARTMENT-NAME in the topology", "拓扑中的 部门-名称")]
+ProbeUrl = Annotated[str, build_option("--url", "where the application runs", "应用的访问地址", "URL")]
+ProbeSecrets = Annotated[
+    list[str] | None,
+    build_option("--secret", "a file with a secret of the probe; repeatable", "探针密钥文件；可重复", "NAME=FILE"),
+]
+CaFile = Annotated[
+    Path | None,
+    build_option("--ca-file", "the CA to trust, instead of this machine's", "要信任的 CA，替代本机的证书库", "FILE"),
+]

@@ -15,8 +15,18 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
             "将新应用写入拓扑文件；须通过校验，且配额、中心容量与数据库连接数均足够。",
         ),
         (
-            f"{_ADD} --from redmine",
+            f"{_ADD} --from redmine --dr-count 1 --size-gb attachments=50 --allow-drills all",
             f"{_ADD} --database citizen-db",
+        ),
+    ),
+    "app probe": CommandHelp(
+        Text(
+            "Try an application's probe against a URL, and show each step. It writes and deletes one test record.",
+            "对指定 URL 试运行应用的探针并显示每个步骤；会写入并删除一条测试记录。",
+        ),
+        (
+            "govcloud app probe redmine --url http://127.0.0.1:3000 --secret probe_key=key.txt",
+            f"govcloud app probe {_HOTLINE} --url https://hotline.example.org --secret probe_key=key.txt",
         ),
     ),
     "app list": CommandHelp(

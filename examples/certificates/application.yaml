@@ -2,8 +2,8 @@ title: {zh: 电子证照申办, en: Electronic certificates}
 port: 8000
 run: everywhere
 needs:
-  db: {database: database}
-  scans: {folder: /srv/certificates/scans, store: objects}
+  db: {database: database, size_gb: 5}
+  scans: {folder: /srv/certificates/scans, store: objects, size_gb: 10}
 program:
   packages:
     [python3-hypercorn, python3-jinja2, python3-multipart, python3-psycopg, python3-psycopg-pool, python3-starlette]

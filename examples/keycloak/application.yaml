@@ -2,7 +2,7 @@ title: {en: Keycloak, zh: Keycloak 统一身份认证}
 run: one
 port: 8080
 needs:
-  db: {database: database}
+  db: {database: database, size_gb: 5}
   admin_password: {secret: generated}
   probe_secret: {secret: generated}
 program:

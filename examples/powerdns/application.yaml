@@ -2,7 +2,7 @@ title: {zh: 域名区域登记, en: Zone registry}
 port: 8081
 run: everywhere
 needs:
-  db: {database: database}
+  db: {database: database, size_gb: 5}
   api_key: {secret: generated}
 program:
   packages: [pdns-server, pdns-backend-pgsql, postgresql-client]

@@ -2,8 +2,8 @@ title: {en: Redmine, zh: Redmine 工单系统}
 run: everywhere
 port: 3000
 needs:
-  db: {database: database}
-  attachments: {folder: /var/lib/redmine/default/files, store: objects}
+  db: {database: database, size_gb: 5}
+  attachments: {folder: /var/lib/redmine/default/files, store: objects, size_gb: 10}
   session_key: {secret: generated}
   admin_password: {secret: generated}
   probe_key: {secret: generated}

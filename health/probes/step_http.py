@@ -20,6 +20,7 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from health.probes.endpoints import resolve_probe_endpoint
 from health.probes.http_client import MAX_RESPONSE_BYTES, RequestTimeouts, forward_closed_error
+from health.probes.step_decoding import decode_body, response_too_large_error
 from health.probes.step_values import StepResponse
 from inventories.connections import is_forwarded
 
@@ -116,8 +117,8 @@ def open_connection_to(target: HttpTarget, timeouts: RequestTimeouts) -> socket.
         except ssl.SSLCertVerificationError as error:
             raise NotReached(
                 Text(
-                    f"the certificate is not valid for {target.name} under the cloud's CA: {error.verify_message}",
-                    f"该证书不是本云 CA 为 {target.name} 签发的有效证书：{error.verify_message}",
+                    f"the certificate is not valid for {target.name} under the trusted CA: {error.verify_message}",
+                    f"该证书不是受信任的 CA 为 {target.name} 签发的有效证书：{error.verify_message}",
                 ),
                 code="probe-tls-failed",
             ) from None
@@ -151,15 +152,8 @@ def _read_response(connection: socket.socket, method: str, deadline: float) -> S
                 raise response_too_large_error()
         if response.length:  # the connection ended before Content-Length was reached
             raise _incomplete_response_error()
-        text = body.decode(errors="replace")
+        text = decode_body(bytes(body), *(response.getheader(f"Content-{key}", "") for key in ("Type", "Encoding")))
         return StepResponse(response.status, text, text, tuple(response.getheaders()))
-
-
-def response_too_large_error() -> NoAnswer:
-    limit = MAX_RESPONSE_BYTES >> 20
-    return NoAnswer(
-        Text(f"the response is larger than {limit} MiB", f"响应超过 {limit} MiB"), code="probe-response-too-large"
-    )
 
 
 def _incomplete_response_error() -> NoAnswer:

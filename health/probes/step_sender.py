@@ -6,6 +6,8 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from urllib.parse import urlencode
 
+from urllib3 import encode_multipart_formdata
+
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
@@ -25,6 +27,7 @@ EXEC_COMMAND = ("/usr/local/sbin/govcloud-application", "exec")
 SSH_ALLOWANCE_S = 10.0
 """Time to log in to a host, in addition to the timeout of the command itself."""
 HTTP_METHODS = ("get", "post", "put", "patch", "delete")
+MULTIPART = "multipart/form-data"
 
 
 class CommandFailed(NoAnswer):
@@ -86,7 +89,8 @@ class StepSender:
         }
         for name, text in (*shared.items(), *step.headers.items()):
             headers = {other: value for other, value in headers.items() if other.lower() != name.lower()}
-            headers[name] = values.fill_header(text)
+            lacks_boundary = text == MULTIPART and content_type.startswith(MULTIPART)
+            headers[name] = content_type if lacks_boundary else values.fill_header(text)
         return HttpRequest(method.upper(), values.fill_path(getattr(step, method)), headers, body)
 
     def _run_command(self, instance: ApplicationInstance, argv: Sequence[str], seconds: float) -> StepResponse:
@@ -110,10 +114,16 @@ class StepSender:
 def _encode_body(step: ProbeStep, values: StepValues) -> tuple[bytes | None, str]:
     if step.json_body is not None:
         return json.dumps(values.fill_json(step.json_body)).encode(), "application/json"
-    if step.form:
-        fields = {name: values.fill_text(text) for name, text in step.form.items()}
-        return urlencode(fields).encode(), "application/x-www-form-urlencoded"
-    return None if step.body is None else values.fill_text(step.body).encode(), "application/octet-stream"
+    fields = {name: values.fill_bytes(text) for name, text in step.form.items()}
+    if step.files or (fields and MULTIPART in step.headers.values()):
+        files = {
+            name: (values.fill_header(file.name), values.fill_bytes(file.content), file.type)
+            for name, file in step.files.items()
+        }
+        return encode_multipart_formdata([*fields.items(), *files.items()])
+    if fields:
+        return urlencode(fields, encoding=values.encoding).encode(), "application/x-www-form-urlencoded"
+    return None if step.body is None else values.fill_bytes(step.body), "application/octet-stream"
 
 
 def _unsupported_error(reason: Text) -> NotReached:

@@ -15,7 +15,8 @@ from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
 from health.probes.http_client import MAX_RESPONSE_BYTES, RequestTimeouts
-from health.probes.step_http import open_tcp_connection, response_too_large_error
+from health.probes.step_decoding import response_too_large_error
+from health.probes.step_http import open_tcp_connection
 from health.probes.step_values import StepResponse
 from inventories.applications import ProxiedDatabase
 

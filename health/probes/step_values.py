@@ -1,27 +1,26 @@
-"""Fills in the placeholders of an application's probe steps, and extracts values from responses (`keep`).
+"""Fills in the placeholders of an application's probe steps.
 
-Extracted values come from the application and are untrusted, so they are URL-quoted in paths and bound in SQL.
+Kept values come from the application and are untrusted, so they are URL-quoted in paths and bound in SQL.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 from pydantic import JsonValue
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from topology.model.applications import ProbeStep
+from topology.model.applications import Probe, ProbeStep
 
 PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
 SQL_PLACEHOLDER = re.compile(r"(?P<quote>')?\{(?P<name>[a-z][a-z0-9_]*)\}(?(quote)')")
 """Matches `{name}` in SQL, with any enclosing quotes, because PostgreSQL binds no parameter inside a literal."""
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f]")
-MAX_KEPT_CHARACTERS = 8192
 
 
 @dataclass(frozen=True)
@@ -47,12 +46,21 @@ class StepValues:
 
     declared: frozenset[str]
     known: Mapping[str, JsonValue] = field(repr=False)
+    encoding: str = "utf-8"
 
     def fill_text(self, template: str) -> str:
         """Replace each placeholder once; a placeholder inside a value is not replaced. Raises NoAnswer."""
         return PLACEHOLDER.sub(
             lambda found: self._format(found[1]) if found[1] in self.declared else found[0], template
         )
+
+    def fill_bytes(self, template: str) -> bytes:
+        """Return a text with its placeholders filled in, in the application's encoding. Raises NoAnswer."""
+        try:
+            return self.fill_text(template).encode(self.encoding)
+        except UnicodeEncodeError:
+            what = Text(f"a text cannot be sent in {self.encoding}", f"有文本无法以 {self.encoding} 编码发送")
+            raise NoAnswer(what, code="probe-value-unsafe") from None
 
     def fill_path(self, template: str) -> str:
         """Return a request path with its values URL-quoted. Raises NoAnswer."""
@@ -109,7 +117,7 @@ class StepValues:
         text = self._format(name)
         if text in {"", ".", ".."}:  # quoting leaves these as they are, and they would address another resource
             raise _unsafe_value_error(name)
-        return quote(text, safe="")
+        return quote(self.fill_bytes(f"{{{name}}}"), safe="")
 
 
 def format_value(value: JsonValue) -> str:
@@ -122,56 +130,24 @@ def list_placeholders(step: ProbeStep) -> frozenset[str]:
     return frozenset(name for text in _walk_strings(step.model_dump()) for name in PLACEHOLDER.findall(text))
 
 
-def extract_value(response: StepResponse, place: str) -> JsonValue:
-    """Extract a value from a response, or return None if it is absent. Raises NoAnswer.
-
-    `place` is the location given in the step's `keep`: `body`, `header:NAME`, `header:NAME:last` or a JSON path.
-    """
-    value: JsonValue
-    if place.startswith("header:"):
-        name, _, part = place.removeprefix("header:").partition(":")
-        value = next(iter(response.list_headers(name)), "")
-        if part == "last":
-            value = _find_last_segment(value)
-    elif response.body is None:
-        return None
-    else:
-        value = response.body.strip() if place == "body" else _follow_path(_parse_json(response.body), place)
-    if len(format_value(value)) > MAX_KEPT_CHARACTERS:
-        raise NoAnswer(
-            Text(
-                f"the value at {place} is longer than {MAX_KEPT_CHARACTERS} characters",
-                f"{place} 处的值超过 {MAX_KEPT_CHARACTERS} 个字符",
-            ),
-            code="probe-response-too-large",
-        )
-    return None if value == "" else value
+def can_delete_by_mark(probe: Probe) -> bool:
+    """Return whether the cleanup steps need no receipt, so that they can delete a write that was never answered."""
+    unknown = list_kept_names((*probe.write, *probe.read))
+    for step in probe.cleanup:
+        if unknown & list_placeholders(step):
+            return False
+        if is_lookup(step):
+            unknown -= step.keep.keys()
+    return any("mark" in list_placeholders(step) for step in probe.cleanup)
 
 
-def _find_last_segment(url: str) -> str:
-    try:
-        return urlsplit(url).path.rstrip("/").rpartition("/")[2]
-    except ValueError:
-        return ""
+def is_lookup(step: ProbeStep) -> bool:
+    """Return whether a cleanup step searches for the record by its mark, and saves values such as its ID."""
+    return bool(step.get and step.keep) and "{mark}" in (step.contains or "")
 
 
-def _parse_json(body: str) -> JsonValue:
-    try:
-        document: JsonValue = json.loads(body, parse_constant=str)
-    except (ValueError, RecursionError):
-        raise NoAnswer(Text("the response is not JSON", "响应不是 JSON"), code="probe-response-not-json") from None
-    return document
-
-
-def _follow_path(document: JsonValue, path: str) -> JsonValue:
-    for part in path.split("."):
-        if isinstance(document, dict):
-            document = document.get(part)
-        elif isinstance(document, list) and part.isdecimal() and int(part) < len(document):
-            document = document[int(part)]
-        else:
-            return None
-    return document
+def list_kept_names(steps: Iterable[ProbeStep]) -> set[str]:
+    return {name for step in steps for name in step.keep}
 
 
 def _walk_strings(value: object) -> Iterator[str]:

@@ -2,21 +2,32 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping
+import time
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from urllib.parse import unquote
 
 from pydantic import JsonValue
 
 from govcloud.parallel import NoAnswer, NotReached
+from govcloud.polling import poll
 from govcloud.text import Text
+from health.probes import step_responses as responses
 from health.probes.application_agent import InstanceState, read_agent
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import RequestTimeouts
 from health.probes.step_http import HttpRequest, open_tcp_connection, send_request
 from health.probes.step_sender import RunOnHost, StepSender
-from health.probes.step_values import StepResponse, StepValues, extract_value, format_value, list_placeholders
+from health.probes.step_values import (
+    StepResponse,
+    StepValues,
+    can_delete_by_mark,
+    format_value,
+    is_lookup,
+    list_kept_names,
+    list_placeholders,
+)
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.connections import is_forwarded
 from topology.model.applications import Probe, ProbeStep
@@ -33,9 +44,14 @@ __all__ = [
 
 CONNECT_TIMEOUT_S = 2.0
 GONE_STATUSES = frozenset({404, 410})
-COOKIE = re.compile(r"\s*([!#-'*+.0-9A-Z^-z|~-]{1,256})=([ -:<-~]{0,4096})(?:;|$)")
-MAX_COOKIES = 50
+CONFIRM_PAUSE_S = 0.5
+_TOKEN_PLACES = ("cookie:", "html:", "after:")
 TEXT_ABSENT = Text("the response lacks the text that `contains` expects", "响应中没有 `contains` 所要求的文本")
+REDIRECTED_TO_LOGIN = Text("the application redirected to its login page", "应用重定向到了登录页")
+NOT_UNDERSTOOD = Text(
+    "the response has neither the record nor a sign that it is missing (see the step's `missing`)",
+    "响应中既没有该记录，也未表明其不存在（见步骤的 `missing`）",
+)
 MIN_SECRET_LENGTH, MIN_LOGIN_TOKEN_LENGTH = 8, 16
 """Minimum lengths at which a secret or login token is searched for in values extracted from responses.
 
@@ -85,22 +101,31 @@ class _ProbeSession:
     timeouts: RequestTimeouts
     values: dict[str, JsonValue]
     cookies: dict[str, str] = field(default_factory=dict)
+    is_login_new: bool = False
+
+
+StepObserver = Callable[[ProbeStep, int | NoAnswer, float], None]
+"""Takes each step that was sent, with its status or its error, and its duration in seconds."""
 
 
 class TransactionProbe:
     """Runs one application's probe steps. It is thread-safe, and its messages never contain secrets or responses."""
 
     def __init__(
-        self, application: DeployedApplication, credentials: ProbeCredentials, run_on_host: RunOnHost | None = None
+        self,
+        application: DeployedApplication,
+        credentials: ProbeCredentials,
+        run_on_host: RunOnHost | None = None,
+        observe: StepObserver = lambda *_: None,
     ) -> None:
-        self._application, self._probe = application, application.probe or Probe()
+        self._application, self._probe, self._observe = application, application.probe or Probe(), observe
         self._sender = StepSender(application, credentials, run_on_host)
         names = application.secret_names
         self._secrets = {
             key: credentials.passwords[name] for key, name in names.items() if name in credentials.passwords
         }
         steps = (*self._probe.login, *self._probe.write, *self._probe.read, *self._probe.cleanup)
-        self._declared = frozenset({"mark", *names, *_list_kept_names(steps)})
+        self._declared = frozenset({"mark", *names, *list_kept_names(steps)})
         self._logins: dict[str, tuple[Mapping[str, JsonValue], Mapping[str, str]]] = {}
         """The values and cookies of the last login, by instance. An entry is replaced, but never changed."""
 
@@ -133,8 +158,7 @@ class TransactionProbe:
     def write(
         self, instance: ApplicationInstance, mark: str, connect_timeout_s: float = CONNECT_TIMEOUT_S
     ) -> WriteReceipt:
-        """Write a test record with the unique marker `mark`, and return its receipt once all write steps have
-        succeeded.
+        """Write a test record with the unique marker `mark`, and return its receipt once it is known to be stored.
 
         Raises NotReached if no write step was sent, so that another instance can be tried. After any other NoAnswer,
         the record may or may not exist.
@@ -145,12 +169,8 @@ class TransactionProbe:
             session = self._start_session(instance, {"mark": mark}, connect_timeout_s)
         except NoAnswer as error:
             raise NotReached(error.what, code=error.code, is_refused=error.is_refused) from None
-        for number, step in enumerate(self._probe.write, 1):
-            try:
-                self._accept_response(session, step, self._send_logged_in(session, step, writes=True))
-            except NoAnswer as error:
-                kind = NoAnswer if isinstance(error, NotReached) and number > 1 else type(error)
-                raise _add_step_to_error(error, "write", number, kind) from None
+        if not self._run_write_steps(session) and self._probe.read:
+            self._confirm_write(session)
         return WriteReceipt(mark, self._select_receipt_values(session))
 
     def read(self, instance: ApplicationInstance, receipt: WriteReceipt) -> ReadResult:
@@ -167,17 +187,20 @@ class TransactionProbe:
             return
         session = self._start_session(instance, {**receipt.kept, "mark": receipt.mark})
         needed = {name for step in self._probe.cleanup for name in list_placeholders(step)}
-        if needed & _list_kept_names(self._probe.read) - set(receipt.kept):
+        if needed & list_kept_names(self._probe.read) - set(receipt.kept):
             found, _ = self._run_read_steps(session)
             if found and found[0] is Presence.MISSING:
                 return
         for number, step in enumerate(self._probe.cleanup, 1):
             try:
-                if number == 1 and _is_lookup(step):
+                if number == 1 and is_lookup(step):
                     if self._explain_absence(session, step) and not step.keep.keys() <= receipt.kept.keys():
                         return
                     continue
-                response = self._send_logged_in(session, step, writes=True)
+                response = self._send(session, step, writes=True)
+                is_refused = responses.is_logged_out(response) or responses.read_stated_error(response)
+                if is_refused and self._renew_login(session):
+                    response = self._send(session, step, writes=True)
                 if response.status not in GONE_STATUSES:
                     self._accept_response(session, step, response)
             except NoAnswer as error:
@@ -196,43 +219,83 @@ class TransactionProbe:
         return session
 
     def _log_in(self, session: _ProbeSession) -> None:
-        names = _list_kept_names(self._probe.login)
+        names = list_kept_names(self._probe.login)
         session.cookies.clear()
         for name in names:
             session.values.pop(name, None)
         for number, step in enumerate(self._probe.login, 1):
             try:
-                self._accept_response(session, step, self._send(session, step, writes=True))
+                self._accept_response(session, step, self._send(session, step, writes=True), is_login=True)
             except NoAnswer as error:
                 raise _add_step_to_error(error, "login", number, type(error)) from None
         values = {name: session.values[name] for name in names}
         self._logins[session.instance.name] = (values, dict(session.cookies))
+        session.is_login_new = True
 
-    def _send_logged_in(self, session: _ProbeSession, step: ProbeStep, *, writes: bool) -> StepResponse:
-        response = self._send(session, step, writes=writes)
-        if response.status == 401 and self._probe.login:
-            self._logins.pop(session.instance.name, None)
-            self._log_in(session)
-            response = self._send(session, step, writes=writes)
-        return response
+    def _renew_login(self, session: _ProbeSession) -> bool:
+        """Log in again, unless there are no login steps or this session has just done so. Return whether it did."""
+        if session.is_login_new or not self._probe.login:
+            return False
+        self._logins.pop(session.instance.name, None)
+        self._log_in(session)
+        return True
+
+    def _run_write_steps(self, session: _ProbeSession) -> bool:
+        """Run the write steps, and return whether their responses alone prove the write. Raises NoAnswer."""
+        steps, is_proven = self._probe.write, True
+        for number, step in enumerate(steps, 1):
+            try:
+                response = self._send(session, step, writes=True)
+                if responses.is_logged_out(response) and self._renew_login(session):
+                    # The earlier steps may have fetched a CSRF token, which belonged to the old session.
+                    for earlier in (one for one in steps[: number - 1] if one.get and one.keep):
+                        self._accept_response(session, earlier, self._send(session, earlier, writes=True))
+                    response = self._send(session, step, writes=True)
+                self._accept_response(session, step, response)
+            except NoAnswer as error:
+                kind = NoAnswer if isinstance(error, NotReached) and number > 1 else type(error)
+                raise _add_step_to_error(error, "write", number, kind) from None
+            is_proven &= bool(step.get and number < len(steps)) or responses.proves_write(step, response)
+        return is_proven
+
+    def _confirm_write(self, session: _ProbeSession) -> None:
+        """Read back a write whose responses could also have been errors. Raises StepRejected unless it is found."""
+        reason = ""
+        for _ in poll(self._probe.timeout, CONFIRM_PAUSE_S):
+            found, reason = self._run_read_steps(session)
+            if not reason:
+                return
+            if len(found) < len(self._probe.read):
+                break
+        raise StepRejected(
+            Text(f"the write was answered, but could not be read back: {reason}", f"写入已有应答，但未能读回：{reason}")
+        )
 
     def _send(self, session: _ProbeSession, step: ProbeStep, *, writes: bool) -> StepResponse:
-        values, cookies = StepValues(self._declared, session.values), session.cookies
-        response = self._sender.send_step(session.instance, step, values, cookies, session.timeouts, writes=writes)
-        for found in filter(None, map(COOKIE.match, response.list_headers("Set-Cookie"))):
-            cookies.pop(found[1], None)
-            if found[2] and len(cookies) < MAX_COOKIES:
-                cookies[found[1]] = found[2]
+        values, began = StepValues(self._declared, session.values, self._probe.encoding), time.monotonic()
+        try:
+            response = self._sender.send_step(
+                session.instance, step, values, session.cookies, session.timeouts, writes=writes
+            )
+        except NoAnswer as error:
+            self._observe(step, error, time.monotonic() - began)
+            raise
+        self._observe(step, response.status, time.monotonic() - began)
+        responses.update_cookies(session.cookies, response)
         return response
 
-    def _accept_response(self, session: _ProbeSession, step: ProbeStep, response: StepResponse) -> None:
+    def _accept_response(
+        self, session: _ProbeSession, step: ProbeStep, response: StepResponse, *, is_login: bool = False
+    ) -> None:
         """Check the response to a login, write or cleanup step, and keep its values. Raises NoAnswer."""
         if response.status // 100 not in {2, 3}:
             raise self._reject_response(session, response, _describe_status(response))
-        if not self._has_expected_text(session, step, response):
+        if not is_login and responses.is_logged_out(response):
+            raise self._reject_response(session, response, REDIRECTED_TO_LOGIN)
+        if step.contains and not self._has_text(session, response, step.contains):
             raise self._reject_response(session, response, TEXT_ABSENT)
         for name, place in step.keep.items():
-            if (value := extract_value(response, place)) is None:
+            if (value := responses.extract_value(response, place, session.cookies, self._probe.encoding)) is None:
                 reason = Text(f"the response has no value at {place}", f"响应中 {place} 处没有值")
                 raise self._reject_response(session, response, reason)
             session.values[name] = value
@@ -243,9 +306,8 @@ class TransactionProbe:
             self._logins.pop(session.instance.name, None)
         return StepRejected(reason)
 
-    def _has_expected_text(self, session: _ProbeSession, step: ProbeStep, response: StepResponse) -> bool:
-        values = StepValues(self._declared, session.values)
-        return step.contains is None or values.fill_text(step.contains) in response.text
+    def _has_text(self, session: _ProbeSession, response: StepResponse, template: str) -> bool:
+        return responses.has_text(response, StepValues(self._declared, session.values).fill_text(template))
 
     def _run_read_steps(self, session: _ProbeSession) -> tuple[list[Presence], str]:
         """Run the probe's read steps until one fails. Return each step's result, and the reasons for any absence."""
@@ -268,17 +330,26 @@ class TransactionProbe:
 
     def _explain_absence(self, session: _ProbeSession, step: ProbeStep) -> str:
         """Run a read step and return why the record is missing, or "" if it is present. Raises NoAnswer."""
-        response = self._send_logged_in(session, step, writes=False)
+        response = self._send(session, step, writes=False)
+        is_found = response.status // 100 == 2 and self._has_text(session, response, step.contains or "")
+        # Without a session, an application may answer with any status or page.
+        is_doubtful = not is_found or (not step.contains and responses.read_stated_error(response))
+        if is_doubtful and response.status < 500 and not (step.sql or step.command) and self._renew_login(session):
+            return self._explain_absence(session, step)
         if response.status in GONE_STATUSES:
             return _describe_status(response).en
         if response.status // 100 != 2:
             raise self._reject_response(session, response, _describe_status(response))
         if response.body is None:
             return "the statement returned no row"
-        if not self._has_expected_text(session, step, response):
+        if not is_found:
+            is_plain = bool(step.sql) or responses.read_stated_error(response) in {0, *GONE_STATUSES}
+            if not (self._has_text(session, response, step.missing) if step.missing else is_plain):
+                raise self._reject_response(session, response, NOT_UNDERSTOOD)
             return TEXT_ABSENT.en
-        kept = {name: extract_value(response, place) for name, place in step.keep.items()}
-        session.values.update({name: value for name, value in kept.items() if value is not None})
+        for name, place in step.keep.items():
+            if (value := responses.extract_value(response, place, session.cookies, self._probe.encoding)) is not None:
+                session.values[name] = value
         return ""
 
     def _summarize_read(self, found: list[Presence], reason: str) -> ReadResult:
@@ -292,35 +363,20 @@ class TransactionProbe:
 
     def _select_receipt_values(self, session: _ProbeSession) -> dict[str, JsonValue]:
         """Return the values extracted by the write steps, except any that contain a secret, cookie or login token."""
-        logins = (format_value(session.values[name]) for name in _list_kept_names(self._probe.login))
+        logins = (format_value(session.values[name]) for name in list_kept_names(self._probe.login))
         private = [text for text in (*logins, *session.cookies.values()) if len(text) >= MIN_LOGIN_TOKEN_LENGTH]
+        private += [unquote(text) for text in private]
         private += [secret for secret in self._secrets.values() if len(secret) >= MIN_SECRET_LENGTH]
-        kept = {name: session.values[name] for name in sorted(_list_kept_names(self._probe.write))}
+        # A hidden field or a cookie is usually a CSRF token, which is kept only if a later phase needs it.
+        later = {name for step in (*self._probe.read, *self._probe.cleanup) for name in list_placeholders(step)}
+        places = {name: place for step in self._probe.write for name, place in step.keep.items()}
+        names = (name for name in sorted(places) if name in later or not places[name].startswith(_TOKEN_PLACES))
+        kept = {name: session.values[name] for name in names}
         return {
             name: value
             for name, value in kept.items()
             if value not in self._secrets.values() and not any(text in format_value(value) for text in private)
         }
-
-
-def can_delete_by_mark(probe: Probe) -> bool:
-    """Return whether the cleanup steps need no receipt, so that they can delete a write that was never answered."""
-    unknown = _list_kept_names((*probe.write, *probe.read))
-    for step in probe.cleanup:
-        if unknown & list_placeholders(step):
-            return False
-        if _is_lookup(step):
-            unknown -= step.keep.keys()
-    return any("mark" in list_placeholders(step) for step in probe.cleanup)
-
-
-def _is_lookup(step: ProbeStep) -> bool:
-    """Return whether a cleanup step searches for the record by its mark, and saves values such as its ID."""
-    return bool(step.get and step.keep) and "{mark}" in (step.contains or "")
-
-
-def _list_kept_names(steps: Iterable[ProbeStep]) -> set[str]:
-    return {name for step in steps for name in step.keep}
 
 
 def _combine_presences(found: list[Presence]) -> Presence | None:

@@ -50,7 +50,7 @@ class Request:
     has_certificate: bool = False
 
 
-Response = tuple[int, str, dict[str, str]]
+Response = tuple[int, str | bytes, dict[str, str]]
 
 
 @dataclass
@@ -99,16 +99,17 @@ def serve_requests(
 
     class Handler(BaseHTTPRequestHandler):
         def _answer(self) -> None:
-            body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode()
+            body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode(errors="surrogateescape")
             name, client = getattr(self.connection, "requested_name", ""), pair and self.connection.getpeercert()
             status, text, headers = handle(
                 Request(self.command, self.path, dict(self.headers), body, name, bool(client))
             )
+            content = text if isinstance(text, bytes) else text.encode()
             self.send_response(status)
-            for header in {"Content-Length": str(len(text.encode())), **headers}.items():
+            for header in {"Content-Length": str(len(content)), **headers}.items():
                 self.send_header(*header)
             self.end_headers()
-            self.wfile.write(text.encode())
+            self.wfile.write(content)
 
         do_GET = do_HEAD = do_POST = do_DELETE = _answer  # noqa: N815 - the names that the library calls
 

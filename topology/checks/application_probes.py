@@ -10,19 +10,22 @@ from govcloud.text import Text
 from topology.checks.application_rules import build_application_check
 from topology.derived.applications import DeclaredApplication
 from topology.derived.need_values import MARK_VALUE
+from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import Path, Problem
+from topology.language.positions import Places
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud
-from topology.model.applications import ProbeStep
+from topology.model.applications import ProbeStep, ProbeUpload
 
 PHASES = ("login", "write", "read", "cleanup")
 HTTP_METHODS = ("get", "post", "put", "patch", "delete")
 ACTIONS = (*HTTP_METHODS, "sql", "command")
 BODIES = ("body", "json_body", "form")
 MARK = f"{{{MARK_VALUE}}}"
-_REQUEST_KEYS = (*ACTIONS, "headers", *BODIES)
+_REQUEST_KEYS = (*ACTIONS, "headers", *BODIES, "files")
 _PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
-_KEEP_PLACE = re.compile(r"header:[A-Za-z][A-Za-z0-9-]*(:last)?|(?!header:|\$\.)[^.\[\]]+(\.[^.\[\]]+)*")
+_HTTP_PLACE = re.compile(r"header:[A-Za-z][A-Za-z0-9-]*(:last|:query\.[^:]+)?|(cookie|html):.+")
+_BODY_PLACE = re.compile(r"after:.+|(?!(header|cookie|html|after):|\$\.)[^.\[\]]+(\.[^.\[\]]+)*")
 
 
 def _list_steps(application: DeclaredApplication) -> Iterator[tuple[Path, ProbeStep]]:
@@ -40,14 +43,17 @@ def _list_placeholders(value: object, path: Path) -> Iterator[tuple[Path, str]]:
     """Yield the path and the name of each `{name}` in the strings of a value."""
     if isinstance(value, str):
         yield from ((path, name) for name in dict.fromkeys(_PLACEHOLDER.findall(value)))
+    elif isinstance(value, ProbeUpload):
+        yield from _list_placeholders(value.model_dump(), path)
     elif isinstance(value, Mapping | list | tuple):
         for key, item in value.items() if isinstance(value, Mapping) else enumerate(value):
             yield from _list_placeholders(item, (*path, key))
 
 
-def _find_malformed_steps(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+def _find_malformed_steps(_cloud: Cloud | None, application: DeclaredApplication) -> Iterator[Problem]:
     for path, step in _list_steps(application):
         actions, bodies = _list_set_keys(step, ACTIONS), _list_set_keys(step, BODIES)
+        bodies += ["files"] if step.files and not step.form else []
         if not actions:
             listed = ", ".join(ACTIONS)
             message = Text("this probe step has no action", "该探针步骤没有任何操作")
@@ -58,7 +64,7 @@ def _find_malformed_steps(_cloud: Cloud, application: DeclaredApplication) -> It
             )
             yield Problem(path, message, Text("write a separate step for each", "请为每个操作单独写一个步骤"))
         elif actions[0] not in HTTP_METHODS:
-            for key in _list_set_keys(step, ("headers", *BODIES)):
+            for key in _list_set_keys(step, ("headers", *BODIES, "files")):
                 message = Text(f"{key} has no effect on a {actions[0]} step", f"{key} 对 {actions[0]} 步骤无效")
                 yield Problem((*path, key), message, Text(f"remove {key}", f"请删除 {key}"))
         elif len(bodies) > 1:
@@ -66,9 +72,9 @@ def _find_malformed_steps(_cloud: Cloud, application: DeclaredApplication) -> It
                 f"this request has several bodies: {', '.join(bodies)}", f"该请求有多个请求体：{'、'.join(bodies)}"
             )
             yield Problem(path, message, Text("keep only one request body", "请只保留一个请求体"))
-        if step.counts == "file" and path[1] != "read":
-            message = Text("`counts` is allowed only in a probe's read steps", "`counts` 只能用于探针的 read 步骤")
-            yield Problem((*path, "counts"), message, Text("remove counts", "请删除 counts"))
+        for key in _list_set_keys(step, ("counts", "missing")) if path[1] != "read" else ():
+            message = Text(f"`{key}` is allowed only in a probe's read steps", f"`{key}` 只能用于探针的 read 步骤")
+            yield Problem((*path, key), message, Text(f"remove {key}", f"请删除 {key}"))
         if not _is_json(step.json_body):
             message = Text("a JSON body cannot contain infinity or NaN", "JSON 不支持无穷大与 NaN")
             yield Problem((*path, "json_body"), message, Text("write a finite number", "请写有限的数字"))
@@ -85,25 +91,27 @@ def _is_json(value: object) -> bool:
 
 def _find_invalid_keep_places(path: Path, step: ProbeStep) -> Iterator[Problem]:
     for name, place in step.keep.items():
-        if not _KEEP_PLACE.fullmatch(place) or (place.startswith("header:") and (step.sql or step.command)):
+        if not _BODY_PLACE.fullmatch(place) and (step.sql or step.command or not _HTTP_PLACE.fullmatch(place)):
             message = Text(
                 f"{place} is not a valid location in this step's response", f"{place} 不是该步骤响应中的有效位置"
             )
             fix = Text(
-                "write a dotted JSON path such as items.0.id, or body; for HTTP also header:NAME or header:NAME:last",
-                "请写以点分隔的 JSON 路径（如 items.0.id）或 body；HTTP 步骤还可写 header:名称 或 header:名称:last",
+                "write a dotted JSON path such as items.0.id, after:TEXT or body; for HTTP also header:NAME, "
+                "header:NAME:last, header:NAME:query.KEY, cookie:NAME or html:NAME",
+                "请写以点分隔的 JSON 路径（如 items.0.id）、after:文本 或 body；HTTP 步骤还可写 header:名称、"
+                "header:名称:last、header:名称:query.键、cookie:名称 或 html:名称",
             )
             yield Problem((*path, "keep", name), message, fix)
 
 
-def _find_unknown_values(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+def _find_unknown_values(_cloud: Cloud | None, application: DeclaredApplication) -> Iterator[Problem]:
     probe = application.spec.probe
     if probe is None:
         return
     given = (MARK_VALUE, *(need.key for need in application.list_needs("secret")))
     known = dict.fromkeys(given)
     for path, step in _list_steps(application):
-        for key in (*_REQUEST_KEYS, "contains"):
+        for key in (*_REQUEST_KEYS, "contains", "missing"):
             yield from _report_unknown_values(getattr(step, key), (*path, key), known)
         for name in step.keep:
             if name in given:
@@ -129,7 +137,7 @@ def _report_unknown_values(value: object, path: Path, known: Collection[str]) ->
             yield Problem(place, message, suggest_value(name, known))
 
 
-def _find_inconclusive_probes(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+def _find_inconclusive_probes(_cloud: Cloud | None, application: DeclaredApplication) -> Iterator[Problem]:
     probe = application.spec.probe
     if probe is None:
         return
@@ -166,7 +174,7 @@ def _find_inconclusive_probes(_cloud: Cloud, application: DeclaredApplication) -
             yield Problem(("probe", "read", max(steps)), message, fix)
 
 
-def _find_impossible_steps(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
+def _find_impossible_steps(_cloud: Cloud | None, application: DeclaredApplication) -> Iterator[Problem]:
     spec = application.spec
     no_port = Text("the application has no port for HTTP requests", "该应用没有可接收 HTTP 请求的端口")
     add_port = Text("add port: PORT, or probe by sql or command", "请添加 port: 端口，或改用 sql、command 探测")
@@ -221,3 +229,10 @@ PROBE_CHECKS = (
         _find_impossible_steps,
     ),
 )
+
+
+def check_probe(application: DeclaredApplication, places: Places) -> list[Finding]:
+    """Return the errors in the probe of a ready-made application, which belongs to no cloud yet."""
+    finders = (_find_malformed_steps, _find_unknown_values, _find_inconclusive_probes, _find_impossible_steps)
+    checks = zip(PROBE_CHECKS, finders, strict=True)
+    return list(places.make_findings((check.rule, one) for check, find in checks for one in find(None, application)))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import os
 import re
 import stat
@@ -36,7 +37,13 @@ SYSTEM_DIRECTORIES = (
     "/usr/sbin", "/usr/share", "/var/cache", "/var/lib", "/var/lib/prometheus", "/var/lib/systemd", "/var/log",
     "/var/lib/application", "/var/spool", "/var/tmp",  # noqa: S108 - only compared
 )  # fmt: skip
-_FILE_NAME = re.compile(r"[A-Za-z0-9_.@+][A-Za-z0-9_.@+-]{0,99}")
+_FILE_NAME = re.compile(r"[\w.@+（）][\w.@+（）-]{0,99}")
+_DESKTOP_FILE = re.compile(r"__MACOSX|\.DS_Store|\._.*|Thumbs\.db|desktop\.ini")
+_TEXT_SUFFIXES = frozenset({
+    "", ".bash", ".cfg", ".cnf", ".conf", ".env", ".ini", ".json", ".local", ".php", ".pl", ".properties", ".py", ".rb",
+    ".service", ".sh", ".socket", ".sql", ".timer", ".toml", ".yaml", ".yml",
+})  # fmt: skip
+"""The suffixes of files that programs on the hosts interpret. Others, such as a CSV for download, keep every byte."""
 
 
 @dataclass(frozen=True)
@@ -112,6 +119,8 @@ def read_files_folder(root: Path) -> tuple[ProgramFile, ...]:
 
 def _walk_files(folder: Path, depth: int) -> Iterator[Path]:
     for name in sorted(os.listdir(folder)):  # noqa: PTH208 - only the names are sorted and checked
+        if _DESKTOP_FILE.fullmatch(name):
+            continue
         path = folder / name
         mode = path.lstat().st_mode
         if not _FILE_NAME.fullmatch(name) or depth == MAX_FOLDER_DEPTH:
@@ -140,8 +149,29 @@ def _read_file(root: Path, source: Path, limit: int) -> ProgramFile:
         raise InputInvalid(what, code="program-file-path-reserved", where=printable_path(source), fix=fix)
     with source.open("rb") as stream:
         content = stream.read(limit + 1)
+    if len(content) <= limit:
+        content = _convert_windows_text(content, is_text=is_template or source.suffix in _TEXT_SUFFIXES)
     is_executable = bool(source.stat().st_mode & stat.S_IXUSR) or content.startswith(b"#!")
     return ProgramFile(path, content, is_template, is_executable)
+
+
+def _convert_windows_text(content: bytes, *, is_text: bool) -> bytes:
+    """Return a script or configuration file without a BOM and with Unix line ends, and any other file unchanged."""
+    text = content.removeprefix(codecs.BOM_UTF8)
+    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        try:
+            text = content.decode("utf-16").encode()
+        except UnicodeError:
+            return content
+    if b"\0" in text or not (text.startswith(b"#!") or (is_text and _is_readable(text))):
+        return content
+    return text.replace(b"\r\n", b"\n")
+
+
+def _is_readable(content: bytes) -> bool:
+    """Return whether bytes are UTF-8 or GBK text, unlike a random key in a file without a suffix."""
+    texts = (content.decode(encoding, "replace") for encoding in ("utf-8", "gbk"))
+    return any(not re.search(r"[\x00-\x08\x0e-\x1a\ufffd]", text) for text in texts)
 
 
 def _build_link_error(path: Path) -> InputInvalid:

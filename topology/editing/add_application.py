@@ -11,11 +11,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import date
+from functools import reduce
 from pathlib import Path
 from typing import Any
 
 from govcloud.errors import GateRefused, InputInvalid, TopologyInvalid, WrongUsage
-from govcloud.files import write_atomically
+from govcloud.files import copy_owner, write_atomically
 from govcloud.text import Text
 from topology.addressing.ledger import load_address_plan
 from topology.checks.application_needs import CONNECTIONS_EXCEEDED
@@ -41,6 +42,7 @@ from topology.language.source import PROGRAMS_FOLDER, TopologyFile, printable_pa
 from topology.language.suggestions import suggest_value
 from topology.load import Reading, cloud_of, parse_sources
 from topology.model import Cloud
+from topology.model.rehearsals import DRILL_KINDS
 from topology.model.values import NAME_PATTERN
 from topology.review.acceptance import apply_acceptances
 from topology.review.run import review_topology
@@ -51,7 +53,11 @@ CAPACITY_RULE_IDS = frozenset({CONNECTIONS_EXCEEDED.id, "T541", "T542", "T546", 
 
 @dataclass(frozen=True)
 class NewApplication:
-    """The arguments of `govcloud app add`. `source` is the folder of a ready-made application."""
+    """The arguments of `govcloud app add`. `source` is the folder of a ready-made application.
+
+    Each of `sizes` is `GB` for all databases, buckets and folders, or `NEED=GB` for one. `drills` are the kinds of
+    drill that the application allows, or `all`.
+    """
 
     department: str
     name: str
@@ -61,6 +67,9 @@ class NewApplication:
     store: str | None = None
     dns: str | None = None
     source: Path | None = None
+    dr_count: int | None = None
+    sizes: Sequence[str] = ()
+    drills: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -169,16 +178,40 @@ def _build_entry(
             for key, field, kind in (("db", "database", ANY_DATABASE), ("files", "bucket", "object-store"))
             if chosen[kind]
         }
-        return {**entry, "needs": needs} if needs else entry, []
+        entry |= {"needs": needs} if needs else {}
+        for (*parents, key), value in _list_settings(request, list(needs)).items():
+            reduce(lambda section, name: section.setdefault(name, {}), parents, entry)[key] = value
+        return entry, []
     used = {kind for _, kind, _ in list_service_references(source.spec)}
     for kind, service in chosen.items():
         if service and kind not in used:
             what = Text(f"the application needs no service of kind {kind}", f"该应用不需要 {kind} 类型的服务")
             fix = Text("remove this command-line option", "请去掉该选项")
             raise WrongUsage(what, code="application-request-invalid", where=OPTION_BY_KIND[kind], fix=fix)
-    described, lines = adapt_description(source, cloud, chosen, files_path)
+    stored = [key for key, need in source.spec.needs.items() if need.service]
+    described, lines = adapt_description(source, cloud, chosen, files_path, _list_settings(request, stored))
     head = [f"{key}: {render_flow(value)}" for key, value in entry.items()]
     return {**entry, **described}, [*head, *lines] if lines else []
+
+
+def _list_settings(request: NewApplication, stored: Sequence[str]) -> dict[tuple[str, ...], object]:
+    """Return the values that the options set in the entry, by key path. `stored` are the needs that hold data."""
+    settings: dict[tuple[str, ...], object] = {} if request.dr_count is None else {("dr_count",): request.dr_count}
+    for size in sorted(request.sizes, key=lambda size: "=" in size):
+        need, _, number = size.rpartition("=")
+        if not (re.fullmatch(r"[1-9][0-9]{0,6}", number) and (need in stored if need else stored)):
+            needs = ", ".join(stored) or "-"
+            what = Text(f"{size!r} is not a size for this application", f"{size!r} 不是该应用可用的容量上限")
+            fix = Text(f"write GB or NEED=GB; needs: {needs}", f"请写 GB 或 需求=GB；可选需求：{needs}")
+            raise WrongUsage(what, code="application-request-invalid", where="--size-gb", fix=fix)
+        settings |= {("needs", key, "size_gb"): int(number) for key in ([need] if need else stored)}
+    if kinds := [kind.strip() for listed in request.drills for kind in listed.split(",")]:
+        if unknown := [kind for kind in kinds if kind not in {*DRILL_KINDS, "all"}]:
+            what = Text(f"there is no kind of drill {unknown[0]!r}", f"没有名为 {unknown[0]!r} 的演练类型")
+            fix = suggest_value(unknown[0], [*DRILL_KINDS, "all"])
+            raise WrongUsage(what, code="application-request-invalid", where="--allow-drills", fix=fix)
+        settings["drills", "allow"] = [kind for kind in DRILL_KINDS if kind in kinds or "all" in kinds]
+    return settings
 
 
 def _edit_source(
@@ -284,6 +317,8 @@ def _write_files(
                 (folder / copy).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(source.path / name, folder / copy)
         target = edited.path.resolve()
+        for path in (path for root in created for path in (root, *root.rglob("*"))):
+            copy_owner(target, path)
         write_atomically(target, edited.content, stat.S_IMODE(target.stat().st_mode))
     except BaseException:
         if edited.path.read_bytes() != edited.content:
@@ -294,5 +329,8 @@ def _write_files(
 
 
 def _create_folder(path: Path, created: list[Path]) -> None:
-    path.mkdir(parents=True)
+    if not path.parent.exists():
+        path.parent.mkdir()
+        copy_owner(path.parent.parent, path.parent)
+    path.mkdir()
     created.append(path)

@@ -13,7 +13,7 @@ from topology.derived.applications import SERVICE_KIND_BY_NEED_KEY
 from topology.derived.program_files import ProgramFile, read_program_files
 from topology.derived.service_kind import ANY_DATABASE, select_services, suggest_adding_service
 from topology.diagnostics.rules import Path as KeyPath
-from topology.editing.yaml_text import list_block_lines, replace_value
+from topology.editing.yaml_text import list_block_lines, replace_value, set_value
 from topology.language.decoding import decode
 from topology.language.positions import Places
 from topology.language.schema_errors import parse_application
@@ -25,6 +25,7 @@ from topology.model.applications import Application
 
 DESCRIPTION_FILE = "application.yaml"
 EXAMPLES_FOLDER = Path(__file__).parents[2] / "examples"
+_SECTION = ("departments", "*", "applications", "*")
 OPTION_BY_KIND = {ANY_DATABASE: "--database", "object-store": "--store", "dns": "--dns"}
 
 
@@ -65,7 +66,7 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
         )
         raise InputInvalid(what, code="application-folder-invalid", where=printable_path(folder), fix=fix)
     (source,) = read_sources(path)
-    document = parse_yaml(source)
+    document = parse_yaml(source, _SECTION)
     if document.findings:
         raise TopologyInvalid(document.findings)
     places = Places(source.name, document.data, document.marks)
@@ -131,11 +132,15 @@ def list_artifact_copies(source: ApplicationFolder, files_path: str) -> dict[str
 
 
 def adapt_description(
-    source: ApplicationFolder, cloud: Cloud, chosen: Mapping[str, str | None], files_path: str
+    source: ApplicationFolder,
+    cloud: Cloud,
+    chosen: Mapping[str, str | None],
+    files_path: str,
+    settings: Mapping[tuple[str, ...], object],
 ) -> tuple[dict[str, Any], list[str]]:
     """Return a ready-made application's entry, as data and YAML lines, with this cloud's services and file paths.
 
-    `chosen` has the operator's choice of service by kind.
+    `chosen` has the operator's choice of service by kind, and `settings` the other values that they gave, by key path.
     """
     changes = {
         path: choose_service(cloud, kind, chosen.get(kind), name)
@@ -148,4 +153,7 @@ def adapt_description(
     text = source.text
     for path, value in changes.items():
         text = replace_value(text, path, value)
-    return parse_yaml(TopologyFile(source.path, source.places.file, text.encode())).data, list_block_lines(text)
+    for keys, setting in settings.items():
+        text = set_value(text, keys, setting)
+    adapted = parse_yaml(TopologyFile(source.path, source.places.file, text.encode()), _SECTION)
+    return adapted.data, list_block_lines(text)

@@ -76,6 +76,13 @@ def replace_value(text: str, path: Path, value: Any) -> str:
     return text[: node.start] + render_flow(value) + text[node.end :]
 
 
+def set_value(text: str, path: Sequence[str], value: Any) -> str:
+    """Return the YAML text with a value at a key path, which may or may not exist."""
+    text = _unshare_path(text, tuple(path))
+    exists = len(_follow_path(_compose(text), tuple(path))) > len(path)
+    return replace_value(text, tuple(path), value) if exists else insert_entry(text, path, value)
+
+
 def list_block_lines(text: str) -> list[str]:
     """Return the lines of a document's top-level mapping with their comments, or none if it is in flow style."""
     root = _compose(text)

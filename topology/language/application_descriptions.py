@@ -32,6 +32,7 @@ APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
         "An application's end-to-end test: a readiness path, and steps that write a record and read it back.",
         "判断应用是否正常的方法：就绪检查路径，以及写入记录并读回的步骤。",
     ),
+    "ProbeUpload": Text("A file that a probe step uploads.", "探针步骤上传的文件。"),
     "ProbeStep": Text(
         "One HTTP request, SQL statement or command. `{mark}`, `{SECRET}` and `{KEPT_NAME}` are replaced by values.",
         "一次 HTTP 请求、一条 SQL 语句或一条命令；其中的 `{mark}`、`{密钥名}` 与 `{保留值名}` 会被替换为相应的值。",
@@ -180,7 +181,7 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "headers": Text("Headers for every HTTP step.", "每个 HTTP 步骤都发送的请求头。"),
         "login": Text(
-            "Steps that run first, and again after an HTTP 401.", "最先执行的步骤；收到 HTTP 401 后再次执行。"
+            "Steps that run first, and again when the session has expired.", "最先执行的步骤；会话过期后再次执行。"
         ),
         "write": Text("Steps that write a record that contains `{mark}`.", "写入一条含 `{mark}` 的记录的步骤。"),
         "read": Text(
@@ -189,6 +190,15 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "cleanup": Text("Steps that delete the record.", "删除该记录的步骤。"),
         "timeout": Text("Timeout for one step.", "单个步骤的超时时间。"),
+        "encoding": Text(
+            "The encoding in which the application expects paths, forms and `body`.",
+            "应用要求路径、表单与 `body` 使用的编码。",
+        ),
+    },
+    "ProbeUpload": {
+        "name": Text("The file's name.", "文件名。"),
+        "content": Text("The file's content, as text.", "文本形式的文件内容。"),
+        "type": Text("The file's media type.", "文件的媒体类型。"),
     },
     "ProbeStep": {
         "get": _describe_method("GET"),
@@ -208,12 +218,22 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "body": Text("The request body, as text.", "文本形式的请求体。"),
         "json_body": Text("The request body, sent as JSON.", "以 JSON 发送的请求体。"),
         "form": Text("The request body, sent as URL-encoded form fields.", "以 URL 编码表单发送的请求体。"),
+        "files": Text(
+            "Files to upload, by form field. They are sent with `form` as a multipart form.",
+            "按表单字段列出的上传文件，与 `form` 一起以 multipart 表单发送。",
+        ),
         "keep": Text(
             "Response values to save for later steps, each from a dotted JSON path, `header:NAME`, "
-            "`header:NAME:last` or `body`.",
-            "供后续步骤使用的值，取自以点分隔的 JSON 路径、`header:名称`、`header:名称:last` 或 `body`。",
+            "`header:NAME:last`, `header:NAME:query.KEY`, `cookie:NAME`, `html:NAME`, `after:TEXT` or `body`.",
+            "供后续步骤使用的值，取自以点分隔的 JSON 路径、`header:名称`、`header:名称:last`、`header:名称:query.键`、"
+            "`cookie:名称`、`html:名称`、`after:文本` 或 `body`。",
         ),
         "contains": Text("Text that the response must contain.", "响应须包含的文本。"),
+        "missing": Text(
+            "In a read step, the text with which a successful response says that the record does not exist. Any "
+            "other response without the `contains` text is then unknown.",
+            "读取步骤中，成功响应用以表示记录不存在的文本。设置后，其他不含 `contains` 文本的响应均视为未知。",
+        ),
         "counts": Text(
             "Whether a read step checks the test record or the file attached to it.", "读取步骤检查的是记录还是其文件。"
         ),

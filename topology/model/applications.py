@@ -12,13 +12,14 @@ from topology.model.values import CommandLine, Count, Duration, Login, Name, Por
 
 MAX_NEEDS = 32
 _PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"
+_LOCAL_PART = r"[A-Za-z0-9_\u4e00-\u9fff][A-Za-z0-9._@+\u4e00-\u9fff-]{0,99}"
 
 ValueName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,30}$")]
 """The name of a variable in an application's templates and probes. It has no hyphens, so that Jinja accepts it."""
 ApplicationName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]{2,62}$")]
 StorageName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{2,62}$")]
 AbsolutePath = Annotated[str, StringConstraints(pattern=rf"^(/{_PATH_PART}){{2,12}}$")]
-RelativePath = Annotated[str, StringConstraints(pattern=rf"^{_PATH_PART}(/{_PATH_PART}){{0,11}}$")]
+RelativePath = Annotated[str, StringConstraints(pattern=rf"^{_LOCAL_PART}(/{_LOCAL_PART}){{0,11}}$")]
 PackageName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9+.-]{1,79}$")]
 UnitName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.@-]{0,79}\.service$")]
 DomainName = Annotated[str, StringConstraints(pattern=r"^([a-z0-9][a-z0-9-]{0,62}\.){1,8}[a-z][a-z0-9-]{1,62}$")]
@@ -28,6 +29,8 @@ HeaderName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9-]{0,
 SingleLine = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{1,1000}$")]
 DownloadUrl = Annotated[str, StringConstraints(pattern=r"^https?://[!-~]{1,500}$")]
 Checksum = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
+FormValue = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{0,1000}$")]
+MediaType = Annotated[str, StringConstraints(pattern=r"^[a-z]{1,30}/[A-Za-z0-9.+-]{1,100}$")]
 ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
 
 
@@ -106,6 +109,14 @@ class Program(Strict):
     jobs: Annotated[Mapping[Name, Job], Field(max_length=32)] = {}
 
 
+class ProbeUpload(Strict):
+    """A file in a probe's multipart form."""
+
+    name: SingleLine
+    content: ProbeText
+    type: MediaType = "text/plain"
+
+
 class ProbeStep(Strict):
     """One HTTP request, SQL statement or command of an application's probe. `{name}` is replaced by a variable.
 
@@ -123,9 +134,11 @@ class ProbeStep(Strict):
     headers: Mapping[HeaderName, SingleLine] = {}
     body: ProbeText | None = None
     json_body: JsonValue = None
-    form: Mapping[SingleLine, SingleLine] = {}
+    form: Mapping[SingleLine, FormValue] = {}
+    files: Mapping[SingleLine, ProbeUpload] = {}
     keep: Mapping[ValueName, SingleLine] = {}
     contains: SingleLine | None = None
+    missing: SingleLine | None = None
     counts: Literal["record", "file"] = "record"
 
 
@@ -142,6 +155,7 @@ class Probe(Strict):
     read: ProbeSteps = ()
     cleanup: ProbeSteps = ()
     timeout: Duration = 5
+    encoding: Literal["utf-8", "gbk", "gb18030", "big5"] = "utf-8"
 
 
 class Application(Strict):

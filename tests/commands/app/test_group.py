@@ -6,8 +6,10 @@ import codecs
 import errno
 import io
 import json
+import os
 import re
 import shutil
+import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -148,6 +150,10 @@ def test_add_that_does_not_fit_changes_nothing(
     [
         (("helth", "cases", *SMALL), "application-request-invalid"),
         (("health", "a: b", *SMALL), "application-request-invalid"),
+        (("health", "cases", *SMALL, "--size-gb", "5"), "application-request-invalid"),
+        (("health", "cases", *SMALL, "--database", "records", "--size-gb", "files=5"), "application-request-invalid"),
+        (("health", "cases", *SMALL, "--database", "records", "--size-gb", "0"), "application-request-invalid"),
+        (("health", "cases", *SMALL, "--allow-drills", "site,hosts"), "application-request-invalid"),
         (("health", "cases", "--template", "large", "--tier", "standard"), "application-request-invalid"),
         (("health", "notes", *SMALL), "application-already-exists"),
         (("health", "cases", *SMALL, "--database", "files"), "application-service-unknown"),
@@ -308,3 +314,64 @@ def test_deploy_refuses_a_broken_template_before_it_starts(
 
     assert run_cli(cli.app, ["deploy", str(town), "--json"]) == 3
     assert [finding["id"] for finding in json.loads(capsys.readouterr().out)["findings"]] == ["T399"]
+
+
+@pytest.mark.parametrize("is_ready_made", [True, False])
+def test_options_set_dr_count_sizes_and_consent(run: Run, town: Path, wiki: Path, *, is_ready_made: bool) -> None:
+    """The size of one need overrides that of all, whatever their order."""
+    needs = ("--from", wiki) if is_ready_made else ("--database", "records", "--store", "files")
+    options = ("--dr-count", 1, "--size-gb", "db=2", "--size-gb", 3, "--allow-drills", "site, host")
+
+    run("add", town, "health", "wiki", *SMALL, *needs, *options)
+
+    added = load_cloud(town).departments["health"].applications["wiki"]
+    assert [need.size_gb for need in added.needs.values()] == [2, 3]
+    assert (added.dr_count, added.drills.allow) == (1, ("host", "site"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("example", sorted(path.parent.name for path in ROOT.glob("examples/*/application.yaml")))
+def test_added_example_passes_the_gate(run: Run, tmp_path: Path, example: str, capsys) -> None:
+    """The starter topology schedules a drill, so the application's consent is needed."""
+    assert run_cli(cli.app, ["init", str(tmp_path / "mycity")]) == 0
+    path = tmp_path / "mycity/mycity.yaml"
+    for words in (("init", "-q"), ("add", "."), ("-c", "user.name=a", "-c", "user.email=a@b", "commit", "-qm", "a")):
+        subprocess.run(["git", "-C", path.parent, *words], check=True)
+    capsys.readouterr()
+    options = ("--template", "small-app", "--tier", "standard", "--dr-count", 1, "--allow-drills", "all")
+
+    assert run("add", path, "health", "tickets", "--from", example, *options)["fits"]
+
+    assert run_cli(cli.app, ["validate", str(path), "--strict", "--base", "HEAD"]) == 0, capsys.readouterr()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_add_as_root_keeps_the_owner_of_the_files(run: Run, town: Path, wiki: Path) -> None:
+    """The files that it creates belong to the same account."""
+    for path in (town.parent, town):
+        os.chown(path, 1234, 4321)
+
+    run("add", town, "health", "wiki", *SMALL, "--from", wiki)
+
+    assert {(path.stat().st_uid, path.stat().st_gid) for path in town.parent.rglob("*")} == {(1234, 4321)}
+
+
+def test_files_saved_on_windows_are_added_as_unix_text(run: Run, town: Path, wiki: Path) -> None:
+    """A table for download keeps its BOM and line ends, and so does a binary file without a suffix."""
+    kept = {"opt/申请表（空白）.csv": b"\xef\xbb\xbfa,b\r\n", "opt/key": b"\xff\x81\r\n\x02"}
+    saved = {
+        "opt/run": b"\xef\xbb\xbf#!/bin/sh\r\necho\r\n",
+        "etc/wiki/wiki.yml.j2": "url: {{ db.url }}\r\n".encode("utf-16"),
+        "opt/.DS_Store": b"\0",
+    }
+    for name, content in (kept | saved).items():
+        (wiki / "files" / name).write_bytes(content)
+
+    run("add", town, "health", "wiki", *SMALL, "--from", wiki)
+
+    program = load_cloud(town).departments["health"].applications["wiki"].program
+    found = {one.source_name: (one.content, one.is_executable) for one in read_program_files(town.parent, program)}
+    assert found == {name: (content, False) for name, content in kept.items()} | {
+        "opt/run": (b"#!/bin/sh\necho\n", True),
+        "etc/wiki/wiki.yml.j2": (b"url: {{ db.url }}\n", False),
+    }

@@ -57,11 +57,10 @@ def test_record_is_written_read_and_deleted_after_one_login(build: BuildProbe, t
 
     assert set(receipt.kept) == {"file", "id"}
     assert read_presence(probe, receipt) == (PRESENT, PRESENT)
-    assert read_presence(probe, replace(receipt, mark="mark-2")) == (MISSING, MISSING)
     probe.clean_up(INSTANCE, receipt)
     probe.clean_up(INSTANCE, receipt)
-    assert (tracker.stored, read_presence(probe, receipt)) == ({}, (MISSING, MISSING))
     assert sum(request.path == "/login" for request in tracker.requests) == 1
+    assert (tracker.stored, read_presence(probe, receipt)) == ({}, (MISSING, MISSING))
 
 
 def test_application_gets_its_name_and_no_client_certificate() -> None:
@@ -99,6 +98,7 @@ def test_lost_file_and_lost_record_are_told_apart(build: BuildProbe, tracker: Tr
     """A file whose id comes from a missing record is missing too."""
     probe = build()
     receipt = probe.write(INSTANCE, "mark")
+    assert read_presence(probe, replace(receipt, mark="other")) == (MISSING, MISSING)
     del tracker.stored[f"/files/{receipt.kept['file']}"]
     assert read_presence(probe, receipt) == (PRESENT, MISSING)
 
@@ -168,7 +168,7 @@ def test_kept_values_are_sent_only_as_data(build: BuildProbe, tracker: Tracker) 
     """They are quoted in paths, keep their JSON type, and are not searched for placeholders."""
     tracker.overrides["POST /a"] = (200, json.dumps({"text": '../x?y={key} "z"', "number": 7}), {})
     second = {"post": "/search?q={text}", "json_body": {"n": "{number}", "t": "#{number} {text} {other}"}}
-    build(write=[{"post": "/a", "keep": {"text": "text", "number": "number"}}, second]).write(INSTANCE, "mark")
+    build(write=[{"post": "/a", "keep": {"text": "text", "number": "number"}}, second], read=[]).write(INSTANCE, "mark")
 
     assert tracker.requests[-1].path == "/search?q=..%2Fx%3Fy%3D%7Bkey%7D%20%22z%22"
     assert json.loads(tracker.requests[-1].body) == {"n": 7, "t": '#7 ../x?y={key} "z" {other}'}

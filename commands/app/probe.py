@@ -1,0 +1,84 @@
+"""`govcloud app probe`: tries an application's probe against a URL, and prints each step."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from commands.app.secrets import read_secret_option
+from govcloud.console import Console
+from govcloud.errors import AnswerNo, OutcomeUnknown, TopologyInvalid, WrongUsage
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from health.probes.step_sender import HTTP_METHODS
+from health.probes.trial import TRIAL_CHECKS, ProbeTrial, list_steps
+from health.verdicts import Verdict
+from topology.checks.application_probes import check_probe
+from topology.derived.applications import DeclaredApplication, find_application, list_applications
+from topology.editing.application_folder import read_application_folder
+from topology.language.suggestions import suggest_value
+from topology.load import load_cloud
+from topology.model.applications import Application, Probe, ProbeStep
+
+_VERDICTS = {
+    Verdict.PASS: Text("pass", "通过"),
+    Verdict.FAIL: Text("FAIL", "失败"),
+    Verdict.UNKNOWN: Text("UNKNOWN", "未知"),
+}
+
+
+def try_probe(
+    console: Console, source: Path, name: str, url: str, secret_options: Sequence[str], ca_file: Path | None
+) -> int:
+    """Return 0 if every check passes, 1 if one fails, and otherwise 6."""
+    spec = _read_application(source, name)
+    places = {id(step): (phase, number) for phase, number, step in list_steps(spec.probe or Probe())}
+    steps: list[dict[str, Any]] = []
+
+    def print_step(step: ProbeStep, outcome: int | NoAnswer, seconds: float) -> None:
+        # The path keeps its placeholders, because their values may be secrets.
+        request = next(f"{method.upper()} {path}" for method in HTTP_METHODS if (path := getattr(step, method)))
+        (phase, number), status = places[id(step)], outcome if isinstance(outcome, int) else None
+        steps.append({"phase": phase, "step": number, "request": request, "status": status, "seconds": seconds})
+        console.say(f"  {phase} {number}: {request} -> {status or '-'} ({seconds * 1000:.0f} ms)")
+
+    trial = ProbeTrial(spec, url, _read_secrets(console, secret_options), ca_file, print_step)
+    results = []
+    for result in trial.run_checks():
+        results.append(result)
+        parts = (_VERDICTS[result.verdict], TRIAL_CHECKS[result.check], result.reason)
+        console.say(Text(": ".join(one.en for one in parts if one.en), "：".join(one.zh for one in parts if one.zh)))
+    verdicts = {one.check: one.verdict for one in results}
+    if "write" in verdicts and verdicts.get("deleted") is not Verdict.PASS:
+        console.note(Text(f"a test record may remain: {trial.mark}", f"可能留有测试记录：{trial.mark}"))
+    codes = {Verdict.FAIL: AnswerNo.exit_code, Verdict.UNKNOWN: OutcomeUnknown.exit_code}
+    code = min((codes[verdict] for verdict in verdicts.values() if verdict in codes), default=0)
+    checks = [{"check": one.check, "verdict": one.verdict, "reason": one.reason.say(console.lang)} for one in results]
+    console.print_document({"ok": not code, "exit_code": code, "mark": trial.mark, "checks": checks, "steps": steps})
+    return code
+
+
+def _read_application(source: Path, name: str) -> Application:
+    if not name:
+        folder = read_application_folder(source)
+        if findings := check_probe(DeclaredApplication("", "", folder.spec), folder.places):
+            raise TopologyInvalid(findings)
+        return folder.spec
+    cloud = load_cloud(source)
+    if application := find_application(cloud, name):
+        return application.spec
+    what = Text(f"there is no application {name!r}", f"没有名为 {name!r} 的应用")
+    fix = suggest_value(name, [one.current_name for one in list_applications(cloud)])
+    raise WrongUsage(what, code="probe-trial-invalid", where="APP", fix=fix)
+
+
+def _read_secrets(console: Console, options: Sequence[str]) -> dict[str, str]:
+    given = {}
+    for key, _, file in (option.partition("=") for option in options):
+        # The option is not quoted in the error, because someone may have written the secret itself.
+        if file != "-" and not (file and Path(file).exists()):
+            what = Text("write NAME=FILE, with a file that holds the secret", "请写 名称=文件，密钥须保存在该文件中")
+            raise WrongUsage(what, code="probe-trial-invalid", where="--secret")
+        given[key] = read_secret_option(console, Path(file), rotate=False) or ""
+    return given

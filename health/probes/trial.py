@@ -1,0 +1,156 @@
+"""Tries an application's probe against a URL, for `govcloud app probe`. It needs no deployed cloud."""
+
+from __future__ import annotations
+
+import secrets
+import ssl
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from govcloud.errors import InputInvalid, WrongUsage
+from govcloud.parallel import NoAnswer, NotReached
+from govcloud.text import NOTHING, Text
+from health.probes.credentials import ProbeCredentials
+from health.probes.http_client import DEFAULT_PORTS
+from health.probes.step_values import list_placeholders
+from health.probes.transaction import Presence, StepObserver, TransactionProbe, WriteReceipt, can_delete_by_mark
+from health.verdicts import Verdict
+from inventories.applications import ApplicationInstance, DeployedApplication
+from topology.model.applications import Application, Probe, ProbeStep
+
+TRIAL_CHECKS = {
+    "ready": Text("the application is ready", "应用已就绪"),
+    "write": Text("a test record is written", "写入测试记录"),
+    "read": Text("the record is read back", "读回该记录"),
+    "control": Text("a record that was never written is missing", "从未写入的记录被判为缺失"),
+    "cleanup": Text("the record is deleted", "删除该记录"),
+    "deleted": Text("the deleted record is missing", "已删除的记录被判为缺失"),
+}
+
+
+@dataclass(frozen=True)
+class TrialResult:
+    """The result of one of TRIAL_CHECKS. `reason` is empty if it passed."""
+
+    check: str
+    verdict: Verdict = Verdict.PASS
+    reason: Text = NOTHING
+
+
+class ProbeTrial:
+    """One run of a probe against a URL. Raises WrongUsage or InputInvalid before anything is sent."""
+
+    def __init__(
+        self, spec: Application, url: str, given: Mapping[str, str], ca_file: Path | None, observe: StepObserver
+    ) -> None:
+        declared = [key for key, need in spec.needs.items() if need.secret]
+        self._spec = probe = _select_http_steps(spec.probe or Probe())
+        _require_secrets(probe, declared, given)
+        host, port, is_tls = _parse_url(url)
+        self._instance = ApplicationInstance(host, "", host, active=True)
+        application = DeployedApplication(
+            name=host, title=NOTHING, tier=spec.tier, is_managed=False, is_single_instance=False, dns_service="",
+            dns_name=host, port=port, tls=is_tls, user="", instances=(self._instance,), databases={},
+            secret_names={key: key for key in declared}, services=(), probe=probe,
+        )  # fmt: skip
+        credentials = ProbeCredentials(_read_authorities(ca_file) if is_tls else "", passwords=given)
+        self._probe = TransactionProbe(application, credentials, observe=observe)
+        self.mark = f"govcloud-trial-{secrets.token_hex(8)}"
+
+    def run_checks(self) -> Iterator[TrialResult]:
+        """Yield the result of each check. The test record is deleted also after a failure or an interruption."""
+        probe, instance = self._probe, self._instance
+        yield (ready := _attempt("ready", partial(probe.check_ready, instance)))
+        if ready.verdict is not Verdict.PASS or not self._spec.write:
+            return
+        try:
+            receipt = probe.write(instance, self.mark)
+        except (NoAnswer, KeyboardInterrupt) as error:
+            if not isinstance(error, NotReached) and can_delete_by_mark(self._spec):
+                _attempt("cleanup", partial(probe.clean_up, instance, WriteReceipt(self.mark, {})))
+            if isinstance(error, KeyboardInterrupt):
+                raise
+            yield TrialResult("write", Verdict.FAIL, error.what)
+            return
+        try:
+            yield TrialResult("write")
+            yield self._expect("read", receipt, Presence.PRESENT)
+            unwritten = replace(receipt, mark=f"govcloud-trial-{secrets.token_hex(8)}")
+            yield self._expect("control", unwritten, Presence.MISSING)
+        finally:
+            cleanup = _attempt("cleanup", partial(probe.clean_up, instance, receipt))
+        if self._spec.cleanup:
+            yield cleanup
+            if cleanup.verdict is Verdict.PASS:
+                yield self._expect("deleted", receipt, Presence.MISSING)
+
+    def _expect(self, check: str, receipt: WriteReceipt, wanted: Presence) -> TrialResult:
+        found = self._probe.read(self._instance, receipt)
+        # Many applications keep the file of a deleted record for a while.
+        states = {found.record} if check == "deleted" else {found.record, found.file or found.record}
+        if states == {wanted}:
+            return TrialResult(check)
+        reason = Text(found.reason, found.reason) if found.reason else Text("the probe found it", "探针找到了该记录")
+        return TrialResult(check, Verdict.UNKNOWN if Presence.UNKNOWN in states else Verdict.FAIL, reason)
+
+
+def list_steps(probe: Probe) -> Iterator[tuple[str, int, ProbeStep]]:
+    """Yield each step with its phase and its number in that phase."""
+    for phase in ("login", "write", "read", "cleanup"):
+        yield from ((phase, number, step) for number, step in enumerate(getattr(probe, phase), 1))
+
+
+def _attempt(check: str, action: Callable[[], None]) -> TrialResult:
+    try:
+        action()
+    except NoAnswer as error:
+        return TrialResult(check, Verdict.FAIL, error.what)
+    return TrialResult(check)
+
+
+def _select_http_steps(probe: Probe) -> Probe:
+    """Return the probe, without its cleanup if that needs a database or a host. Raises InputInvalid for other steps."""
+    phases = {phase for phase, _, step in list_steps(probe) if step.sql or step.command}
+    if phases - {"cleanup"} or not (probe.write or probe.ready):
+        what = Text("the application has no probe that uses only HTTP", "该应用没有仅使用 HTTP 的探针")
+        fix = Text("try `sql` and `command` steps by deploying to a lab", "请部署到实验环境以试验 sql 与 command 步骤")
+        raise InputInvalid(what, code="probe-trial-unsupported", where="probe", fix=fix)
+    return probe.model_copy(update={"cleanup": ()}) if phases else probe
+
+
+def _require_secrets(probe: Probe, declared: list[str], given: Mapping[str, str]) -> None:
+    steps = (*(step for _, _, step in list_steps(probe)), ProbeStep(headers=probe.headers))
+    used = {name for step in steps for name in list_placeholders(step)}.intersection(declared)
+    if wrong := sorted((used - given.keys()) | (given.keys() - set(declared))):
+        names = ", ".join(sorted(used)) or "-"
+        what = Text(f"a secret is missing or not declared: {wrong[0]}", f"密钥缺失或未声明：{wrong[0]}")
+        fix = Text(f"give --secret NAME=FILE for each of: {names}", f"请为以下各项提供 --secret 名称=文件：{names}")
+        raise WrongUsage(what, code="probe-trial-invalid", where="--secret", fix=fix)
+
+
+def _parse_url(url: str) -> tuple[str, int, bool]:
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        is_origin = not (parts.path.strip("/") or parts.query or parts.username)
+        if parts.scheme in DEFAULT_PORTS and parts.hostname and is_origin:
+            port = parts.port or DEFAULT_PORTS[parts.scheme]
+            return parts.hostname.encode("idna").decode(), port, parts.scheme == "https"
+    what = Text("the URL needs a scheme and a host, and no account or path", "URL 须含协议与主机，且不含账号与路径")
+    fix = Text("for example http://127.0.0.1:8000", "例如 http://127.0.0.1:8000")
+    raise WrongUsage(what, code="probe-trial-invalid", where="--url", fix=fix)
+
+
+def _read_authorities(ca_file: Path | None) -> str:
+    """Return the certificates in a file, by default those that this machine trusts, as PEM."""
+    try:
+        context = ssl.create_default_context(cafile=ca_file)
+    except OSError as error:
+        what = Text("this is not a readable file of PEM certificates", "这不是可读的 PEM 证书文件")
+        raise WrongUsage(what, code="probe-trial-invalid", where=f"--ca-file {ca_file}") from error
+    if ca_file:
+        return ca_file.read_text(encoding="ascii", errors="ignore")
+    return "".join(map(ssl.DER_cert_to_PEM_cert, context.get_ca_certs(binary_form=True)))
