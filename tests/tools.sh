@@ -41,6 +41,7 @@ has nft || installed="$installed nftables"
 has rsync || installed="$installed rsync"
 has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"
+ls /usr/share/postgresql/*/extension/postgis.control >/dev/null 2>&1 || installed="$installed postgresql-postgis"
 has chromium-headless-shell chromium chromium-browser google-chrome chrome || installed="$installed chromium-headless-shell"
 has shellcheck || installed="$installed shellcheck"
 has pre-commit || installed="$installed pre-commit"
@@ -50,6 +51,9 @@ has prometheus-blackbox-exporter || unpacked="$unpacked prometheus-blackbox-expo
 has etcd || unpacked="$unpacked etcd-server"
 has pgbackrest || unpacked="$unpacked pgbackrest"
 has pgbouncer || { unpacked="$unpacked pgbouncer" installed="$installed libevent-2.1-7 libc-ares2"; }
+# The schemas of these applications test migrations.
+[ -e "$tools/schemas/schema.sql.gz" ] || unpacked="$unpacked zabbix-server-pgsql"
+[ -e "$tools/schemas/pgsnapshot_schema_0.6.sql" ] || unpacked="$unpacked osmosis"
 if needs_conda; then
     has unzip || installed="$installed unzip"
     has zstd || installed="$installed zstd"
@@ -81,6 +85,9 @@ cd "$folder"
 for package in $unpacked; do
     apt_get download "$package"
     dpkg-deb --extract "$package"_*.deb .
+done
+for schema in usr/share/zabbix-server-pgsql/*.sql.gz usr/share/doc/osmosis/examples/pgsnapshot_schema_0.6.sql; do
+    [ ! -e "$schema" ] || install -D -m 644 -t "$tools/schemas" "$schema"
 done
 for program in usr/bin/promtool usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
     [ ! -e "$program" ] || install "$program" "$tools"

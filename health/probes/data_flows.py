@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from govcloud.text import Text, make_printable
 
+MAX_DETAIL_CHARACTERS = 4000
 _RETRY = Text("wait, then try again", "请稍后重试")
 _RESYNC = Text(
     "save any rows that you need from the target, then run `govcloud flow resync`",
@@ -42,8 +43,8 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
         Text("ask the server's administrator to set it", "请该服务器的管理员进行设置"),
     ),
     "source-table-missing": (
-        Text("the source has no such ordinary table", "源库中没有该普通表"),
-        Text("create the table, or list the partitions of a partitioned table", "请创建该表；分区表请列出其各分区"),
+        Text("the source has no such table, or it has no partition", "源库中没有该表，或该表没有分区"),
+        Text("create the table, or correct its name", "请创建该表，或更正表名"),
     ),
     "target-table-missing": (
         Text("a table is missing at the target", "目标库缺少表"),
@@ -84,7 +85,84 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     ),
     "objects-differ": (
         Text("an object differs between the two databases", "两个数据库的对象不一致"),
-        Text("make the same change at the other end", "请在另一端做相同的修改"),
+        Text(
+            "make the same change at the other end; before the cut-over, `govcloud wave start` copies new objects",
+            "请在另一端做相同的修改；割接前可用 `govcloud wave start` 复制新增的对象",
+        ),
+    ),
+    "rows-refused": (
+        Text("a row cannot be stored at the other end", "有行无法写入另一端"),
+        Text(
+            "correct the row, the column or the function; a started flow then continues by itself",
+            "请更正该行、列或函数，已启动的数据流随后会自动继续",
+        ),
+    ),
+    "transaction-open": (
+        Text("a replication slot waits for an open transaction", "复制槽正在等待未结束的事务"),
+        Text(
+            "end the transaction, which can be in any database of the server",
+            "请结束该事务；它可能在该服务器的任一库中",
+        ),
+    ),
+    "start-unfinished": (
+        Text("the first copy was interrupted", "首次复制已中断"),
+        Text(
+            "run `govcloud wave start` again; it keeps the copied rows",
+            "请重新执行 `govcloud wave start`；已复制的行会保留",
+        ),
+    ),
+    "already-cut-over": (
+        Text("the new database is already in use", "新数据库已启用"),
+        Text("nothing remains to be started", "无需再次开始迁移"),
+    ),
+    "source-newer": (
+        Text("the old server has a newer PostgreSQL than the cloud", "原服务器的 PostgreSQL 版本高于云上版本"),
+        Text("migrate to a service with that version", "请迁移到该版本的服务"),
+    ),
+    "extension-missing": (
+        Text("the new database lacks an extension that its owner cannot create", "新数据库缺少其属主无权创建的扩展"),
+        Text("install it in the new database as postgres", "请以 postgres 身份在新数据库中安装"),
+    ),
+    "role-missing": (
+        Text("a policy names a role that the new server lacks", "有策略引用了新服务器上不存在的角色"),
+        Text("create the role there as postgres", "请以 postgres 身份在新服务器上创建该角色"),
+    ),
+    "row-security-forced": (
+        Text("a table forces row security on its owner, which blocks the copy", "有表对属主强制启用行级安全，无法复制"),
+        Text(
+            "run ALTER TABLE ... NO FORCE ROW LEVEL SECURITY until the wave is removed",
+            "请在批次移除之前保持 ALTER TABLE ... NO FORCE ROW LEVEL SECURITY",
+        ),
+    ),
+    "not-owner": (
+        Text("govcloud's account does not have the rights of an object's owner", "govcloud 的账号没有某对象属主的权限"),
+        Text("make the account a member of the owning role", "请将该账号加入属主角色"),
+    ),
+    "text-not-utf8": (
+        Text(
+            "a table of this SQL_ASCII database has text that is not UTF-8", "该 SQL_ASCII 数据库的表含有非 UTF-8 文本"
+        ),
+        Text(
+            "convert it first, for example with convert_from(..., 'GBK')", "请先转换，例如使用 convert_from(..., 'GBK')"
+        ),
+    ),
+    "row-security-bypassed": (
+        Text(
+            "the application will own these tables, so their row security policies will not apply to it",
+            "应用将成为这些表的属主，其行级安全策略对应用不再生效",
+        ),
+        Text("do not cut over if the application relies on them", "如应用依赖这些策略，请勿割接"),
+    ),
+    "encoding-narrower": (
+        Text(
+            "the old database cannot store every text that the new one accepts",
+            "原数据库无法保存新数据库可接受的全部文本",
+        ),
+        Text("such a row blocks a roll-back until it is corrected", "此类行在更正之前会阻止回退"),
+    ),
+    "collation-differs": (
+        Text("the old and the new database sort text differently", "新旧数据库的文本排序规则不同"),
+        Text("give a column a COLLATE clause if its order matters", "如排序有影响，请为该列指定 COLLATE"),
     ),
     "privileged-client": (
         Text("a role cannot be kept out of the database", "无法阻止某角色访问数据库"),
@@ -120,7 +198,7 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
         Text("run `govcloud wave cut-over` or `roll-back`", "请执行 `govcloud wave cut-over` 或 `roll-back`"),
     ),
 }
-"""What each problem code of the agent means, and what to do about it."""
+"""What each problem or warning of the agent means, and what to do about it."""
 
 
 @dataclass(frozen=True)
@@ -162,5 +240,5 @@ def parse_flow_metrics(samples: Sequence[tuple[str, dict[str, str], float]], clo
 
 def explain_problem(code: str, detail: str) -> tuple[Text, Text]:
     """Return the error message and the suggested fix for a problem code of the data flow agent."""
-    (what, fix), detail = PROBLEMS.get(code, PROBLEMS["failed"]), make_printable(detail)
+    (what, fix), detail = PROBLEMS.get(code, PROBLEMS["failed"]), make_printable(detail, MAX_DETAIL_CHARACTERS)
     return Text(f"{what.en}: {detail}", f"{what.zh}：{detail}") if detail else what, fix

@@ -13,12 +13,19 @@ from typing import Any
 from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.hosts.flow_actions import run_flow_action
 from govcloud.errors import AnswerNo, OutsideFailed
+from govcloud.text import Text
 from health.probes.data_flows import explain_problem
 from inventories.loading import open_inventory, use_inventory_routes
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.run import require_second_person
 from operations.restore.service import NoteCallback, RestoreService
 from topology.load import read
+
+
+class AlreadyCutOver(OutsideFailed):
+    """`start` was requested for a database whose cut-over has finished."""
+
+    code = "flow-action-failed"
 
 
 @contextmanager
@@ -40,9 +47,20 @@ def perform_action(service: RestoreService, flow: str, action: str, *options: st
     Raises AnswerNo if the source's and the target's rows differ, and OutsideFailed for any other problem.
     """
     result = run_flow_action(service.fleet, service.hosts, flow, action, *options)
+    for what, fix in (explain_problem(*warning) for warning in result.get("warnings", ())):
+        service.note(Text(f"{flow}: warning: {what.en}; {fix.en}", f"{flow}：警告：{what.zh}；{fix.zh}"))
     if "problem" not in result:
         return result
     what, fix = explain_problem(result["problem"], result["detail"])
+    if result["problem"] == "already-cut-over":
+        raise AlreadyCutOver(what, where=flow, fix=fix)
+    if others := [explain_problem(*other) for other in result.get("others", ())]:
+        listed = [(what, fix), *others]
+        what = Text(
+            f"{len(listed)} obstacles:" + "".join(f"\n- {one.en}; {advice.en}" for one, advice in listed),
+            f"共 {len(listed)} 项障碍：" + "".join(f"\n- {one.zh}；{advice.zh}" for one, advice in listed),
+        )
+        fix = Text("remove them all, then repeat the command", "请全部排除后重新执行该命令")
     if result.get("differing_rows"):
         raise AnswerNo(what, code="flow-rows-differ", where=flow, fix=fix)
     raise OutsideFailed(what, code="flow-action-failed", where=flow, fix=fix)

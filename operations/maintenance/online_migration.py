@@ -8,7 +8,7 @@ from pathlib import Path
 
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
-from operations.data_flows.actions import open_flow_hosts, perform_change, plan_actions
+from operations.data_flows.actions import AlreadyCutOver, open_flow_hosts, perform_change, plan_actions
 from operations.data_flows.waves import measure_open_window
 from operations.maintenance.migrate import MigrationResult
 from operations.restore.report import record_restore_run
@@ -48,8 +48,12 @@ def migrate_online(path: Path, flow: ResolvedDataFlow, actions: list[str], note:
                 plan_actions(report, action, [flow.name])
                 perform_change(service, report, report.changes[-1], str(window_s))
         except (GovcloudError, KeyboardInterrupt) as error:
-            failure = error  # the report records it and does not pass it on
-            raise
+            if not (isinstance(error, AlreadyCutOver) and "cut-over" in actions):
+                failure = error  # the report records it and does not pass it on
+                raise
+            # The primary has finished the cut-over of an earlier command that was killed.
+            report.changes[-1].update(action="cut-over", state="done")
+            note(Text("the cut-over was already complete", "割接此前已完成"))
     note(Text(f"report: {report.page}", f"报告：{report.page}"))
     if failure:
         raise failure

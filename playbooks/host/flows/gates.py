@@ -70,7 +70,7 @@ class DatabaseGate:
         if names and self.is_external:
             raise FlowProblem("privileged-client", ", ".join(sorted(names)))
 
-    def close_database(self, turn: int) -> None:
+    def close_database(self, turn: int, timeout_s: float = SESSION_END_TIMEOUT_S) -> None:
         """Revoke CONNECT and terminate the clients' sessions. Raises FlowProblem if a client could still commit.
 
         `turn` is the counter to record, which must be higher than that of the other database.
@@ -85,7 +85,7 @@ class DatabaseGate:
             self.session.execute(f"GRANT CONNECT ON {self._database} TO SESSION_USER")
             if self.is_external:
                 self.session.execute(f"ALTER {self._database} SET default_transaction_read_only = on")
-        self._end_sessions()
+        self._end_sessions(min(timeout_s, SESSION_END_TIMEOUT_S))
         if prepared := fetch_value(self.session, PREPARED):
             raise FlowProblem("prepared-transaction", prepared)
         if remaining := self._list_grantees():
@@ -117,9 +117,9 @@ class DatabaseGate:
         """Return each client session's process ID and role, and whether that role can connect to a closed database."""
         return self.privileged.execute(CLIENTS, {"user": self.session.info.user, "name": APPLICATION_NAME}).fetchall()
 
-    def _end_sessions(self) -> None:
+    def _end_sessions(self, timeout_s: float) -> None:
         """Terminate all client sessions, including those still logging in. Raises FlowProblem on timeout."""
-        deadline = time.monotonic() + SESSION_END_TIMEOUT_S
+        deadline = time.monotonic() + timeout_s
         logins = set(self.privileged.execute(LOGINS))  # later logins are refused
         while (clients := self._list_clients()) or logins:
             if time.monotonic() > deadline:

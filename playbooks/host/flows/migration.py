@@ -15,20 +15,28 @@ from typing import Any
 
 import psycopg
 
+from playbooks.host.flows.downtime import limit_downtime
 from playbooks.host.flows.gates import DatabaseGate
-from playbooks.host.flows.objects import (
-    copy_large_objects,
-    copy_schema,
-    copy_sequences,
-    refresh_views,
-    require_same_objects,
+from playbooks.host.flows.objects import analyze_tables, copy_large_objects, copy_sequences, refresh_views
+from playbooks.host.flows.obstacles import list_obstacles, list_warnings
+from playbooks.host.flows.records import (
+    commit_heartbeat,
+    create_records,
+    forget_heartbeat,
+    hold_lock,
+    read_record,
+    write_record,
 )
-from playbooks.host.flows.records import commit_heartbeat, create_records, forget_heartbeat, hold_lock, read_record
 from playbooks.host.flows.replicator import FlowLayout, Replicator, open_replicator, prepare_target_session
-from playbooks.host.flows.rows import count_rows
-from playbooks.host.flows.settings import FlowProblem, FlowSpec, fetch_value
+from playbooks.host.flows.rows import TableDifference, count_rows
+from playbooks.host.flows.schema import SchemaPair
+from playbooks.host.flows.settings import FlowProblem, FlowSpec, fetch_value, raise_problems
 from playbooks.host.flows.slots import FlowSlot
-from playbooks.host.flows.tables import check_source_tables, read_tables
+from playbooks.host.flows.tables import read_tables
+
+FIRST_COPY = "first copy"
+"""The record in the new database that is true until its first copy has all tables, rows and indexes."""
+COPY_ATTEMPTS = 3
 
 
 @dataclass(frozen=True)
@@ -54,27 +62,52 @@ class Migration:
 
     old: MigrationSide
     new: MigrationSide
+    schemas: SchemaPair
 
     def start_copy(self) -> dict[str, Any]:
-        """Close the new database to clients, copy the schema and rows into it, and return the row counts.
+        """Close the new database to clients, copy the schema and rows into it, and return the row counts and warnings.
 
-        Raises FlowProblem if the new database is already in use.
+        A repeated call continues an interrupted copy, or adds the objects that have been created since. Raises
+        FlowProblem, with all obstacles, if the old database cannot be migrated or the new one is already in use.
         """
         forward = self.old.outflow
         with self._lock_both():
-            forward.slot.check_server()
-            check_source_tables(forward.flow, read_tables(forward.source, forward.flow))
-            tables = read_tables(forward.target, forward.flow)
             if self.old.gate.read_closure():
-                raise FlowProblem("target-in-use")
-            if not self.new.gate.read_closure():
-                for name, table in tables.items():
-                    if fetch_value(forward.target, f"SELECT true FROM {table.quoted_name} LIMIT 1"):
-                        raise FlowProblem("target-in-use", name)
+                raise FlowProblem("both-closed" if self.new.gate.read_closure() else "already-cut-over")
+            is_open = not self.new.gate.read_closure()
+            raise_problems([*list_obstacles(forward), *(self._list_used_tables() if is_open else ())])
+            self.schemas.copy_settings()
+            if is_open:
                 self.new.gate.close_database(turn=1)
-            if not tables:
-                copy_schema(forward.flow.source, forward.flow.target)
-            return count_rows(forward.compare_tables())
+                raise_problems(self._list_used_tables())  # a client may have written just before it was locked out
+                write_record(forward.target, FIRST_COPY, value=True)
+            found = self._copy_tables(COPY_ATTEMPTS)
+            self.schemas.copy_missing("post-data")
+            write_record(forward.target, FIRST_COPY, value=False)
+            return count_rows(found) | {"warnings": list(list_warnings(forward.source, forward.target))}
+
+    def _list_used_tables(self) -> Iterator[FlowProblem]:
+        target = self.old.outflow.target
+        tables = read_tables(target, self.old.outflow.flow).items()
+        if used := [name for name, one in tables if fetch_value(target, f"SELECT true FROM {one.quoted_name} LIMIT 1")]:
+            yield FlowProblem("target-in-use", ", ".join(used))
+
+    def _copy_tables(self, attempts: int) -> dict[str, TableDifference]:
+        """Create the missing tables and copy the rows. If a table is created meanwhile, the copied rows are kept."""
+        forward = self.old.outflow
+        self.schemas.copy_missing("pre-data")
+        try:
+            if read_record(forward.target, FIRST_COPY):
+                return forward.resynchronise(overwrite=True, is_atomic=False)
+            return forward.compare_tables()
+        except FlowProblem as problem:
+            if attempts == 1 or problem.code not in {"target-table-missing", "tables-changed"}:
+                raise
+        return self._copy_tables(attempts - 1)
+
+    def _require_first_copy(self) -> None:
+        if read_record(self.new.gate.session, FIRST_COPY):
+            raise FlowProblem("start-unfinished")
 
     def catch_up(self) -> str:
         """Replicate from the database that clients use to the other one, and return the migration's phase."""
@@ -91,6 +124,7 @@ class Migration:
         """
         with self._lock_both():
             side = self._find_last_writer()
+            self._require_first_copy()
             if closure := side.gate.read_closure():
                 if closure["is_final"]:
                     raise FlowProblem("both-closed")
@@ -112,12 +146,12 @@ class Migration:
                 if wanted.gate.read_closure():
                     self._reopen(wanted)
                 return {}
-            rows, layout = _prepare_switch(current, wanted)
+            self._require_first_copy()
+            rows, layout = self._prepare_switch(current, wanted)
             if (began := time.monotonic()) > deadline:
                 raise FlowProblem("window-closed")
             try:
-                current.gate.close_database(turn=wanted.gate.read_closure()["turn"] + 1)
-                _finish_copy(current.outflow, wanted.outflow, layout, began)
+                self._finish_copy(current, wanted, layout)
             except Exception:
                 with suppress(psycopg.Error):  # the agent reopens it when it is reachable again
                     current.gate.open_database()
@@ -155,39 +189,42 @@ class Migration:
         self._get_other(side).gate.finalise_closure()
         side.gate.open_database()
 
+    def _prepare_switch(self, current: MigrationSide, wanted: MigrationSide) -> tuple[dict[str, Any], FlowLayout]:
+        """Do the parts of a cut-over or roll-back that need no downtime, such as comparing all rows.
 
-def _prepare_switch(current: MigrationSide, wanted: MigrationSide) -> tuple[dict[str, Any], FlowLayout]:
-    """Do the parts of a cut-over or roll-back that need no downtime, such as comparing all rows.
+        Returns the row counts, and the table definitions for the data flow that will run in the reverse direction.
+        """
+        flow, reverse = current.outflow, wanted.outflow
+        self.schemas.require_equal()
+        rows = count_rows(flow.compare_tables())
+        copy_large_objects(flow.source, flow.target)
+        refresh_views(flow.source, flow.target)
+        if wanted is self.new:
+            analyze_tables(flow.target)
+        layout = reverse.reset_publication()
+        with reverse.slot.open_snapshot(reverse.source, temporary=False):
+            pass
+        self.schemas.require_equal()
+        for _ in range(2):  # the second pass applies what was written during the first, which can be long
+            flow.catch_up()
+        current.gate.check_clients()
+        return rows, layout
 
-    Returns the row counts, and the table definitions for the data flow that will run in the reverse direction.
-    """
-    flow, reverse = current.outflow, wanted.outflow
-    require_same_objects(flow.source, flow.target)
-    rows = count_rows(flow.compare_tables())
-    copy_large_objects(flow.source, flow.target)
-    refresh_views(flow.source, flow.target)
-    layout = reverse.reset_publication()
-    with reverse.slot.open_snapshot(reverse.source, temporary=False):
-        pass
-    for _ in range(2):  # the second pass applies what was written during the first, which can be long
-        flow.catch_up()
-    current.gate.check_clients()
-    return rows, layout
+    def _finish_copy(self, current: MigrationSide, wanted: MigrationSide, layout: FlowLayout) -> None:
+        """Close the database in use, copy its last changes, and record the LSN at which the reverse flow starts.
 
-
-def _finish_copy(flow: Replicator, reverse: Replicator, layout: FlowLayout, closed_at: float) -> None:
-    """Copy the last changes while both databases are closed, and record the LSN at which the reverse flow starts.
-
-    Raises FlowProblem if the downtime since `closed_at` exceeds the wave's `max_downtime`.
-    """
-    require_same_objects(flow.source, flow.target)
-    with flow.take_turn():
-        flow.apply_changes()
-    copy_sequences(flow.source, flow.target)
-    copy_large_objects(flow.source, flow.target)
-    reverse.record_start(layout, commit_heartbeat(reverse.source, reverse.flow.slot)[1])
-    if (seconds := time.monotonic() - closed_at) > (flow.flow.max_downtime_s or 0):
-        raise FlowProblem("downtime-exceeded", f"{seconds:.1f} s")
+        Raises FlowProblem as soon as this has taken the wave's `max_downtime`.
+        """
+        flow, reverse = current.outflow, wanted.outflow
+        turn, connections = wanted.gate.read_closure()["turn"] + 1, (flow.source, flow.slot.session, flow.target)
+        with limit_downtime(flow.flow.max_downtime_s or 0, connections) as measure_time_left:
+            current.gate.close_database(turn, measure_time_left())
+            self.schemas.require_equal(measure_time_left())
+            with flow.take_turn():
+                flow.apply_changes()
+            copy_sequences(flow.source, flow.target)
+            copy_large_objects(flow.source, flow.target)
+            reverse.record_start(layout, commit_heartbeat(reverse.source, reverse.flow.slot)[1])
 
 
 @contextmanager
@@ -212,4 +249,5 @@ def open_migration(flow: FlowSpec, *, is_starting: bool = False) -> Iterator[Mig
                 forward,
             ),
             MigrationSide("cut-over", DatabaseGate(reverse.source, privileged, is_external=False), reverse),
+            SchemaPair(forward.source, forward.target, flow.source, flow.target),
         )

@@ -1,65 +1,43 @@
-"""Copies what logical replication leaves out: the schema, sequences, large objects and materialized views."""
+"""Copies what logical replication leaves out: sequences, large objects and the contents of materialized views."""
 
 from __future__ import annotations
-
-import subprocess
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from psycopg import sql
 
 from playbooks.host.database.patroni_limits import Connection
-from playbooks.host.flows.settings import FlowEndpoint, FlowProblem, fetch_value
-from playbooks.host.flows.tables import USER_SCHEMA
-from playbooks.host.paths import PROGRAMS
+from playbooks.host.flows.settings import fetch_value, use_application_settings
+from playbooks.host.flows.tables import NOT_IN_EXTENSION, USER_SCHEMA
 
-SCHEMA_TIMEOUT_S = 3600
+CHUNK_BYTES = 1 << 20
 RELATIONS = f"""
 SELECT format('%%I.%%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind = %s AND relispopulated AND {USER_SCHEMA} ORDER BY c.oid
+WHERE relkind = %s AND relispopulated AND {USER_SCHEMA} AND {NOT_IN_EXTENSION} ORDER BY c.oid
 """
-# Names only, because each major version prints definitions differently. Users' objects have OIDs from 16384.
-OBJECTS = """
-SELECT concat_ws(' ', o.type, o.identity, body) FROM (
-    SELECT tableoid, oid, NULL FROM pg_class WHERE relpersistence <> 't'
-    UNION ALL SELECT tableoid, oid, left(md5(prosrc), 8) FROM pg_proc
-    UNION ALL SELECT tableoid, oid, NULL FROM pg_constraint WHERE conparentid = 0 AND contype <> 'n'
-    UNION ALL SELECT tableoid, oid, NULL FROM pg_trigger WHERE NOT tgisinternal
-    UNION ALL SELECT tableoid, oid, NULL FROM pg_policy
-    UNION ALL SELECT 'pg_type'::regclass::oid, enumtypid, enumlabel::text COLLATE "C" FROM pg_enum
-) listed (class, id, body), pg_identify_object(class, id, 0) o
-WHERE id >= 16384 AND o.identity !~ '(^| on )(pg_[a-z0-9_]+|govcloud_flows)[.]'
-    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = class AND objid = id AND deptype = 'e')
+# An object can exceed the size limit of a value. Only a large one is opened for its size, because it then stays open.
+LARGE_OBJECTS = f"""
+SELECT oid, size, CASE WHEN size < {CHUNK_BYTES} THEN md5(head) ELSE (
+    SELECT md5(string_agg(md5(lo_get(oid, start, {CHUNK_BYTES})), '' ORDER BY start))
+    FROM generate_series(0, size - 1, {CHUNK_BYTES}) start) END
+FROM pg_largeobject_metadata, lo_get(oid, 0, {CHUNK_BYTES}) head, LATERAL (
+    SELECT CASE WHEN length(head) < {CHUNK_BYTES} THEN length(head) ELSE lo_lseek64(lo_open(oid, 262144), 0, 2) END
+    OFFSET 0) AS sized (size)
 """
-LARGE_OBJECTS = "SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata"
-
-
-def copy_schema(source: FlowEndpoint, target: FlowEndpoint) -> None:
-    """Copy the schema with pg_dump and pg_restore, in one transaction that runs as the target database's owner."""
-    omitted = ("--no-owner", "--no-privileges", "--no-publications", "--no-subscriptions", "--no-tablespaces")
-    with TemporaryDirectory() as folder:
-        dump, contents = Path(folder, "dump"), Path(folder, "contents")
-        options = ("--schema-only", "--format=custom", "--exclude-schema=govcloud_flows", "--lock-wait-timeout=60s")
-        _run_client(source, "pg_dump", *options, f"--file={dump}")
-        entries = _run_client(target, "pg_restore", "--list", str(dump)).splitlines(keepends=True)
-        # Only an extension's owner may comment on it, and that can be a superuser.
-        contents.write_bytes(b"".join(entry for entry in entries if b" COMMENT - EXTENSION " not in entry))
-        _run_client(target, "pg_restore", "--single-transaction", *omitted, f"--use-list={contents}", str(dump))
-
-
-def require_same_objects(source: Connection, target: Connection) -> None:
-    """Raise FlowProblem if a schema object, such as an index or a function, exists in only one of the databases."""
-    if differing := set(source.execute(OBJECTS)) ^ set(target.execute(OBJECTS)):
-        raise FlowProblem("objects-differ", ", ".join(sorted(name for (name,) in differing)))
 
 
 def refresh_views(source: Connection, target: Connection) -> None:
     """Refresh each materialized view at the target that is populated at the source."""
     populated = set(source.execute(RELATIONS, ["m"]))
     # pg_restore has created the views in the order of their dependencies.
-    for view in target.execute(RELATIONS.replace(" AND relispopulated", ""), ["m"]):
-        if view in populated:
+    views = target.execute(RELATIONS.replace(" AND relispopulated", ""), ["m"]).fetchall()
+    with use_application_settings(target):
+        for view in (view for view in views if view in populated):
             target.execute(f"REFRESH MATERIALIZED VIEW {view[0]}")
+
+
+def analyze_tables(target: Connection) -> None:
+    """Collect planner statistics, which autovacuum does late, and never for a partitioned table."""
+    with use_application_settings(target):
+        target.execute("ANALYZE")
 
 
 def copy_sequences(source: Connection, target: Connection) -> None:
@@ -73,20 +51,11 @@ def copy_large_objects(source: Connection, target: Connection) -> None:
     with source.transaction():
         source.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         wanted, found = set(source.execute(LARGE_OBJECTS)), set(target.execute(LARGE_OBJECTS))
-        for oid, _ in found - wanted:
+        for oid, _, _ in found - wanted:
             target.execute("SELECT lo_unlink(%s::oid)", [oid])
-        for oid, _ in wanted - found:
-            [(content,)] = source.execute("SELECT lo_get(%s::oid)", [oid], binary=True)
+        for oid, size, _ in wanted - found:
             with target.transaction():
-                target.execute("SELECT lo_from_bytea(%s::oid, %b)", [oid, content])
-                target.execute(f"ALTER LARGE OBJECT {oid} OWNER TO {owner}")
-
-
-def _run_client(endpoint: FlowEndpoint, program: str, *options: str) -> bytes:
-    """Run a PostgreSQL client program against a database, and return its output. Raises FlowProblem if it fails."""
-    argv = [str(PROGRAMS / program), "--no-password", f"--dbname={endpoint.build_conninfo()}", *options]
-    environ = {"PGPASSWORD": endpoint.password}
-    done = subprocess.run(argv, env=environ, capture_output=True, timeout=SCHEMA_TIMEOUT_S, check=False)
-    if done.returncode:
-        raise FlowProblem("schema-not-copied", done.stderr.decode(errors="replace").partition("\n")[0])
-    return done.stdout
+                target.execute(f"SELECT lo_create({oid}::oid); ALTER LARGE OBJECT {oid} OWNER TO {owner}")
+                for start in range(0, size, CHUNK_BYTES):
+                    [(chunk,)] = source.execute(f"SELECT lo_get({oid}::oid, %s, {CHUNK_BYTES})", [start], binary=True)
+                    target.execute("SELECT lo_put(%s::oid, %s, %b)", [oid, start, chunk])

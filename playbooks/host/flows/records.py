@@ -7,9 +7,11 @@ target's, the source has lost commits.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from hashlib import sha256
 from typing import Any
 
@@ -63,7 +65,8 @@ def read_record(connection: Connection, name: str) -> Any:
 
 def write_record(connection: Connection, name: str, value: object) -> None:
     query = "INSERT INTO govcloud_flows.records VALUES (%s, %s) ON CONFLICT (name) DO UPDATE SET value = excluded.value"
-    connection.execute(query, [name, Jsonb(value)])
+    # An SQL_ASCII database refuses JSON escapes for the Chinese name of a table.
+    connection.execute(query, [name, Jsonb(value, partial(json.dumps, ensure_ascii=False))])
 
 
 def has_heartbeat(source: Connection, slot: str, heartbeat: int) -> bool:

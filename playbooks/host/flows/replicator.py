@@ -6,8 +6,8 @@ Nothing is remembered between calls: each one takes the flow's lock at the targe
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping
-from contextlib import closing, contextmanager
+from collections.abc import Generator, Iterator, Mapping
+from contextlib import closing, contextmanager, nullcontext
 from dataclasses import asdict, dataclass, replace
 from hashlib import sha256
 
@@ -23,13 +23,13 @@ from playbooks.host.flows.records import (
     write_record,
 )
 from playbooks.host.flows.rows import TableDifference, TablePair
-from playbooks.host.flows.settings import FlowProblem, FlowSpec, fetch_value
+from playbooks.host.flows.settings import FlowProblem, FlowSpec, fetch_value, name_table_in_errors, raise_problems
 from playbooks.host.flows.slots import BATCH_MESSAGES, FlowSlot
 from playbooks.host.flows.tables import (
     FlowTable,
     build_row_filter,
-    check_source_tables,
     check_target_tables,
+    list_table_problems,
     publish_tables,
     read_tables,
 )
@@ -93,25 +93,28 @@ class Replicator:
         heartbeat, end = commit_heartbeat(self.source, self.flow.slot)
         self._apply_until(self.read_layout(), heartbeat, end)
 
-    def resynchronise(self, *, overwrite: bool) -> dict[str, TableDifference]:
+    def resynchronise(self, *, overwrite: bool, is_atomic: bool = True) -> dict[str, TableDifference]:
         """Re-create the replication slot, make the target equal to its snapshot, and return the differences by table.
 
         Without `overwrite`, rows are deleted from a target table only if the source has lost no commits, and the table
-        was last filled from the same source table with the same filter. Otherwise, extra rows stop the flow.
+        was last filled from the same source table with the same filter. Otherwise, extra rows stop the flow. Unless
+        `is_atomic`, each table is committed by itself, which suits only a target that nobody reads.
         """
         with self.take_turn():
             progress = self._read_progress()
             trusted = progress.origins if has_heartbeat(self.source, self.flow.slot, progress.heartbeat) else {}
             layout = self.reset_publication()
-            with self.target.transaction():
+            with self.target.transaction() if is_atomic else nullcontext():
                 with self.slot.open_snapshot(self.source, temporary=False) as position:
                     pairs = self._pair_tables(self.source, layout)
-                    found = {name: pair.compare_rows() for name, pair in pairs.items()}
+                    found = {name: pair.compare_rows() for name, pair in pairs.items() if not pair.is_target_empty()}
                     unproven = (name for name in found if not overwrite and trusted.get(name) != layout.origins[name])
                     _require_no_rows("target-ahead", {name: found[name].extra for name in unproven})
-                    for name, difference in found.items():
-                        if difference.buckets:
-                            pairs[name].replace_buckets(difference.buckets)
+                    for name, pair in pairs.items():
+                        if name not in found:
+                            found[name] = pair.fill_target()
+                        elif found[name].buckets:
+                            pair.replace_buckets(found[name].buckets)
                 self.record_start(layout, position)
         added, removed = sum(one.missing for one in found.values()), sum(one.extra for one in found.values())
         print(f"{self.flow.name}: added {added} rows and removed {removed}", file=sys.stderr)
@@ -124,12 +127,15 @@ class Replicator:
         """
         with self.take_turn(), closing(self.flow.source.connect()) as reader:
             self.catch_up()
+            before = read_tables(self.source, self.flow)
             with self.slot.open_snapshot(reader, temporary=True) as position:
                 heartbeat, _ = commit_heartbeat(self.source, self.flow.slot)
                 layout = self.read_layout()
                 self._apply_until(layout, heartbeat, position)
                 found = {name: pair.compare_rows() for name, pair in self._pair_tables(reader, layout).items()}
-            self._require_layout(layout)
+            for name in self._list_rewritten_tables(layout, before):
+                # A table that was truncated after the snapshot looks empty in it. The stream empties the target too.
+                found[name] = found[name] if found[name].rows else TableDifference(0, 0, 0, frozenset())
             _require_no_rows("rows-differ", {name: max(one.missing, one.extra) for name, one in found.items()})
             return found
 
@@ -140,19 +146,21 @@ class Replicator:
         """
         source, target = read_tables(self.source, self.flow), read_tables(self.target, self.flow)
         try:
-            check_source_tables(self.flow, source)
+            raise_problems(list_table_problems(self.flow, source))
         except FlowProblem:
             self.stop_publishing()  # a published table that has lost its key rejects the application's updates
             raise
-        check_target_tables(source, target)
+        check_target_tables(self.flow, source, target)
         origins = {name: f"{one.oid} {target[name].oid} {build_row_filter(self.flow)}" for name, one in source.items()}
         stream = self.source.execute(STREAM_IDENTITY, [self.flow.slot]).fetchall()
         tables = {name: replace(one, identity_columns=target[name].identity_columns) for name, one in source.items()}
-        return FlowLayout(tables, origins, sha256(repr((source, target, origins, stream)).encode()).hexdigest())
+        # The target's keys are left out, because a wave adds them after the rows.
+        stored = [(one.file, one.column_numbers) for name, one in target.items() if name in source]
+        return FlowLayout(tables, origins, sha256(repr((tables, stored, origins, stream)).encode()).hexdigest())
 
     def reset_publication(self) -> FlowLayout:
         """Drop the replication slot and re-create the publication. Create the new slot only after this call."""
-        self.slot.check_server()
+        raise_problems(self.slot.list_server_problems())
         tables = self.read_layout().tables
         self.slot.drop()
         publish_tables(self.source, self.flow, tables)
@@ -162,8 +170,9 @@ class Replicator:
 
     def record_start(self, layout: FlowLayout, position: int) -> None:
         """Record that the target equals the source at the LSN `position`, so that replication continues from there."""
-        self._require_layout(layout)
-        heartbeat, _ = commit_heartbeat(self.source, self.flow.slot)
+        rewritten = [layout.tables[name].quoted_name for name in self._list_rewritten_tables(layout, layout.tables)]
+        heartbeat, end = commit_heartbeat(self.source, self.flow.slot)
+        write_record(self.target, f"{self.flow.slot} rewritten", dict.fromkeys(rewritten, end))
         self._write_progress(FlowProgress(position, heartbeat, layout.fingerprint, layout.origins))
 
     def stop_publishing(self) -> None:
@@ -180,7 +189,8 @@ class Replicator:
             try:
                 yield
             except StreamBroken as error:
-                raise FlowProblem("tables-changed") from error
+                cause = error.__cause__
+                raise (cause if isinstance(cause, FlowProblem) else FlowProblem("tables-changed")) from None
             except FlowProblem as problem:
                 if problem.rows:
                     stopped = problem.code, problem.detail, problem.rows
@@ -193,34 +203,49 @@ class Replicator:
         progress = self._read_progress()
         if progress.fingerprint != layout.fingerprint or progress.position > end:
             raise StreamBroken("the source's timeline, the tables or the publication changed")
-        while progress.position < end:
-            self._require_slot(progress.position)
-            writer = ChangeWriter(self.target, {one.oid: one for one in layout.tables.values()}, progress.position)
-            with self.target.transaction(), closing(self.slot.peek_messages(end)) as messages:
-                count = 0
-                for message in messages:
-                    writer.write_message(message)
-                    count += 1
-                self._require_slot(progress.position)  # someone else may have moved it just before it was read
-                writer.flush_changes()
-                position = max(writer.position, end if count < BATCH_MESSAGES else 0)
-                progress = replace(progress, position=position, heartbeat=heartbeat)
-                self._write_progress(progress)
-            self.slot.advance_to(position)
+        tables = {one.oid: one for one in layout.tables.values()}
+        rewritten = read_record(self.target, f"{self.flow.slot} rewritten") or {}
+        while (start := progress.position) < end:
+            self._require_slot(start)
+            writer, has_more = ChangeWriter(self.target, tables, start, rewritten), True
+            with closing(self._read_messages(end)) as messages:
+                while has_more:
+                    with self.target.transaction():
+                        has_more = writer.apply_messages(messages)
+                        if progress.position == start:
+                            self._require_slot(start)  # someone else may have moved it just before it was read
+                        is_complete = not has_more and writer.message_count < BATCH_MESSAGES
+                        position = max(writer.position, end if is_complete else 0)
+                        progress = replace(progress, position=position, heartbeat=heartbeat)
+                        self._write_progress(progress)
+            self.slot.advance_to(progress.position)
+
+    def _read_messages(self, end: int) -> Generator[bytes]:
+        try:
+            with name_table_in_errors("the replication stream"):
+                yield from self.slot.peek_messages(end)
+        except FlowProblem as problem:  # a resynchronisation names the table, or finds that the row was corrected
+            raise StreamBroken("a changed row cannot be converted to UTF-8") from problem
 
     def _require_slot(self, position: int) -> None:
-        if not self.slot.can_continue_from(position):
+        if not self.slot.can_continue_from(self.source, position):
             raise StreamBroken("the slot is missing, invalid or ahead of the target")
 
-    def _require_layout(self, layout: FlowLayout) -> None:
-        """Raise FlowProblem if the tables, the publication or the timeline have changed since `layout` was read."""
-        # A table that was rewritten after a snapshot was taken looks empty in that snapshot.
-        if self.read_layout() != layout:
+    def _list_rewritten_tables(self, layout: FlowLayout, before: Mapping[str, FlowTable]) -> list[str]:
+        """Return the source tables that have another file than `before`, as after a TRUNCATE or VACUUM FULL.
+
+        Raises FlowProblem if the tables, the publication or the timeline have changed since `layout` was read.
+        """
+        if (now := self.read_layout()) != layout:
             raise FlowProblem("tables-changed")
+        return [name for name, table in now.tables.items() if name not in before or table.file != before[name].file]
 
     def _pair_tables(self, reader: Connection, layout: FlowLayout) -> dict[str, TablePair]:
-        row_filter = build_row_filter(self.flow)
-        return {name: TablePair(reader, self.target, table, row_filter) for name, table in layout.tables.items()}
+        row_filter, is_wave = build_row_filter(self.flow), self.flow.max_downtime_s is not None
+        return {
+            name: TablePair(reader, self.target, table, row_filter, table.generated if is_wave else ())
+            for name, table in layout.tables.items()
+        }
 
     def _read_progress(self) -> FlowProgress:
         return FlowProgress(**read_record(self.target, self.flow.slot) or {})

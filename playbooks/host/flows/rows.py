@@ -6,7 +6,7 @@ Rows are grouped into 65,536 buckets by their hash, so memory does not grow with
 from __future__ import annotations
 
 import heapq
-from collections.abc import Generator, Iterable, Mapping
+from collections.abc import Generator, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
@@ -16,8 +16,10 @@ from typing import Any
 from psycopg import sql
 
 from playbooks.host.database.patroni_limits import Connection
+from playbooks.host.flows.settings import fetch_value, name_table_in_errors, use_application_settings
 from playbooks.host.flows.tables import FlowTable, quote_names
 
+COPY_BLOCK_BYTES = 64 * 1024
 CHECKSUMS = """
 SELECT left(hash, 4), count(*), sum(('x' || right(hash, 16))::bit(64)::bigint)::text
 FROM (SELECT {} AS hash FROM ONLY {} WHERE {} OFFSET 0) hashes GROUP BY 1
@@ -43,40 +45,67 @@ class TablePair:
     """Compares and repairs one table that exists in both the source and the target of a data flow.
 
     `row_filter` is an SQL condition that applies only to the source, so a target row that fails it counts as extra.
+    The `generated` columns are compared too. `source` must be in a transaction. Its lock on the table is released
+    after each call, because a TRUNCATE that waits for the lock also blocks the application's other sessions.
     """
 
     source: Connection
     target: Connection
     table: FlowTable
     row_filter: str
+    generated: Sequence[str]
+
+    def is_target_empty(self) -> bool:
+        return not fetch_value(self.target, f"SELECT true FROM ONLY {self.table.quoted_name} LIMIT 1")
 
     def compare_rows(self) -> TableDifference:
-        with ThreadPoolExecutor(1) as pool:
-            pending = pool.submit(self._read_checksums, self.target, "true")
-            wanted, found = self._read_checksums(self.source, self.row_filter), pending.result()
-        buckets = frozenset(bucket for bucket, _ in wanted.items() ^ found.items())
+        with name_table_in_errors(self.table.quoted_name), self.source.transaction(force_rollback=True):
+            with ThreadPoolExecutor(1) as pool:
+                pending = pool.submit(self._read_checksums, self.target, "true")
+                wanted, found = self._read_checksums(self.source, self.row_filter), pending.result()
+            buckets = frozenset(bucket for bucket, _ in wanted.items() ^ found.items())
+            extra = self._count_extra_rows(shared) if (shared := buckets.intersection(found)) else 0
         rows, target_rows = (sum(count for count, _ in side.values()) for side in (wanted, found))
-        extra = self._count_extra_rows(shared) if (shared := buckets.intersection(found)) else 0
         return TableDifference(rows, rows - (target_rows - extra), extra, buckets)
+
+    def fill_target(self) -> TableDifference:
+        """Copy all rows into the empty target, which needs no hashes."""
+        rows = self._copy_rows("true")
+        return TableDifference(rows, rows, 0, frozenset())
 
     def replace_buckets(self, buckets: Iterable[str]) -> None:
         """Delete the target's rows in the given hash buckets, and copy the source's rows of those buckets."""
-        name, columns, chosen = self.table.quoted_name, quote_names(self.table.columns), self._match_buckets(buckets)
-        self.source.execute("SET LOCAL tcp_user_timeout = 0")  # it would also end a reader that waits for the target
-        self.target.execute(f"DELETE FROM ONLY {name} WHERE {chosen}")
+        chosen = self._match_buckets(buckets)
+        self.target.execute(f"DELETE FROM ONLY {self.table.quoted_name} WHERE {chosen}")
+        self._copy_rows(chosen)
+
+    def _copy_rows(self, chosen: str) -> int:
+        name, columns = self.table.quoted_name, quote_names(self.table.columns)
         query = f"COPY (SELECT {columns} FROM ONLY {name} WHERE {self.row_filter} AND {chosen}) TO STDOUT"
-        with (
-            self.source.cursor().copy(query) as reader,
-            self.target.cursor().copy(f"COPY {name} ({columns}) FROM STDIN") as writer,
-        ):
-            self.target.pgconn.nonblocking = 0  # otherwise libpq buffers without limit for a slower target
-            for block in reader:
-                writer.write(block)
-            self.target.pgconn.nonblocking = 1
+        cursor, block = self.target.cursor(), bytearray()
+        with name_table_in_errors(name), self.source.transaction(force_rollback=True):
+            self.source.execute("SET LOCAL tcp_user_timeout = 0")  # it would end a reader that waits for the target
+            with (
+                use_application_settings(self.target),
+                self.source.cursor().copy(query) as reader,
+                cursor.copy(f"COPY {name} ({columns}) FROM STDIN") as writer,
+            ):
+                self.target.pgconn.nonblocking = 0  # otherwise libpq buffers without limit for a slower target
+                try:
+                    for row in reader:
+                        block += row
+                        if len(block) > COPY_BLOCK_BYTES:
+                            writer.write(block)
+                            block = bytearray()
+                    writer.write(block)
+                finally:
+                    self.target.pgconn.nonblocking = 1
+        return cursor.rowcount
 
     @property
     def _row_hash(self) -> str:
-        return f"md5(convert_to(ROW({quote_names(self.table.columns)})::text, 'UTF8')) COLLATE \"C\""
+        columns = quote_names([*self.table.columns, *self.generated])
+        return f"md5(convert_to(ROW({columns})::text, 'UTF8')) COLLATE \"C\""
 
     def _match_buckets(self, buckets: Iterable[str]) -> str:
         """Return the SQL condition that selects the rows in the given hash buckets."""

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -17,12 +18,29 @@ SETTINGS = Path("/etc/patroni/flows.json")
 APPLICATION_NAME = "govcloud-flows"
 SESSION = (
     # Both ends must print a value in the same way, whatever a department has set for its database.
-    "search_path=pg_catalog datestyle=ISO,YMD intervalstyle=postgres timezone=UTC extra_float_digits=3 "
+    "datestyle=ISO,YMD intervalstyle=postgres extra_float_digits=3 "
     "bytea_output=hex lc_monetary=C xmloption=content array_nulls=on standard_conforming_strings=on "
     "quote_all_identifiers=off row_security=off synchronous_commit=on default_transaction_read_only=off jit=off "
     "statement_timeout=0 idle_in_transaction_session_timeout=0 lock_timeout=60s "
     "tcp_keepalives_idle=5 tcp_keepalives_interval=1 tcp_keepalives_count=5"
 )
+APPLICATION_SETTINGS = {"search_path": "pg_catalog", "timezone": "UTC"}
+"""The settings that sessions fix for reading. Writes use the application's values, as its functions expect."""
+_USE_FIXED = "; ".join(f"SET {name} = '{value}'" for name, value in APPLICATION_SETTINGS.items())
+_SAVE_APPLICATION_SETTINGS = f"""
+SELECT pg_catalog.set_config('govcloud.search_path', pg_catalog.current_setting('search_path'), false),
+    pg_catalog.set_config('govcloud.timezone', pg_catalog.current_setting('timezone'), false);
+{_USE_FIXED};
+SELECT set_config('govcloud.' || name, substr(setting, length(name) + 2), false) FROM (
+    SELECT setting, lower(split_part(setting, '=', 1)) AS name
+    FROM pg_db_role_setting, pg_database d, unnest(setconfig) setting
+    WHERE datname = current_database() AND setrole = datdba AND setdatabase IN (0, d.oid) ORDER BY setdatabase
+) of_owner WHERE name IN ('search_path', 'timezone')
+"""
+_USE_APPLICATION_SETTINGS = """
+SELECT set_config('timezone', current_setting('govcloud.timezone'), false),
+    set_config('search_path', concat_ws(',', 'pg_catalog', nullif(current_setting('govcloud.search_path'), '')), false)
+"""
 CLIENT = (
     f"application_name={APPLICATION_NAME} client_encoding=UTF8 connect_timeout=5 target_session_attrs=primary "
     "keepalives_idle=5 keepalives_interval=1 keepalives_count=5"
@@ -32,12 +50,22 @@ CLIENT = (
 class FlowProblem(Exception):
     """An error that keeps a data flow from proceeding. health/probes/data_flows.py has the message for each `code`.
 
-    `rows` is the number of rows that differ between source and target. If it is not 0, the flow stops.
+    `rows` is the number of rows that differ between source and target. If it is not 0, the flow stops. `others`
+    are further problems that were found at the same time.
     """
+
+    others: Sequence[FlowProblem] = ()
 
     def __init__(self, code: str, detail: str = "", rows: int = 0) -> None:
         super().__init__(f"{code}: {detail}")
         self.code, self.detail, self.rows = code, detail, rows
+
+
+def raise_problems(problems: Iterable[FlowProblem]) -> None:
+    """Raise the first problem, if any, with the rest as its `others`."""
+    if found := list(problems):
+        found[0].others = found[1:]
+        raise found[0]
 
 
 @dataclass(frozen=True)
@@ -55,22 +83,27 @@ class FlowEndpoint:
     superuser: str = ""
     superuser_password: str = field(default="", repr=False)
 
-    def build_conninfo(self, *, privileged: bool = False) -> str:
+    def build_conninfo(self, *, privileged: bool = False, as_application: bool = False) -> str:
         """Return the libpq connection string, without the password.
 
         A `privileged` session must never access a table, because the owner's functions could then run as a superuser.
+        `as_application` leaves APPLICATION_SETTINGS at the database's values.
         """
         role = self.owner if self.owner and not privileged else "none"
-        settings = (*SESSION.split(), r"default_transaction_isolation=read\ committed", f"role={role}")
+        fixed = () if as_application else map("=".join, APPLICATION_SETTINGS.items())
+        settings = (*SESSION.split(), *fixed, r"default_transaction_isolation=read\ committed", f"role={role}")
         login = self.superuser if privileged and self.superuser else self.conninfo
         return make_conninfo(f"{login} {CLIENT}", options=" ".join(f"-c {setting}" for setting in settings))
 
     def connect(self, *, privileged: bool = False, **parameters: Any) -> Connection:
         if not self.password:
             raise FlowProblem("password-missing")
-        conninfo = self.build_conninfo(privileged=privileged)
+        conninfo = self.build_conninfo(privileged=privileged, as_application=not privileged)
         password = self.superuser_password if privileged and self.superuser else self.password
-        return psycopg.connect(conninfo, password=password, autocommit=True, **parameters)
+        connection = psycopg.connect(conninfo, password=password, autocommit=True, **parameters)
+        if not privileged:
+            connection.execute(_SAVE_APPLICATION_SETTINGS)
+        return connection
 
 
 @dataclass(frozen=True)
@@ -111,6 +144,30 @@ def load_settings() -> tuple[list[FlowSpec], list[dict[str, str]]]:
 def fetch_value(connection: Connection, query: str, *parameters: object) -> Any:
     """Return the first value of a query's first row, or None if it has no row."""
     return (connection.execute(query, parameters or None).fetchone() or [None])[0]
+
+
+@contextmanager
+def use_application_settings(connection: Connection) -> Iterator[None]:
+    """Use the time zone and search path of the database's owner in the block, for generated columns and checks."""
+    connection.execute(_USE_APPLICATION_SETTINGS)
+    try:
+        yield
+    except Exception:
+        with suppress(psycopg.Error):  # the rollback of a failed transaction restores them
+            connection.execute(_USE_FIXED)
+        raise
+    connection.execute(_USE_FIXED)
+
+
+@contextmanager
+def name_table_in_errors(table: str) -> Iterator[None]:
+    """Raise FlowProblem with the table's name if a value cannot be converted or stored, or a function is missing."""
+    try:
+        yield
+    except (psycopg.DataError, psycopg.errors.CheckViolation, psycopg.errors.UndefinedFunction) as error:
+        # The message of a data error can quote the value.
+        reason = type(error).__name__ if isinstance(error, psycopg.DataError) else convert_error(error).detail
+        raise FlowProblem("rows-refused", f"{table} ({reason})") from error
 
 
 def convert_error(error: Exception) -> FlowProblem:

@@ -8,12 +8,20 @@ from dataclasses import dataclass
 from secrets import token_hex
 from threading import Lock
 
+import psycopg
 from psycopg import sql
 
 from playbooks.host.database.patroni_limits import Connection
 from playbooks.host.flows.settings import FlowEndpoint, FlowProblem, fetch_value
 
 BATCH_MESSAGES = 100_000
+OLDEST_TRANSACTIONS = """
+SELECT string_agg(name, ', ') FROM (
+    SELECT format('process %s of %s in %s', pid, usename, datname), age(backend_xid) FROM pg_stat_activity
+    UNION ALL SELECT format('prepared transaction %s in %s', gid, database), age(transaction) FROM pg_prepared_xacts
+    ORDER BY 2 DESC NULLS LAST LIMIT 3
+) oldest (name, age) WHERE age IS NOT NULL
+"""
 _LOCAL_WAL_SENDER = Lock()
 """Creating a slot occupies a WAL sender. Only one flow does so at a time, which leaves enough for the standbys."""
 
@@ -29,18 +37,21 @@ class FlowSlot:
     endpoint: FlowEndpoint
     session: Connection
 
-    def check_server(self) -> None:
-        """Raise FlowProblem unless the source server allows logical decoding and limits the WAL that a slot retains."""
+    def list_server_problems(self) -> Iterator[FlowProblem]:
+        """Yield a problem unless the source server allows logical decoding and limits the WAL that a slot retains."""
         if fetch_value(self.session, "SHOW wal_level") != "logical":
-            raise FlowProblem("setting-required", "wal_level = logical")
+            yield FlowProblem("setting-required", "wal_level = logical")
         if fetch_value(self.session, "SHOW max_slot_wal_keep_size") == "-1":
-            raise FlowProblem("setting-required", "max_slot_wal_keep_size > 0")
+            yield FlowProblem("setting-required", "max_slot_wal_keep_size > 0")
 
-    def can_continue_from(self, position: int) -> bool:
-        """Return whether the slot has every change after `position`. A slot that was created later does not."""
+    def can_continue_from(self, source: Connection, position: int) -> bool:
+        """Return whether the slot has every change after `position`. A slot that was created later does not.
+
+        `source` is another connection to the database, because the slot's own may be reading messages.
+        """
         query = """SELECT confirmed_flush_lsn - '0/0' <= %s AND wal_status <> 'lost' FROM pg_replication_slots
             WHERE slot_name = %s AND database = current_database()"""
-        return bool(fetch_value(self.session, query, position, self.name))
+        return bool(fetch_value(source, query, position, self.name))
 
     def peek_messages(self, end: int) -> Generator[bytes]:
         """Yield the slot's pgoutput messages up to the LSN `end`, without advancing the slot.
@@ -72,7 +83,13 @@ class FlowSlot:
                 _LOCAL_WAL_SENDER if self.endpoint.superuser else nullcontext(),
                 self.endpoint.connect(privileged=True, replication="database") as sender,
             ):
-                [(_, lsn, name, _)] = sender.execute(f"CREATE_REPLICATION_SLOT {slot} LOGICAL pgoutput EXPORT_SNAPSHOT")
+                create = f"CREATE_REPLICATION_SLOT {slot} LOGICAL pgoutput EXPORT_SNAPSHOT"
+                try:
+                    [(_, lsn, name, _)] = sender.execute(create)
+                except psycopg.errors.LockNotAvailable as error:
+                    # A new slot waits for the open write transactions of all databases on the server.
+                    oldest = fetch_value(self.session, OLDEST_TRANSACTIONS)
+                    raise FlowProblem("transaction-open", oldest or "") from error
                 reader.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY")
                 reader.execute(f"SET TRANSACTION SNAPSHOT {sql.quote(name)}")
             high, low = lsn.split("/")

@@ -36,6 +36,8 @@ def run_action(action: str, name: str = "", window_s: str = "inf") -> dict[str, 
         if action in {"cut-over", "roll-back"}:
             return migration.switch_to(migration.new if action == "cut-over" else migration.old, float(window_s))
         with migration.hold_open_side() as side:
+            if action == "compare":
+                migration.schemas.require_equal()
             return _compare_or_overwrite(side.outflow, action)
 
 
@@ -52,4 +54,6 @@ if __name__ == "__main__":
         print(json.dumps(run_action(*sys.argv[1:])))
     except (FlowProblem, psycopg.Error) as error:
         problem = convert_error(error)
-        print(json.dumps({"problem": problem.code, "detail": problem.detail, "differing_rows": problem.rows}))
+        others = [(other.code, other.detail) for other in problem.others]
+        found = {"problem": problem.code, "detail": problem.detail, "differing_rows": problem.rows, "others": others}
+        print(json.dumps(found))

@@ -9,8 +9,10 @@ from threading import Event
 import psycopg
 import pytest
 
+from playbooks.host.flows import settings
 from playbooks.host.flows.agent import drop_unused_slots
 from playbooks.host.flows.replicator import open_replicator
+from playbooks.host.flows.rows import TablePair
 from playbooks.host.flows.settings import FlowProblem
 from playbooks.host.flows.slots import FlowSlot
 from tests.playbooks.host.database.database_host import replicated_pair, wait_for
@@ -33,10 +35,12 @@ def test_stream_carries_every_kind_of_change(server, monkeypatch):
             person int REFERENCES people ON UPDATE CASCADE, note text)"""
     source, target = create_database(server, schema), create_database(server, schema)
     for module in ("slots", "replicator"):
-        monkeypatch.setattr(f"playbooks.host.flows.{module}.BATCH_MESSAGES", 5)
+        monkeypatch.setattr(f"playbooks.host.flows.{module}.BATCH_MESSAGES", 9)
+    monkeypatch.setattr("playbooks.host.flows.changes.COMMIT_MESSAGES", 2)
     with open_replicator(build_flow(source, target)) as replicator:
         replicator.catch_up()
         for statement in (
+            "INSERT INTO people VALUES (1); TRUNCATE people CASCADE",
             f"INSERT INTO people VALUES (1, '晋江', {LARGE}), (2, NULL, ''), (3, E'\\\\\\n''', NULL)",
             f"INSERT INTO cases (person, note) VALUES (1, {LARGE})",
             "UPDATE people SET id = 9 WHERE id = 1; DELETE FROM people WHERE id = 2; UPDATE cases SET id = DEFAULT",
@@ -196,3 +200,41 @@ def test_absent_target_retains_limited_wal(server, source, target):
     with source.connect("postgres") as connection:
         drop_unused_slots(connection, (), is_primary=True)
     assert (server.query(slot), source.read("pg_publication")) == (None, [])
+
+
+def test_partitioned_table_brings_its_later_partitions(server):
+    """The flow names only the parent."""
+    schema = """CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE other (id int PRIMARY KEY);
+        CREATE TABLE t_1 PARTITION OF t FOR VALUES IN (1)"""
+    source, target = create_database(server, schema), create_database(server, schema)
+    catch_up(source, target, tables=["public.t"])
+    for side in (source, target):
+        side.run("CREATE TABLE t_2 PARTITION OF t FOR VALUES IN (2)")
+    source.run("INSERT INTO t VALUES (1), (2); INSERT INTO other VALUES (1)")
+    catch_up(source, target, tables=["public.t"])
+    assert (target.read("t"), target.read("other")) == ([("(1)",), ("(2)",)], [])
+
+
+def test_transaction_that_blocks_a_new_slot_is_named(server, source, target, monkeypatch):
+    """It is in another database of the source's server."""
+    monkeypatch.setattr(settings, "SESSION", settings.SESSION.replace("lock_timeout=60s", "lock_timeout=1s"))
+    with create_database(server).connect() as other:
+        other.execute("BEGIN; INSERT INTO people VALUES (1)")
+        with pytest.raises(FlowProblem, match=f"transaction-open: process {other.info.backend_pid} "):
+            catch_up(source, target)
+
+
+def test_truncation_during_a_comparison_does_not_stop_the_flow(source, target, monkeypatch):
+    """The table looks empty in the comparison's snapshot, while the target still has its rows."""
+    compare = TablePair.compare_rows
+
+    def truncate_and_compare(pair):
+        source.run("TRUNCATE people; INSERT INTO people VALUES (7)")
+        return compare(pair)
+
+    with open_replicator(build_flow(source, target)) as replicator:
+        replicator.catch_up()
+        monkeypatch.setattr(TablePair, "compare_rows", truncate_and_compare)
+        replicator.compare_tables()
+        replicator.apply_changes()
+    assert target.read() == [("(7,,)",)]
