@@ -11,9 +11,6 @@ from govcloud.console import Console
 from govcloud.errors import AnswerNo, OutcomeUnknown, TopologyInvalid, WrongUsage
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.step_sender import HTTP_METHODS
-from health.probes.trial import TRIAL_CHECKS, ProbeTrial, list_steps
-from health.verdicts import Verdict
 from topology.checks.application_probes import check_probe
 from topology.derived.applications import DeclaredApplication, find_application, list_applications
 from topology.editing.application_folder import read_application_folder
@@ -21,17 +18,17 @@ from topology.language.suggestions import suggest_value
 from topology.load import load_cloud
 from topology.model.applications import Application, Probe, ProbeStep
 
-_VERDICTS = {
-    Verdict.PASS: Text("pass", "通过"),
-    Verdict.FAIL: Text("FAIL", "失败"),
-    Verdict.UNKNOWN: Text("UNKNOWN", "未知"),
-}
+_VERDICTS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "失败"), "unknown": Text("UNKNOWN", "未知")}
 
 
 def try_probe(
     console: Console, source: Path, name: str, url: str, secret_options: Sequence[str], ca_file: Path | None
 ) -> int:
     """Return 0 if every check passes, 1 if one fails, and otherwise 6."""
+    from health.probes.step_sender import HTTP_METHODS
+    from health.probes.trial import TRIAL_CHECKS, ProbeTrial, list_steps
+    from health.verdicts import Verdict
+
     spec = _read_application(source, name)
     places = {id(step): (phase, number) for phase, number, step in list_steps(spec.probe or Probe())}
     steps: list[dict[str, Any]] = []

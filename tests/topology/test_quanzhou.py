@@ -176,7 +176,7 @@ def test_quanzhou_hotline_is_the_redmine_example(cloud: Cloud) -> None:
         "dr_count": True,
         "drills": True,
         "program": {"files"},
-        "needs": {"__all__": {"database", "store"}},
+        "needs": {"__all__": {"database", "store", "size_gb"}},
     }
     assert hotline.program is not None
     assert example.program is not None

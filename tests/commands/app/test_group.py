@@ -336,7 +336,7 @@ def test_added_example_passes_the_gate(run: Run, tmp_path: Path, example: str, c
     assert run_cli(cli.app, ["init", str(tmp_path / "mycity")]) == 0
     path = tmp_path / "mycity/mycity.yaml"
     for words in (("init", "-q"), ("add", "."), ("-c", "user.name=a", "-c", "user.email=a@b", "commit", "-qm", "a")):
-        subprocess.run(["git", "-C", path.parent, *words], check=True)
+        subprocess.run(["git", "-C", path.parent, *words], check=True, timeout=60)
     capsys.readouterr()
     options = ("--template", "small-app", "--tier", "standard", "--dr-count", 1, "--allow-drills", "all")
 

@@ -343,12 +343,7 @@ GOOD: list[tuple[str, str, dict[str, Any], dict[str, Any]]] = [
         {"physical": PhysicalNetworks(frozenset({"physnet1"}), {"physnet1": ((100, 200),)})},
     ),
     ("P04", "VLAN outside the tenants' pool", VLAN, {"physical": PhysicalNetworks(vlans={"physnet1": ((201, 300),)})}),
-    (
-        "P03",
-        "roles with capital letters",
-        {},
-        {"roles": frozenset({"admin", "Manager", "Member", "reader"}), "implied_roles": {"Manager": {"Member"}}},
-    ),
+    ("P03", "capitals", {}, {"roles": {"Manager", "Member", "Reader"}, "implied_roles": {"Manager": {"Member"}}}),
     ("P03", "manager with the site's own policy", {"sites/east/roles": {"manager": "admin"}}, {"implied_roles": {}}),
     (
         "P06",

@@ -36,8 +36,9 @@ KEYS_WITHOUT_CASE = {
     "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
-    "ProbeStep": "get post put patch delete sql command headers body json_body form keep contains",
-    "Probe": "headers login cleanup timeout",
+    "ProbeStep": "get post put patch delete sql command headers body json_body form files keep contains missing",
+    "ProbeUpload": "*",
+    "Probe": "headers login cleanup timeout encoding",
     # These affect only future resources, or the review of the result judges every value.
     "Site": "volume_zone limits", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
     "Service": "ttl", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",

@@ -20,7 +20,7 @@ def test_check_of_valid_cloud_finds_nothing(check: TopologyCheck, tmp_path: Path
 
 def test_missing_entry_checks_run_only_on_a_valid_cloud(tmp_path: Path) -> None:
     """A site that is dropped for a schema error does not also trigger the error for no active site."""
-    broken = read(write_town(tmp_path, ("role: active, city: home", "role: active, city: 5")))
+    broken = read(write_town(tmp_path, ("role: active, city: home", "role: active, city: [5]")))
     absent = read(write_town(tmp_path, ("role: active", "role: dr")))
 
     assert [f.id for f in broken.findings] == ["T105"]

@@ -183,9 +183,10 @@ def test_first_copy_survives_a_change_to_the_tables(source, target, monkeypatch,
 def test_interrupted_first_copy_is_reported_and_continued(source, target, monkeypatch):
     """Until then, neither the agent nor a cut-over takes the copy for complete."""
     flow = build_wave(source, target)
-    with pytest.raises(Killed), open_migration(flow, is_starting=True) as migration, monkeypatch.context() as patch:  # noqa: PT012
+    with open_migration(flow, is_starting=True) as migration, monkeypatch.context() as patch:
         patch.setattr(Replicator, "record_start", Mock(side_effect=Killed))
-        migration.start_copy()
+        with pytest.raises(Killed):
+            migration.start_copy()
     source.run("DELETE FROM people WHERE id = 1")
     with open_migration(flow) as migration:
         for action in (migration.catch_up, lambda: migration.switch_to(migration.new)):
