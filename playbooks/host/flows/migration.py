@@ -195,6 +195,8 @@ class Migration:
         Returns the row counts, and the table definitions for the data flow that will run in the reverse direction.
         """
         flow, reverse = current.outflow, wanted.outflow
+        if wanted is self.old:
+            self.schemas.allow_rollback_of_earlier_release()
         self.schemas.require_equal()
         rows = count_rows(flow.compare_tables())
         copy_large_objects(flow.source, flow.target)

@@ -74,6 +74,7 @@ class SchemaPair:
     new: Connection
     old_endpoint: FlowEndpoint
     new_endpoint: FlowEndpoint
+    compares_names_only: bool = False
     _equal_at: object = None
     """The state of both catalogs at the last comparison that passed."""
 
@@ -108,6 +109,13 @@ class SchemaPair:
         differing = {name: pair for name, pair in pairs.items() if pair[0] != pair[1]}
         write_record(self.new, EQUIVALENTS, (read_record(self.new, EQUIVALENTS) or {}) | differing)
 
+    def allow_rollback_of_earlier_release(self) -> None:
+        """Compare only which objects exist if the wave's start recorded no equivalents, as in earlier releases.
+
+        Without that record, unchanged definitions can look different, and would block a roll-back in an emergency.
+        """
+        self.compares_names_only = read_record(self.new, EQUIVALENTS) is None
+
     def require_equal(self, timeout_s: float = DUMP_TIMEOUT_S) -> None:
         """Raise FlowProblem, and name the objects, if the definitions in the two databases differ.
 
@@ -115,7 +123,7 @@ class SchemaPair:
         """
         sides = (self.old, self.new)
         state = [side.execute(_CATALOG_VERSIONS).fetchall() for side in sides]
-        old, new = map(_describe_contents, sides)
+        old, new = ({} if self.compares_names_only else _describe_contents(side) for side in sides)
         differing = {name for name, _ in old.items() ^ new.items() if old.get(name) or new.get(name)}
         if state != self._equal_at:
             differing.update(map(str, self._list_differences(timeout_s)))
@@ -129,7 +137,8 @@ class SchemaPair:
         equivalents = read_record(self.new, EQUIVALENTS) or {}
         for key in (key for key in old.keys() | new.keys() if key.kind != "COMMENT"):
             pair = [side[key].digest if key in side else "" for side in (old, new)]
-            if pair[0] != pair[1] and pair != equivalents.get(str(key)) and not (all(pair) and self._is_same_view(key)):
+            is_equal = pair[0] == pair[1] or pair == equivalents.get(str(key))
+            if not is_equal and not (all(pair) and (self.compares_names_only or self._is_same_view(key))):
                 yield key
 
     def _is_same_view(self, key: SchemaObject) -> bool:

@@ -68,6 +68,21 @@ def test_each_changed_definition_is_named_until_both_ends_have_it(server, target
             migration.new.outflow.compare_tables()
 
 
+def test_wave_of_an_earlier_release_can_be_rolled_back(server, target):
+    """Its databases have only the records of format 1. A missing object is still refused."""
+    source = create_database(server, SCHEMA)
+    with start(source, target) as migration:
+        migration.switch_to(migration.new)
+        for side in (source, target):
+            side.run("DELETE FROM govcloud_flows.records WHERE name ~ 'first copy|equivalent|rewritten'", "postgres")
+        target.run("INSERT INTO fees (net) VALUES (1); CREATE INDEX late ON fees (net)")
+        with pytest.raises(FlowProblem, match=r"objects-differ: index public\.late$"):
+            migration.switch_to(migration.old)
+        target.run("DROP INDEX late")
+        migration.switch_to(migration.old)
+    assert source.read("fees") == target.read("fees")
+
+
 def test_repeated_start_copies_new_objects(source, target):
     """The new database gets statistics before it opens, also for a partitioned table."""
     with start(source, target) as migration:
