@@ -50,13 +50,13 @@ class UsageReading:
     """A snapshot of the billable resources of one source, such as a site's volumes, by resource ID.
 
     Only a reading of servers has `events`: each server's starts, stops and resizes since the previous reading.
-    `doubts` has the kind and the subject of a caveat for each department or server that could not be measured.
+    `caveats` has a kind and a subject for each department or server that could not be measured.
     """
 
     at: int
     resources: Mapping[str, MeteredResource]
     events: Mapping[str, Sequence[ServerEvent]] | None = None
-    doubts: Sequence[tuple[CaveatKind, str]] = ()
+    caveats: Sequence[tuple[CaveatKind, str]] = ()
 
 
 class UsageSpan(NamedTuple):
@@ -95,7 +95,7 @@ def derive_usage(source: str, previous: UsageReading, current: UsageReading) -> 
     """Yield the usage between two consecutive readings of a source, and a caveat for each period that is uncertain."""
     if current.at - previous.at > MAX_GAP_S:
         yield Caveat("gap", source, previous.at, current.at)
-    yield from (Caveat(kind, subject, previous.at, current.at) for kind, subject in current.doubts)
+    yield from (Caveat(kind, subject, previous.at, current.at) for kind, subject in current.caveats)
     for key, new in current.resources.items():
         old = previous.resources.get(key)
         start = previous.at if old else min(max(previous.at, new.created), current.at)

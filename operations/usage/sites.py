@@ -55,13 +55,13 @@ class SiteUsageReader:
         }
         existing, changed = self._list_servers({}), self._list_servers(since)
         servers = {}
-        doubts: list[tuple[CaveatKind, str]] = [("unmeasured", f"{self._site}/{one}") for one in self._without_project]
+        caveats: list[tuple[CaveatKind, str]] = [("unmeasured", f"{self._site}/{one}") for one in self._without_project]
         for key, row in (existing | changed).items():
             # The project of a removed department is deleted together with its servers.
             if department := known[key].department if key in known else self._departments.get(row["tenant_id"]):
                 servers[key] = self._parse_server(row, department)
                 if is_server_running(row) is None:
-                    doubts.append(("server-history", name_server(servers[key])))
+                    caveats.append(("server-history", name_server(servers[key])))
         for key in known.keys() - servers.keys():
             if known[key].is_running:
                 # Nova omits the servers of an unreachable cell from listings. This request fails for such a server.
@@ -71,7 +71,7 @@ class SiteUsageReader:
             for key, row in changed.items()
             if previous and key in servers
         }
-        return UsageReading(at, servers, events, doubts)
+        return UsageReading(at, servers, events, caveats)
 
     def _get_from_nova(self, path: str, query: Query | None = None) -> Any:
         return self._connection.compute.get(path, params=query, microversion=NOVA_VERSION)

@@ -178,7 +178,7 @@ def test_edited_project_is_billed_or_has_a_caveat(city: DeployedCity, edit: dict
         keystone.patch(path, json={"project": original})
 
     assert ("transport" in {one.department for one in reading.resources.values()}) is is_billed
-    assert list(reading.doubts) == ([] if is_billed else [("unmeasured", f"{site}/transport")])
+    assert list(reading.caveats) == ([] if is_billed else [("unmeasured", f"{site}/transport")])
 
 
 def test_controller_with_a_wrong_clock_reads_no_site(city: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -98,7 +98,7 @@ class Replicator:
 
         Without `overwrite`, rows are deleted from a target table only if the source has lost no commits, and the table
         was last filled from the same source table with the same filter. Otherwise, extra rows stop the flow. Unless
-        `is_atomic`, each table is committed by itself, which suits only a target that nobody reads.
+        `is_atomic`, each table is committed by itself, which suits only a target that is closed to clients.
         """
         with self.take_turn():
             progress = self._read_progress()

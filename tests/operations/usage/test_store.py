@@ -76,7 +76,7 @@ def test_restarts_and_long_gaps_are_not_measured_as_idle_time(store: UsageStore)
 def test_department_without_a_project_gets_one_caveat_for_the_whole_time(store: UsageStore) -> None:
     """The caveat ends with the last reading that missed the project."""
     for at in (100, 200, 300, 400):
-        doubts = [("unmeasured", "east/roads")] if at < 400 else []
-        store.add_readings(at, {"east/servers": UsageReading(at, {}, {}, doubts)})
+        caveats = [("unmeasured", "east/roads")] if at < 400 else []
+        store.add_readings(at, {"east/servers": UsageReading(at, {}, {}, caveats)})
 
     assert store.list_caveats()[1:] == [Caveat("unmeasured", "east/roads", 100, 300)]

@@ -22,6 +22,7 @@ CREATE TABLE log (id int, year int) PARTITION BY LIST (year);
 CREATE TABLE log_2025 PARTITION OF log (PRIMARY KEY (id)) FOR VALUES IN (2025);
 CREATE TABLE log_2026 (id int PRIMARY KEY, year int)
 """
+FORGET_NEW_RECORDS = "DELETE FROM govcloud_flows.records WHERE name ~ 'first copy|equivalent|rewritten'"
 CHANGES = {
     "log_2026": "ALTER TABLE log ATTACH PARTITION log_2026 FOR VALUES IN (2026)",
     "pgcrypto": "CREATE EXTENSION pgcrypto",
@@ -74,7 +75,7 @@ def test_wave_of_an_earlier_release_can_be_rolled_back(server, target):
     with start(source, target) as migration:
         migration.switch_to(migration.new)
         for side in (source, target):
-            side.run("DELETE FROM govcloud_flows.records WHERE name ~ 'first copy|equivalent|rewritten'", "postgres")
+            side.run(f"SET transaction_read_only = off; {FORGET_NEW_RECORDS}", "postgres")
         target.run("INSERT INTO fees (net) VALUES (1); CREATE INDEX late ON fees (net)")
         with pytest.raises(FlowProblem, match=r"objects-differ: index public\.late$"):
             migration.switch_to(migration.old)
