@@ -16,7 +16,7 @@ from topology.derived.applications import DeclaredApplication, find_application,
 from topology.editing.application_folder import read_application_folder
 from topology.language.suggestions import suggest_value
 from topology.load import load_cloud
-from topology.model.applications import Application, Probe, ProbeStep
+from topology.model.applications import HTTP_METHODS, Application, Probe, ProbeStep
 
 _VERDICTS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "失败"), "unknown": Text("UNKNOWN", "未知")}
 
@@ -25,12 +25,11 @@ def try_probe(
     console: Console, source: Path, name: str, url: str, secret_options: Sequence[str], ca_file: Path | None
 ) -> int:
     """Return 0 if every check passes, 1 if one fails, and otherwise 6."""
-    from health.probes.step_sender import HTTP_METHODS
-    from health.probes.trial import TRIAL_CHECKS, ProbeTrial, list_steps
+    from health.probes.trial import TRIAL_CHECKS, ProbeTrial
     from health.verdicts import Verdict
 
     spec = _read_application(source, name)
-    places = {id(step): (phase, number) for phase, number, step in list_steps(spec.probe or Probe())}
+    places = {id(step): (phase, index + 1) for phase, index, step in (spec.probe or Probe()).list_steps()}
     steps: list[dict[str, Any]] = []
 
     def print_step(step: ProbeStep, outcome: int | NoAnswer, seconds: float) -> None:

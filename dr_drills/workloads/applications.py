@@ -19,7 +19,8 @@ from dr_drills.workloads.transaction_clients import MARK_PREFIX, TransactionClie
 from dr_drills.workloads.workload_runner import UNFINISHED_DETAIL, WorkloadRunner
 from govcloud.parallel import BackgroundCalls, describe_unexpected
 from govcloud.text import Text, make_printable
-from health.probes.transaction import Presence, ReadResult, WriteReceipt, can_delete_by_mark
+from health.probes.step_values import can_delete_by_mark
+from health.probes.transaction import Presence, ReadResult, WriteReceipt
 
 ATTEMPTS_PER_SECOND, TOTAL_ATTEMPTS_PER_SECOND = 1.0, 20.0
 """The request rate of one application's test client, and the limit for all of them together."""

@@ -16,7 +16,7 @@ from health.probes.step_http import HttpRequest, HttpTarget, create_application_
 from health.probes.step_sql import list_proxy_logins, run_statement
 from health.probes.step_values import PLACEHOLDER, StepResponse, StepValues
 from inventories.applications import ApplicationInstance, DeployedApplication
-from topology.model.applications import Probe, ProbeStep
+from topology.model.applications import HTTP_METHODS, Probe, ProbeStep
 
 RunOnHost = Callable[[str, Sequence[str], str, float], str]
 """Takes a host name, argv, stdin and a timeout in seconds; runs the command as root and returns its stdout.
@@ -26,7 +26,6 @@ It raises NoAnswer if the command fails, or NotReached if the command was certai
 EXEC_COMMAND = ("/usr/local/sbin/govcloud-application", "exec")
 SSH_ALLOWANCE_S = 10.0
 """Time to log in to a host, in addition to the timeout of the command itself."""
-HTTP_METHODS = ("get", "post", "put", "patch", "delete")
 MULTIPART = "multipart/form-data"
 
 

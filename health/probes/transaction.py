@@ -22,7 +22,6 @@ from health.probes.step_sender import RunOnHost, StepSender
 from health.probes.step_values import (
     StepResponse,
     StepValues,
-    can_delete_by_mark,
     format_value,
     is_lookup,
     list_kept_names,
@@ -39,7 +38,6 @@ __all__ = [
     "StepRejected",
     "TransactionProbe",
     "WriteReceipt",
-    "can_delete_by_mark",
 ]
 
 CONNECT_TIMEOUT_S = 2.0
@@ -124,7 +122,7 @@ class TransactionProbe:
         self._secrets = {
             key: credentials.passwords[name] for key, name in names.items() if name in credentials.passwords
         }
-        steps = (*self._probe.login, *self._probe.write, *self._probe.read, *self._probe.cleanup)
+        steps = (step for _, _, step in self._probe.list_steps())
         self._declared = frozenset({"mark", *names, *list_kept_names(steps)})
         self._logins: dict[str, tuple[Mapping[str, JsonValue], Mapping[str, str]]] = {}
         """The values and cookies of the last login, by instance. An entry is replaced, but never changed."""

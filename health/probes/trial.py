@@ -16,8 +16,8 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import NOTHING, Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import DEFAULT_PORTS
-from health.probes.step_values import list_placeholders
-from health.probes.transaction import Presence, StepObserver, TransactionProbe, WriteReceipt, can_delete_by_mark
+from health.probes.step_values import can_delete_by_mark, list_placeholders
+from health.probes.transaction import Presence, StepObserver, TransactionProbe, WriteReceipt
 from health.verdicts import Verdict
 from inventories.applications import ApplicationInstance, DeployedApplication
 from topology.model.applications import Application, Probe, ProbeStep
@@ -98,12 +98,6 @@ class ProbeTrial:
         return TrialResult(check, Verdict.UNKNOWN if Presence.UNKNOWN in states else Verdict.FAIL, reason)
 
 
-def list_steps(probe: Probe) -> Iterator[tuple[str, int, ProbeStep]]:
-    """Yield each step with its phase and its number in that phase."""
-    for phase in ("login", "write", "read", "cleanup"):
-        yield from ((phase, number, step) for number, step in enumerate(getattr(probe, phase), 1))
-
-
 def _attempt(check: str, action: Callable[[], None]) -> TrialResult:
     try:
         action()
@@ -114,7 +108,7 @@ def _attempt(check: str, action: Callable[[], None]) -> TrialResult:
 
 def _select_http_steps(probe: Probe) -> Probe:
     """Return the probe, without its cleanup if that needs a database or a host. Raises InputInvalid for other steps."""
-    phases = {phase for phase, _, step in list_steps(probe) if step.sql or step.command}
+    phases = {phase for phase, _, step in probe.list_steps() if step.sql or step.command}
     if phases - {"cleanup"} or not (probe.write or probe.ready):
         what = Text("the application has no probe that uses only HTTP", "该应用没有仅使用 HTTP 的探针")
         fix = Text("try `sql` and `command` steps by deploying to a lab", "请部署到实验环境以试验 sql 与 command 步骤")
@@ -123,7 +117,7 @@ def _select_http_steps(probe: Probe) -> Probe:
 
 
 def _require_secrets(probe: Probe, declared: list[str], given: Mapping[str, str]) -> None:
-    steps = (*(step for _, _, step in list_steps(probe)), ProbeStep(headers=probe.headers))
+    steps = (*(step for _, _, step in probe.list_steps()), ProbeStep(headers=probe.headers))
     used = {name for step in steps for name in list_placeholders(step)}.intersection(declared)
     if wrong := sorted((used - given.keys()) | (given.keys() - set(declared))):
         names = ", ".join(sorted(used)) or "-"

@@ -15,10 +15,8 @@ from topology.diagnostics.rules import Path, Problem
 from topology.language.positions import Places
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud
-from topology.model.applications import ProbeStep, ProbeUpload
+from topology.model.applications import HTTP_METHODS, ProbeStep, ProbeUpload
 
-PHASES = ("login", "write", "read", "cleanup")
-HTTP_METHODS = ("get", "post", "put", "patch", "delete")
 ACTIONS = (*HTTP_METHODS, "sql", "command")
 BODIES = ("body", "json_body", "form")
 MARK = f"{{{MARK_VALUE}}}"
@@ -31,8 +29,8 @@ _BODY_PLACE = re.compile(r"after:.+|(?!(header|cookie|html|after):|\$\.)[^.\[\]]
 def _list_steps(application: DeclaredApplication) -> Iterator[tuple[Path, ProbeStep]]:
     """Yield each step of the application's probe with its path, in the order in which the steps run."""
     probe = application.spec.probe
-    for phase in PHASES if probe else ():
-        yield from ((("probe", phase, index), step) for index, step in enumerate(getattr(probe, phase)))
+    for phase, index, step in probe.list_steps() if probe else ():
+        yield ("probe", phase, index), step
 
 
 def _list_set_keys(step: ProbeStep, keys: Collection[str]) -> list[str]:

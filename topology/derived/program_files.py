@@ -39,6 +39,7 @@ SYSTEM_DIRECTORIES = (
 )  # fmt: skip
 _FILE_NAME = re.compile(r"[\w.@+（）][\w.@+（）-]{0,99}")
 _DESKTOP_FILE = re.compile(r"__MACOSX|\.DS_Store|\._.*|Thumbs\.db|desktop\.ini")
+"""The host package leaves the same names out of archives, but cannot import this module."""
 _TEXT_SUFFIXES = frozenset({
     "", ".bash", ".cfg", ".cnf", ".conf", ".env", ".ini", ".json", ".local", ".php", ".pl", ".properties", ".py", ".rb",
     ".service", ".sh", ".socket", ".sql", ".timer", ".toml", ".yaml", ".yml",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Annotated, Literal
 
 from pydantic import Field, JsonValue, StringConstraints
@@ -11,6 +11,7 @@ from topology.model.rehearsals import DrillConsent
 from topology.model.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
 
 MAX_NEEDS = 32
+HTTP_METHODS = ("get", "post", "put", "patch", "delete")
 _PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"
 _LOCAL_PART = r"[A-Za-z0-9_\u4e00-\u9fff][A-Za-z0-9._@+\u4e00-\u9fff-]{0,99}"
 
@@ -156,6 +157,11 @@ class Probe(Strict):
     cleanup: ProbeSteps = ()
     timeout: Duration = 5
     encoding: Literal["utf-8", "gbk", "gb18030", "big5"] = "utf-8"
+
+    def list_steps(self) -> Iterator[tuple[str, int, ProbeStep]]:
+        """Yield each step with its phase and its index in that phase, in the order in which the steps run."""
+        for phase in ("login", "write", "read", "cleanup"):
+            yield from ((phase, index, step) for index, step in enumerate(getattr(self, phase)))
 
 
 class Application(Strict):

@@ -121,7 +121,8 @@ class ChangeWriter:
             for (text, is_exact), group in groupby(statements, key=lambda one: (one[0][0], one[1])):
                 cursor, rows = psycopg.RawCursor(self.target), [values for (_, values), _ in group]
                 cursor.executemany(text, rows)
-                sent += [(cursor, len(rows))] if is_exact else []
+                if is_exact:
+                    sent.append((cursor, len(rows)))
         return sum(abs(cursor.rowcount - count) for cursor, count in sent)
 
     def _read_table(self, body: BytesIO) -> FlowTable:

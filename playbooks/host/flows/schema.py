@@ -104,8 +104,9 @@ class SchemaPair:
         # Restoring a definition can change how it is printed, even on a server of the same version.
         copies = _read_schema(self.new_endpoint, DUMP_TIMEOUT_S) if missing else {}
         pairs = {str(key): [one.digest, copies[key].digest] for key, one in missing.items() if key in copies}
-        for key in present.keys() - wanted.keys() if section == "pre-data" else ():
-            pairs |= {str(key): ["", present[key].digest]} if key.kind in {"EXTENSION", "SCHEMA"} else {}
+        if section == "pre-data":  # an administrator may have installed more in the new database than the old one has
+            installed = (key for key in present.keys() - wanted.keys() if key.kind in {"EXTENSION", "SCHEMA"})
+            pairs |= {str(key): ["", present[key].digest] for key in installed}
         differing = {name: pair for name, pair in pairs.items() if pair[0] != pair[1]}
         write_record(self.new, EQUIVALENTS, (read_record(self.new, EQUIVALENTS) or {}) | differing)
 
