@@ -162,7 +162,7 @@ services:
     zone: extranet
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
-    volume_gb: 1000
+    volume_gb: 1200
     drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 5m}
   # Certificate application service (电子证照申办). Stateless: records are in `citizen-db` and scans are in `files`.
   certificates:
@@ -452,7 +452,7 @@ departments:
         drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 5m}
         needs:
           db: {database: citizen-db}
-          attachments: {folder: /var/lib/redmine/default/files, store: files}
+          attachments: {folder: /var/lib/redmine/default/files, store: files, size_gb: 50}
           session_key: {secret: generated}
           admin_password: {secret: generated}
           probe_key: {secret: generated}

@@ -9,7 +9,9 @@ from topology.assess.labels import abbreviate_titles
 from topology.derived.protection import Protection, ProtectionState
 
 _HEADINGS = {
-    ProtectionState.UNPROTECTED: Text("unprotected (their data is not replicated)", "未保护（数据没有副本）"),
+    ProtectionState.UNPROTECTED: Text(
+        "unprotected (their data is not replicated or not backed up)", "未保护（数据没有副本或没有备份）"
+    ),
     ProtectionState.CLAIMED: Text(
         "declared as replicated by their department (not checked)", "由部门声明自行复制（未经核实）"
     ),

@@ -39,6 +39,7 @@ _PROTECTION_GAPS = {
     ProtectionCause.UNDECLARED: Text(
         "unprotected: the application does not declare where it keeps its data", "未保护：未声明数据保存在何处"
     ),
+    ProtectionCause.NO_HISTORY: Text("unprotected: the application's data has no backup", "未保护：其数据没有备份"),
     ProtectionCause.SINGLE_SITE: Text(
         "unprotected: the application's data is at one site only", "未保护：其数据只在一个中心"
     ),

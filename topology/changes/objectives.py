@@ -14,6 +14,7 @@ from topology.derived.backup_space import DEFAULT_DAYS
 from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import ValidationRule
 from topology.model import Service, Tier
+from topology.model.extensions import list_extension_packages
 from topology.model.values import duration
 
 _BACKUP_WORDS = re.compile("backup|dump", re.IGNORECASE)
@@ -71,6 +72,7 @@ def find_weaker_objectives(change: TopologyChange) -> Iterator[Harm]:
         yield from _find_weaker_application(old_application, new_application)
         yield from _find_removed_backup_jobs(old_application, new_application)
         yield from _find_weaker_probe(old_application, new_application)
+        yield from _find_weaker_needs(old_application, new_application)
 
 
 def _list_weaker_settings(old: Tier, new: Tier) -> list[TierSetting]:
@@ -123,6 +125,20 @@ def _find_weaker_application(old: DeclaredApplication, new: DeclaredApplication)
             f"{name} 原先只运行一个实例，现将有多个实例同时写入其数据",
         )
         yield Harm(WEAKER_REPLICATION, (*new.path, "run"), message)
+
+
+def _find_weaker_needs(old: DeclaredApplication, new: DeclaredApplication) -> Iterator[Harm]:
+    for key, was, now in pair_entries(old.spec.needs, new.spec.needs):
+        name, path = f"{new.current_name} ({key})", (*new.path, "needs", key)
+        if now.history_gb == 0 != was.history_gb:
+            message = Text(f"{name} no longer keeps deleted and overwritten files", f"{name} 不再保留历史版本")
+            yield Harm(WEAKER_BACKUPS, (*path, "history_gb"), message)
+        if set(list_extension_packages(was.extensions, 0)) - set(list_extension_packages(now.extensions, 0)):
+            message = Text(
+                f"new servers lack the package of an extension that {name} and its backups may still use",
+                f"新服务器将缺少 {name} 及其备份可能仍在使用的扩展的软件包",
+            )
+            yield Harm(WEAKER_BACKUPS, (*path, "extensions"), message)
 
 
 def _find_removed_backup_jobs(old: DeclaredApplication, new: DeclaredApplication) -> Iterator[Harm]:

@@ -28,7 +28,7 @@ def find_sharp_cuts(change: TopologyChange) -> Iterator[Harm]:
     for old, new in change.pair_applications():
         for key, old_need, new_need in pair_entries(old.spec.needs, new.spec.needs):
             owner, path = f"{new.current_name} ({key})", (*new.path, "needs", key)
-            yield from _compare_keys(owner, path, old_need, new_need, ["connections", "size_gb"])
+            yield from _compare_keys(owner, path, old_need, new_need, ["connections", "size_gb", "history_gb"])
     for name, old_owner, new_owner in pair_entries(change.before.departments, change.after.departments):
         shown, path = change.after.current_names.translate_department(name), ("departments", name, "quota")
         yield from _compare_keys(shown, path, old_owner.quota, new_owner.quota, Quota.model_fields)

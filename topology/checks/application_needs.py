@@ -32,6 +32,8 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "store": ("folder",),
     "connections": ("database",),
     "size_gb": ("database", "bucket", "folder"),
+    "history_gb": ("bucket", "folder"),
+    "extensions": ("database",),
     "name": ("database", "bucket", "folder", "secret"),
 }
 _SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared

@@ -11,6 +11,8 @@ BUDGET_PERCENT = 75
 """The share of the object store's volume that backups may use."""
 USABLE_PERCENT = 94
 """The share of the object store's volume that backups and a temporary restore instance may use together."""
+SHARED_PERCENT = 90
+"""The share of the volume that backups and objects may use together before the backups' budget shrinks."""
 DATA_SHARE = 0.6
 """The share of a database's volume that holds data; the rest is for WAL, the archive queue and growth."""
 COMPRESSION = 3
@@ -45,3 +47,9 @@ def estimate_backup_space(volume_gb: int, tier: Tier | None) -> BackupSpace:
         wal=intervals * interval * DAILY_WAL_SHARE * full,
         scratch=data * SCRATCH_FACTOR,
     )
+
+
+def estimate_volume_gb(backups: float, scratch: float, objects: float) -> int:
+    """Return the size of the volume that holds this many GiB of backups, a temporary restore, and objects."""
+    shared = backups + objects
+    return ceil(100 * max(backups / BUDGET_PERCENT, shared / SHARED_PERCENT, (shared + scratch) / USABLE_PERCENT))

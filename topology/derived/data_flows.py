@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from topology.derived.applications import ResolvedNeed, list_applications
 from topology.model import Cloud
+from topology.model.extensions import list_extension_packages
 
 WAVE_MAX_LAG_S = 300
 
@@ -79,6 +80,12 @@ def list_hosted_databases(cloud: Cloud, service: str) -> list[ResolvedNeed]:
     moving = {flow.target.name for flow in list_service_flows(cloud, service) if flow.wave}
     needs = (need for application in list_applications(cloud) for need in application.list_needs("database"))
     return [need for need in needs if need.service == service or need.storage_name in moving]
+
+
+def list_service_packages(cloud: Cloud, service: str) -> list[str]:
+    """Return the Debian packages of the extensions that a database service's databases declare."""
+    extensions = (name for need in list_hosted_databases(cloud, service) for name in need.spec.extensions)
+    return list_extension_packages(extensions, cloud.get_platform(service).postgresql)
 
 
 def _resolve_wave_ends(

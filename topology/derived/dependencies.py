@@ -32,3 +32,18 @@ def list_dependencies(cloud: Cloud) -> Iterator[tuple[str, ServiceDependency, tu
             listed = [one for one in named if one in services and services[one].kind == need.kind]
             others = (one for one in listed or of_kind.get(need.kind, []) if one != name)
             yield name, need, tuple(islice(others, MAX_CANDIDATES))
+
+
+def app_account_name(app: str) -> str:
+    return f"app-{app}"
+
+
+def find_app_store(cloud: Cloud, app: str) -> str | None:
+    """Return the object store for an app's scanned documents: the first one that it lists in `uses`."""
+    stores = cloud.of_kind("object-store")
+    return next((name for name in cloud.services[app].uses if name in stores), None)
+
+
+def list_store_apps(cloud: Cloud, store: str) -> tuple[str, ...]:
+    """Return the apps that keep their scanned documents in an object store."""
+    return tuple(app for app in cloud.of_kind("app") if find_app_store(cloud, app) == store)

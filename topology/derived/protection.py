@@ -1,4 +1,4 @@
-"""Derives each application's disaster recovery (DR) protection: whether its data is replicated and probe-verified."""
+"""Derives each application's disaster recovery protection: whether its data is replicated, backed up and probed."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import Any
 
 from govcloud.text import NOTHING, Text
 from topology.derived.applications import DeclaredApplication, ResolvedNeed, list_applications
+from topology.derived.history import list_needs_without_history
 from topology.model import Cloud
 
 
@@ -42,6 +43,7 @@ class ProtectionCause(StrEnum):
     VOLUME = "volume"
     UNDECLARED = "undeclared"
     SINGLE_SITE = "single-site"
+    NO_HISTORY = "no-history"
     DEPENDENCY = "dependency"
 
 
@@ -161,7 +163,21 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Pro
             "部门声明自行复制其数据，govcloud 无法核实",
         )
         return Protection(application, ProtectionState.CLAIMED, ProtectionCause.OWN_REPLICATION, reason)
+    if bare := list_needs_without_history(cloud, application):
+        return _describe_missing_history(application, bare)
     return _assess_probe(application)
+
+
+def _describe_missing_history(application: DeclaredApplication, needs: list[ResolvedNeed]) -> Protection:
+    keys = [need.key for need in needs]
+    reason = Text(
+        f"replicated, not backed up: deleted or overwritten data in {', '.join(keys)} cannot be restored",
+        f"有副本但没有备份：{'、'.join(keys)} 中被删除或覆盖的数据无法恢复",
+    )
+    fix = Text("remove `history_gb: 0`", "请删除 `history_gb: 0`")
+    if needs[0].kind == "database":
+        fix = Text("add a service of kind object-store for the backups", "请添加 object-store 类型的服务以保存备份")
+    return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.NO_HISTORY, reason, fix)
 
 
 def _assess_probe(application: DeclaredApplication) -> Protection:
@@ -180,8 +196,8 @@ def _assess_probe(application: DeclaredApplication) -> Protection:
         return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.NO_PROBE, reason, _ADD_READINESS)
     if has_transaction:
         reason = Text(
-            "its data is replicated, and a probe writes a record and reads it back",
-            "数据有副本，且有探测写入记录并读回",
+            "its data is replicated and backed up, and a probe writes a record and reads it back",
+            "数据有副本和备份，且有探测写入记录并读回",
         )
         return Protection(application, ProtectionState.PROTECTED, ProtectionCause.REPLICATED, reason)
     reason = Text(

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
+from topology.derived.dependencies import list_store_apps
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
 from topology.failure_model.failure_state import ServerSlot
 from topology.failure_model.hosts import HostGroup, get_full_placement, group_hosts
@@ -14,17 +15,6 @@ from topology.model import Cloud
 
 PORT = 8080
 PEER_PORTS = {"object": 6200, "container": 6201, "account": 6202, "rsync": 6203, "status": 6204}
-
-
-def find_app_store(cloud: Cloud, app: str) -> str | None:
-    """Return the object store for an app's scanned documents: the first one that it lists in `uses`."""
-    stores = cloud.of_kind("object-store")
-    return next((name for name in cloud.services[app].uses if name in stores), None)
-
-
-def list_store_apps(cloud: Cloud, store: str) -> tuple[str, ...]:
-    """Return the apps that keep their scanned documents in an object store."""
-    return tuple(app for app in cloud.of_kind("app") if find_app_store(cloud, app) == store)
 
 
 def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:

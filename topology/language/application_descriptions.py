@@ -123,6 +123,16 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "size_gb": Text(
             "The size limit in GiB of the database, bucket or folder.", "数据库、存储桶或文件夹的容量上限（GiB）。"
         ),
+        "history_gb": Text(
+            "The limit in GiB for the overwritten and deleted files of a bucket or folder; 0 keeps no history. "
+            "Default: `size_gb`, or else a share of 10% of the object store.",
+            "存储桶或文件夹中被覆盖、被删除文件的容量上限（GiB）；0 表示不保留历史版本。"
+            "默认等于 `size_gb`，未设置时分享对象存储容量的 10%。",
+        ),
+        "extensions": Text(
+            "The PostgreSQL extensions to create in `database`. Their packages are installed too.",
+            "要在 `database` 中创建的 PostgreSQL 扩展；其软件包一并安装。",
+        ),
         "name": Text(
             "The name of the database, S3 account or secret; default: DEPARTMENT_APPLICATION_NEED. "
             "Set it to the old name to keep the data after renaming the need.",

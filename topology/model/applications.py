@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, JsonValue, StringConstraints
 
+from topology.model.extensions import Extension
 from topology.model.rehearsals import DrillConsent
 from topology.model.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
 
@@ -51,6 +52,8 @@ class Need(Strict):
     store: Name | None = None
     connections: Annotated[int, Field(ge=1, le=10_000, strict=True)] = 20
     size_gb: Positive | None = None
+    history_gb: Annotated[int, Field(ge=0, le=10_000_000, strict=True)] | None = None
+    extensions: Annotated[tuple[Extension, ...], Field(max_length=20)] = ()
     name: StorageName | None = None
 
     @property

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import HTTPS_PORT, list_applications
+from topology.derived.history import compute_store_capacity_gb
 from topology.derived.network_flows import list_flow_ingress
 from topology.derived.protection import ProtectionCause, ProtectionState, list_data_needs
 from topology.derived.service_kind import list_databases
@@ -20,7 +21,8 @@ def _find_unprotected_volumes(context: ReviewContext) -> Iterator[Problem]:
     declare_data = _suggest_data_keys(cloud)
     for one in context.protection:
         application = one.application
-        if one.state is ProtectionState.UNPROTECTED and cloud.templates[application.spec.template].volume_gb:
+        is_unreplicated = one.state is ProtectionState.UNPROTECTED and one.cause is not ProtectionCause.NO_HISTORY
+        if is_unreplicated and cloud.templates[application.spec.template].volume_gb:
             title, tier = application.title, application.spec.tier
             message = Text(
                 f"{title.en} is unprotected: {one.reason.en}; losing a site can violate the RPO of tier {tier}",
@@ -71,10 +73,8 @@ def _find_overcommitted_storage(context: ReviewContext) -> Iterator[Problem]:
         for need in list_data_needs(application):
             limits[need.service or ""] += need.spec.size_gb or 0
     for name, service in context.cloud.declared_services.items():
-        # An object store spreads its replica over all its servers at a site, while each database server has a full one.
-        servers = min(filter(None, service.placement.values()), default=1)
-        is_spread = service.kind == "object-store" and len(context.sites_of(service)) > 1
-        capacity = get_data_capacity_gb(service) * (servers if is_spread else 1)
+        is_store = service.kind == "object-store"
+        capacity = compute_store_capacity_gb(service) if is_store else get_data_capacity_gb(service)
         if limits[name] > capacity:
             message = Text(
                 f"the applications' size_gb add up to {limits[name]:,} GiB, but {name} has {capacity:,} GiB",

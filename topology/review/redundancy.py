@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from math import ceil
 
 from govcloud.text import Text
+from topology.derived.applications import list_needs_of_service
 from topology.derived.backup_sites import explain_no_backup_site, find_backup_sites
-from topology.derived.backup_space import BUDGET_PERCENT, USABLE_PERCENT, estimate_backup_space
+from topology.derived.backup_space import estimate_backup_space, estimate_volume_gb
 from topology.derived.dependencies import list_dependencies
+from topology.derived.history import compute_store_capacity_gb, list_history_limits
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Tier
@@ -224,7 +225,7 @@ def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
         fulls, changes = sum(one.fulls for one in estimates), sum(one.changes for one in estimates)
         wal, scratch = sum(one.wal for one in estimates), max(one.scratch for one in estimates)
         kept = fulls + changes + wal
-        need = ceil(100 * max(kept / BUDGET_PERCENT, (kept + scratch) / USABLE_PERCENT))
+        need = estimate_volume_gb(kept, scratch, 0)
         if sum(map(get_data_capacity_gb, databases)) <= size < need:
             message = Text(
                 f"the backups in this object store need a volume of about {need:,} GiB, not {size:,}: "
@@ -236,6 +237,33 @@ def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
             )
             fix = Text("raise volume_gb, or lower backup_days", "请增大 volume_gb，或调低 backup_days")
             yield Problem(("services", store), message, fix)
+
+
+def _find_stores_without_space_for_files(context: ReviewContext) -> Iterator[Problem]:
+    """Yield a problem for each object store in which files and their history could take the space of the backups.
+
+    A store that is too small for the backups alone, or for the files alone, is left to rules T567 and T577.
+    """
+    cloud, stores = context.cloud, _map_backup_stores(context)
+    for name, store in cloud.of_kind("object-store").items():
+        databases = (cloud.services[one] for one in stores if stores[one] == name)
+        estimates = [estimate_backup_space(get_data_capacity_gb(one), context.tier(one.tier)) for one in databases]
+        kept = sum(one.fulls + one.changes + one.wal for one in estimates)
+        scratch = max((one.scratch for one in estimates), default=0)
+        size, capacity = get_data_capacity_gb(store), compute_store_capacity_gb(store)
+        files = sum(need.spec.size_gb or 0 for need in list_needs_of_service(cloud, name))
+        history = sum(limit.gb for limit in list_history_limits(cloud, name).values())
+        alone = estimate_volume_gb(kept, scratch, 0)
+        need = estimate_volume_gb(kept, scratch, (files + history) * size / capacity)
+        if alone <= size < need and files <= capacity:
+            message = Text(
+                f"this object store needs a volume of about {need:,} GiB, not {size:,}: {files:,} for files, "
+                f"{history:,.0f} for their history, {kept + scratch:,.0f} for backups and a restore, and a reserve",
+                f"该对象存储约需 {need:,} GiB 的卷，而现有 {size:,}：文件 {files:,}，历史版本 {history:,.0f}，"
+                f"备份及临时副本 {kept + scratch:,.0f}，另加预留空间",
+            )
+            fix = Text("raise volume_gb, or lower size_gb or history_gb", "请增大 volume_gb，或调低相应上限")
+            yield Problem(("services", name), message, fix)
 
 
 REDUNDANCY_REVIEWS = (
@@ -305,5 +333,11 @@ REDUNDANCY_REVIEWS = (
         "A backup store has space for the retained full and differential backups and WAL, and a temporary restore.",
         "备份存储能容纳保留期内的全量备份、差异备份与 WAL，以及一份临时副本。",
         _find_stores_below_estimate,
+    ),
+    warning_rule(
+        "T578",
+        "An object store has space for its backups even when every bucket and folder, and its history, is full.",
+        "即使各存储桶、文件夹及其历史版本全部用满，对象存储仍有空间保存备份。",
+        _find_stores_without_space_for_files,
     ),
 )

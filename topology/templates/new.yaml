@@ -139,7 +139,7 @@ services:
     zone: extranet
     placement: {east: 1, west: 1, remote: 1}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
-    volume_gb: 100
+    volume_gb: 150
     drills: {allow: [test-failover, service, host, partition, site]}
   # An optional demo application. `uses` lists its dependencies; default: the only service of each kind it needs.
   # uses 写明依赖哪些服务；省略时取所需类型中唯一的服务。

@@ -109,8 +109,10 @@ class ApplicationSimulator(Simulator):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_assessment_of_random_applications_matches_the_simulation(seed: int) -> None:
+def test_assessment_of_random_applications_matches_the_simulation(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """The numbers of single and double failures per grade are equal, for a cloud whose applications work."""
+    # The random clouds have no backups, which the simulator does not model.
+    monkeypatch.setattr("topology.derived.protection.list_needs_without_history", lambda *_: [])
     clouds = (add_random_applications(random_cloud(seed + offset), seed) for offset in range(0, 10_000, len(SEEDS)))
     assessments = (assess_cloud(one) for one in clouds if all(found.is_pass for found in list_protection(one)))
     assessment = next(one for one in assessments if all(subject.protection is None for subject, _ in one.inoperable))

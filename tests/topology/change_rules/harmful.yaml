@@ -146,6 +146,9 @@
 - {finding: T730 services.db.flavor.ram_gb, edit: {services.db.flavor.ram_gb: 16}}
 - {finding: T730 templates.web.flavor.vcpus, edit: {templates.web.flavor.vcpus: 1}}
 - {finding: T730 services.db.connections, edit: {services.db.connections: 100}}
+- {finding: T723 departments.land.applications.permits.needs.uploads.history_gb, edit: {departments.land.applications.permits.needs.uploads.history_gb: 0}}
+- finding: T723 departments.land.applications.permits.needs.db.extensions
+  edit: {departments.land.applications.permits.needs.db.extensions: [citext]}
 - {finding: T730 departments.land.applications.permits.needs.db.size_gb, edit: {departments.land.applications.permits.needs.db.size_gb: 5}}
 - {finding: T730 departments.land.applications.permits.needs.db.connections, edit: {departments.land.applications.permits.needs.db.connections: 5}}
 - {finding: T730 departments.land.quota.vcpus, edit: {departments.land.quota.vcpus: 64}}

@@ -87,7 +87,7 @@ departments:
         port: 3000
         domain: permits.example.org
         needs:
-          db: {database: db, connections: 40, size_gb: 40}
+          db: {database: db, connections: 40, size_gb: 40, extensions: [postgis]}
           uploads: {folder: /var/lib/permits, store: files}
           key: {secret: generated}
         program: {units: [permits.service], jobs: {nightly: {command: [/usr/bin/pg_dump], schedule: daily}}}
