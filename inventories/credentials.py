@@ -30,14 +30,14 @@ from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.data_flows import derive_flow_passwords
-from inventories.settings.object_store import app_account_name, secret_name, secret_names_by_account
+from inventories.settings.object_store import secret_name, secret_names_by_account
 from stacks.passwords import generate_password
 from topology.derived.application_traffic import list_naming_services
 from topology.derived.applications import PROBE_DATABASE, find_application
 from topology.derived.data_flows import list_hosted_databases
+from topology.derived.dependencies import app_account_name, find_app_store
 from topology.derived.hostnames import service_domain
 from topology.kind_names import MANAGED_APPLICATION
-from topology.kinds.object_store import find_app_store
 
 DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")
 """The accounts that every database service has, in addition to the owners of its databases."""

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs missing test dependencies from Debian and conda-forge, without configuring or starting any server.
+# Installs missing test dependencies from Debian, PyPI and conda-forge, without configuring or starting any server.
 set -eu
 tools=$PWD/.venv/tools # tests/conftest.py puts it on PATH
 PATH=$PATH:/usr/sbin:$tools
@@ -33,11 +33,21 @@ install_from_conda() (
     done
 )
 
+# The tests of the object store run the version of Swift that its hosts get.
+swift_lock=playbooks/locks/object_store.txt
+if ! cmp -s "$swift_lock" "$tools/swift/lock.txt"; then
+    echo "getting Swift for the tests from PyPI" >&2
+    .venv/bin/uv venv -q --clear --python .venv/bin/python "$tools/swift"
+    timeout 600 .venv/bin/uv pip install -q --compile-bytecode --python "$tools/swift/bin/python" -r "$swift_lock"
+    cp "$swift_lock" "$tools/swift/lock.txt"
+fi
+
 installed='' unpacked=''
 has systemd-analyze || installed="$installed systemd"
 has ip || installed="$installed iproute2"
 has curl || installed="$installed curl"
 has nft || installed="$installed nftables"
+has s3fs || installed="$installed s3fs"
 has rsync || installed="$installed rsync"
 has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"

@@ -31,6 +31,7 @@ from inventories.fleet import Fleet, Host
 
 MIN_FREE_BYTES = 16 << 20
 """A disk with less free space than this counts as full, because the remainder is too small for an object."""
+HISTORY_WARNING_PERCENT = 80
 
 
 @dataclass(frozen=True)
@@ -169,6 +170,18 @@ def _check_free_space(view: ObjectStoreView) -> Iterator[HealthFinding]:
             )
 
 
+def _check_history_space(view: ObjectStoreView) -> Iterator[HealthFinding]:
+    percent = max((reading.history_percent for reading in view.answering.values()), default=0)
+    if percent >= HISTORY_WARNING_PERCENT:
+        yield failed(
+            view.name,
+            f"a bucket or folder has used {percent}% of its history; when that is full, its files cannot be changed or "
+            "deleted: find it with `govcloud restore`, and raise its history_gb",
+            f"某存储桶或文件夹的历史版本已用 {percent}%；用满后其文件将无法修改或删除：请用 `govcloud restore` 查找，"
+            "并调大其 history_gb",
+        )
+
+
 def _check_unreplicated_writes(view: ObjectStoreView) -> Iterator[HealthFinding]:
     for host, reading in view.answering.items():
         if reading.takeover:
@@ -228,6 +241,11 @@ RULES = (
         "S57",
         Text("Every object server's volume completes writes.", "每台对象服务器的数据卷都能完成写入。"),
         lambda view: check_volume_watch(view.hosts, view.kind),
+    ),
+    HealthRule(
+        "S58",
+        Text("Every bucket and folder has space for its history.", "每个存储桶和文件夹都有空间保存历史版本。"),
+        _check_history_space,
     ),
 )
 SMOKE_TESTS = (

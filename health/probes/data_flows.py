@@ -121,7 +121,9 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     ),
     "extension-missing": (
         Text("the new database lacks an extension that its owner cannot create", "新数据库缺少其属主无权创建的扩展"),
-        Text("install it in the new database as postgres", "请以 postgres 身份在新数据库中安装"),
+        Text(
+            "add it to `extensions` of the database's need, and deploy", "请将其加入该数据库需求的 `extensions` 后部署"
+        ),
     ),
     "role-missing": (
         Text("a policy names a role that the new server lacks", "有策略引用了新服务器上不存在的角色"),

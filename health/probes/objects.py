@@ -30,6 +30,7 @@ class ObjectServerReading:
 
     `in_sync` means all its objects are replicated. `alone` means its site acknowledges writes without replication.
     `takeover` means it does so automatically because the DR site was promoted; older versions do not report this.
+    `history_percent` is the largest share of its limit that the history of a bucket or folder uses.
     """
 
     version: str
@@ -38,6 +39,7 @@ class ObjectServerReading:
     free_bytes: int
     alone: bool
     takeover: bool = False
+    history_percent: int = 0
 
 
 def list_object_stores(fleet: Fleet, keys: ProbeCredentials | None = None) -> dict[str, tuple[Host, ...]]:
@@ -62,7 +64,7 @@ def read_object_server(web: ProbeClient, server: Host) -> ObjectServerReading:
             code="object-service-down",
             is_refused=True,
         )
-    payload = {"takeover": False, **response.parse_json()}
+    payload = {"takeover": False, "history_percent": 0, **response.parse_json()}
     reading = ObjectServerReading(*(payload[field.name] for field in fields(ObjectServerReading)))
     if reading.free_bytes and not reading.unreachable:
         _send_s3_request(web, server, "HEAD", "", {200})

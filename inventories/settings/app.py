@@ -8,7 +8,8 @@ from inventories.clusters import sql_identifier
 from inventories.dependencies import require_dependency
 from inventories.endpoints import list_database_proxies
 from inventories.hosts import HostRegistry, PlannedHost
-from inventories.settings.object_store import SCANS_BUCKET, access_key, app_account_name
+from inventories.settings.object_store import SCANS_BUCKET, access_key
+from topology.derived.dependencies import app_account_name, find_app_store
 from topology.kinds import object_store
 from topology.model import SiteRole
 
@@ -35,7 +36,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
 
 
 def _scan_storage_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
-    store = object_store.find_app_store(registry.cloud, host.service)
+    store = find_app_store(registry.cloud, host.service)
     if store is None:
         return {}
     account = app_account_name(host.service)

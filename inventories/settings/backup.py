@@ -9,7 +9,7 @@ from inventories.clusters import patroni_scope
 from inventories.dependencies import find_dependency
 from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.backup_sites import explain_no_backup_site, find_backup_sites
-from topology.derived.data_flows import list_hosted_databases
+from topology.derived.data_flows import list_hosted_databases, list_service_packages
 from topology.language.time_zones import add_time_zone
 from topology.review.context import get_data_capacity_gb
 
@@ -108,8 +108,11 @@ def server_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any
     for client in registry.of_kind("postgresql"):
         if host in list_repositories(registry, client):
             stanzas.setdefault(patroni_scope(registry, client), []).append(client)
+    services = {members[0].service for members in stanzas.values()}
+    packages = sorted({name for service in services for name in list_service_packages(registry.cloud, service)})
     return {
         "backup_server": bool(stanzas),
+        **({"backup_packages": packages} if packages else {}),
         "backup_address": host.address,
         "backup_stanzas": [_stanza_settings(registry, host, members) for members in stanzas.values()],
         "backup_keep_full": KEEP_FULL,

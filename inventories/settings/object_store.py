@@ -10,7 +10,9 @@ from inventories.settings import backup
 from inventories.settings.disk import DataDirectory
 from topology.derived.application_traffic import list_store_databases
 from topology.derived.applications import list_needs_of_service
-from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model, list_store_apps
+from topology.derived.dependencies import app_account_name, list_store_apps
+from topology.derived.history import list_history_limits
+from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model
 from topology.model import Cloud, SiteRole
 
 ROLES = ("object_store", "backup")
@@ -22,10 +24,6 @@ DATA_BUCKET = "data"
 """The name of the S3 bucket created for each `bucket` or `folder` entry under an application's `needs`."""
 BYTES_PER_GIB = 1024**3
 PATRONI_PORT = 8008
-
-
-def app_account_name(app: str) -> str:
-    return f"app-{app}"
 
 
 def access_key(account: str) -> str:
@@ -60,6 +58,11 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     databases = [_database_settings(database) for database in find_takeover_databases(registry, host)]
     needs = list_needs_of_service(registry.cloud, host.service)
     quotas = {need.storage_name: (need.spec.size_gb or 0) * BYTES_PER_GIB for need in needs}
+    history = {
+        name: {"days": limit.days, "bytes": int(limit.gb * BYTES_PER_GIB)}
+        for name, limit in list_history_limits(registry.cloud, host.service).items()
+    }
+    folders = [need.storage_name for need in needs if need.kind == "folder"]
     return {
         "object_store_cluster": f"{registry.cloud.name}/{host.service}",
         "object_store_port": PORT,
@@ -69,6 +72,8 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "object_store_servers": [_server_settings(registry, other) for other in registry.of_service(host.service)],
         "object_store_buckets": buckets_by_account(registry.cloud, host.service),
         **({"object_store_quotas": quotas} if quotas else {}),
+        **({"object_store_history": history} if history else {}),
+        **({"object_store_folder_accounts": folders} if folders else {}),
         **({"object_store_databases": databases} if databases else {}),
         **backup.server_variables(registry, host),
     }

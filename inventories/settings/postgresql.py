@@ -16,7 +16,7 @@ from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings import backup, data_flows, etcd
 from inventories.settings.disk import DataDirectory
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed
-from topology.derived.data_flows import list_hosted_databases
+from topology.derived.data_flows import list_hosted_databases, list_service_packages
 from topology.derived.timings import compute_patroni_timings
 from topology.kinds.dns import list_proxied_databases
 from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
@@ -52,6 +52,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "patroni_clients": list(_list_client_networks(registry, host)),
         "patroni_databases": list_databases(registry, host.service),
         **_probe_variables(registry, host.service),
+        **({"patroni_packages": packages} if (packages := list_service_packages(registry.cloud, host.service)) else {}),
         **_derive_capacity(registry, host),
         **data_flows.variables(registry, host.service),
         **backup.client_variables(registry, host),
@@ -89,6 +90,7 @@ def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed
             # A setting of the role would override the value that the operator declared for the whole service.
             "temp_file_mb": None if "temp_file_limit" in service.parameters else temp_file_mb,
         },
+        **({"extensions": list(need.spec.extensions)} if need.spec.extensions else {}),
         **({} if service.pooler == "none" else {"pool_size": _size_pool(service, need.spec.connections)}),
     }
 

@@ -34,6 +34,7 @@ PROGRAMS = {
     "govcloud-patch": (SYSTEM, "setup.patch"),
     "govcloud-venv": (SYSTEM, "setup.virtual_environment"),
     "lease_agent.py": (SYSTEM, "failover.lease_agent"),
+    "object_restore.py": (SWIFT, "object_store.restore"),
     "object_server.py": (SWIFT, "object_store.server"),
     "object_volume_watch.py": (SYSTEM, "object_store.volume_watch"),
     "patroni_boot.py": (SYSTEM, "database.patroni_boot"),

@@ -195,6 +195,8 @@ ObjectServerApart:
   govcloud_objects_unreachable_servers: [0, 1]
 ObjectsLackCopies:
   govcloud_objects_in_sync: [1, 0]
+FileHistoryNearlyFull:
+  govcloud_objects_history_percent: [79, 80]
 ObjectStoreFull:
   govcloud_objects_free_bytes: [2e7, 1e7]
 ObjectsWrittenAlone:

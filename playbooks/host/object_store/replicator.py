@@ -14,10 +14,12 @@ from eventlet import wsgi
 from eventlet.green.http import client
 from swift.obj.replicator import ObjectReplicator
 
+from playbooks.host.object_store.replicas import SETTLED
 from playbooks.host.object_store.rings import write_rings_of
 from playbooks.host.object_store.schedule import Peers, Schedule
 from playbooks.host.object_store.settings import DEVICE, Server, load_settings
 from playbooks.host.object_store.takeover import is_takeover
+from playbooks.host.object_store.upkeep import HISTORY_STATE
 from playbooks.host.object_store.volume_watch import is_volume_writable
 
 POLL_SECONDS = 5
@@ -49,9 +51,12 @@ class Replicator(ObjectReplicator):
 
     def _watch(self) -> None:
         while True:
-            self.peers = dict(
-                zip(self.peers, eventlet.GreenPool().imap(self._read_start_time, self.others), strict=True)
-            )
+            states = list(eventlet.GreenPool().imap(self._read_state, self.others))
+            self.peers = {name: state.get("started") for name, state in zip(self.peers, states, strict=True)}
+            if all(state.get("in_sync") and not state["alone"] for state in states):
+                SETTLED.touch()
+            else:
+                SETTLED.unlink(missing_ok=True)
             self._follow_takeover()
             eventlet.sleep(1 if None in self.peers.values() else POLL_SECONDS)
 
@@ -80,13 +85,13 @@ class Replicator(ObjectReplicator):
         finally:
             connection.close()
 
-    def _read_start_time(self, server: Server) -> float | None:
+    def _read_state(self, server: Server) -> dict[str, Any]:
         connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=POLL_SECONDS)
         try:
             connection.request("GET", "/_status")
-            return float(json.load(connection.getresponse())["started"])
+            return dict(json.load(connection.getresponse()))
         except (OSError, client.HTTPException, ValueError):
-            return None
+            return {}
         finally:
             connection.close()
 
@@ -101,9 +106,10 @@ class Replicator(ObjectReplicator):
             "alone": self.settings.alone or self.takeover,
             "takeover": self.takeover,
             "writable": is_volume_writable(),
+            "history_percent": int(HISTORY_STATE.read_text()) if HISTORY_STATE.exists() else 0,
         }
         if request.get("QUERY_STRING") == "format=prometheus":
-            values = {name: state[name] for name in ("in_sync", "free_bytes", "alone", "takeover")}
+            values = {name: state[name] for name in ("in_sync", "free_bytes", "alone", "takeover", "history_percent")}
             values["unreachable_servers"] = list(self.peers.values()).count(None)
             respond("200 OK", [("Content-Type", "text/plain; version=0.0.4")])
             return [f"govcloud_objects_{name} {int(value)}\n".encode() for name, value in values.items()]

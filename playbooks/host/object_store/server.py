@@ -21,10 +21,11 @@ from swift.container.updater import ContainerUpdater
 from swift.obj.auditor import ObjectAuditor
 from swift.obj.updater import ObjectUpdater
 
-from playbooks.host.object_store.accounts import keep_creating_buckets
+from playbooks.host.object_store import listings  # noqa: F401 - a change of the filter must restart the server
 from playbooks.host.object_store.replicator import Replicator
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
 from playbooks.host.object_store.settings import CONFIGURATION, load_settings
+from playbooks.host.object_store.upkeep import keep_accounts, keep_expiring_history
 
 DAEMONS = {
     "account": {"replicator": AccountReplicator, "auditor": AccountAuditor},
@@ -45,7 +46,8 @@ def list_processes() -> Iterator[tuple[str, Callable[[], object]]]:
         for job, daemon in daemons.items():
             yield f"{server}-{job}", partial(run_daemon, daemon, path, f"{server}-{job}")
     yield "rsync", partial(os.execv, "/usr/bin/rsync", RSYNC)
-    yield "buckets", keep_creating_buckets
+    yield "accounts", keep_accounts
+    yield "history", keep_expiring_history
 
 
 def start(run: Callable[[], object]) -> int:

@@ -29,7 +29,7 @@ class Server:
 
 @dataclass(frozen=True)
 class Settings:
-    """The object store's settings on this server. `name` is this server.
+    """The object store's settings on this server. `name` is this server, and `path` holds its objects.
 
     `databases` maps the database hosts whose promotion marks a takeover to their tunnels; empty outside a DR site.
     """
@@ -37,6 +37,7 @@ class Settings:
     name: str
     servers: tuple[Server, ...]
     ports: Mapping[str, int]
+    path: str
     reserve_percent: int
     databases: Mapping[str, str]
     alone: bool

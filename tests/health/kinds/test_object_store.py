@@ -35,6 +35,8 @@ UNREACHABLE = Unknown(Text("dark", "dark"))
         ({"a": replace(HEALTHY, in_sync=False)}, 1, ["S54"]),
         ({"a": replace(HEALTHY, free_bytes=0), "b": replace(HEALTHY, in_sync=False)}, 0, ["S55"]),
         ({"a": replace(HEALTHY, alone=True)}, 1, ["S56"]),
+        ({"a": replace(HEALTHY, history_percent=79)}, 1, []),
+        ({"a": replace(HEALTHY, history_percent=80)}, 1, ["S58"]),
         (
             {"a": UNREACHABLE, "b": UNREACHABLE, "c": replace(HEALTHY, alone=True, takeover=True)},
             0,

@@ -212,7 +212,7 @@ def test_every_rule_has_a_unique_id_and_a_failing_case() -> None:
     """A rule without a failing case would be untested."""
     ids = [rule.id for rule in RULES]
     covered = {rule for _, rows in CASES.values() for rule, *_ in rows} | {"S61", "S62", "S71"}
-    covered |= {"S53", "S54", "S55", "S56"}  # in kinds/test_object_store.py
+    covered |= {"S53", "S54", "S55", "S56", "S58"}  # in kinds/test_object_store.py
     covered |= {"S95", "S96"}  # in test_data_flows.py
     covered |= {"S20", "S57", "S92", "S93", "S94", "S97", "S98"}  # in test_stalls.py
     covered |= {"S75"}  # in test_hosts.py

@@ -611,6 +611,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} accepts no new objects. Raise volume_gb"
           summary_zh: "{{ $labels.instance }} 不再接收新对象。请调大 volume_gb"
+      - alert: FileHistoryNearlyFull
+        expr: govcloud_objects_history_percent >= 80
+        labels: {rule: S58, severity: warning}
+        annotations:
+          summary: "The history of a bucket or folder on {{ $labels.instance }} is nearly full. Find it with govcloud restore, and raise history_gb"
+          summary_zh: "{{ $labels.instance }} 上某存储桶或文件夹的历史版本即将用满。请用 govcloud restore 查找，并调大 history_gb"
       - alert: ObjectsWrittenAlone
         expr: govcloud_objects_alone == 1
         labels: {rule: S56, severity: warning}

@@ -20,5 +20,7 @@ argument_specs:
         description: "At a DR site, the database hosts whose promotion marks a takeover: name, Patroni's endpoint, and its local tunnel."
       object_store_buckets: {type: dict, required: true, description: The bucket that is created for each account.}
       object_store_quotas: {type: dict, default: {}, description: "The limit in bytes of each application's account; 0 for none."}
+      object_store_history: {type: dict, default: {}, description: "The days and bytes of history that each application's account keeps."}
+      object_store_folder_accounts: {type: list, elements: str, default: [], description: The accounts that are mounted as folders.}
       object_store_keys: {type: dict, required: true, description: The secret key of each account; secret.}
       object_store_reserve_percent: {type: int, default: 5, description: The share of the disk that objects leave free for backups.}

@@ -17,13 +17,19 @@ object_store_settings:
   name: "{{ inventory_hostname }}"
   servers: "{{ object_store_servers }}"
   ports: "{{ object_store_ports }}"
+  path: "{{ object_store_path }}"
   reserve_percent: "{{ object_store_reserve_percent }}"
   databases: "{{ object_store_databases | items2dict(key_name='name', value_name='tunnel') }}"
-object_store_accounts: {keys: "{{ object_store_keys }}", buckets: "{{ object_store_buckets }}", quotas: "{{ object_store_quotas }}"}
+object_store_accounts:
+  keys: "{{ object_store_keys }}"
+  buckets: "{{ object_store_buckets }}"
+  quotas: "{{ object_store_quotas }}"
+  history: "{{ object_store_history }}"
+  folders: "{{ object_store_folder_accounts }}"
 object_store_files:
   # The running servers read this file again when it changes.
   - {path: /etc/govcloud/object-accounts.json, group: swift, mode: "0640", content: "{{ object_store_accounts | to_nice_json }}\n"}
-  - {path: /etc/swift/swift.conf, content: "[swift-hash]\nswift_hash_path_suffix = {{ object_store_cluster }}\n"}
+  - {path: /etc/swift/swift.conf, content: "{{ lookup('govcloud_template', 'swift.conf.j2') }}"}
   - {path: /etc/swift/store.json, content: "{{ object_store_settings | to_nice_json }}\n"}
   - {path: /etc/swift/rsyncd.conf, content: "{{ lookup('govcloud_template', 'rsyncd.conf.j2') }}"}
   - {path: /etc/swift/loopback.nft, content: "{{ lookup('govcloud_template', 'loopback.nft.j2') }}"}

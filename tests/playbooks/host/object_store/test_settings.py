@@ -52,7 +52,7 @@ def settings_of(host: str, counts: tuple[int, ...] = (1, 1, 1), **services: Any)
     own = derive_inventory(clouds.hosts(files=clouds.service("object-store", *counts), **services)).variables[host]
     servers = tuple(Server(**one) for one in own["object_store_servers"])
     databases = {one["name"]: one["tunnel"] for one in own.get("object_store_databases", ())}
-    return Settings(host, servers, {}, 5, databases, alone=False)
+    return Settings(host, servers, {}, "", 5, databases, alone=False)
 
 
 @pytest.mark.parametrize(

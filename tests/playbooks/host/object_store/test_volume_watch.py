@@ -29,7 +29,7 @@ from playbooks.host.stall import STALL_SECONDS
 def test_replica_is_dispensable_only_beside_a_quorum_of_whole_replicas(monkeypatch, names, writable, expected):
     """The volume of a1 has stalled. Servers with the same letter hold one replica together."""
     servers = tuple(Server(name, "", name[0], ord(name[0]), "") for name in names.split())
-    settings = Settings("a1", servers, {"status": 0}, 5, {}, alone=False)
+    settings = Settings("a1", servers, {"status": 0}, "", 5, {}, alone=False)
     monkeypatch.setattr(volume_watch, "is_peer_writable", lambda _, peer: peer.name in writable)
 
     assert volume_watch.have_others_quorum(settings) is expected

@@ -1,0 +1,122 @@
+"""Reads from several replicas at once, because the nearest one may have missed a write that was acknowledged."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote, urlencode
+
+from eventlet import Timeout
+from eventlet.green.http.client import HTTPException
+from swift.common.bufferedhttp import BufferedHTTPConnection
+from swift.common.header_key_dict import HeaderKeyDict
+from swift.common.swob import HTTPServiceUnavailable
+from swift.common.utils import GreenAsyncPile, Timestamp, quorum_size
+
+from playbooks.host.object_store.rings import RINGS
+
+SETTLED = RINGS / "settled"
+"""The replicator touches this file while every server is in sync, and none accepts writes with a single replica."""
+SETTLED_SECONDS = 10
+EXTRA_WAIT_SECONDS = 0.5
+"""How long a read waits for the remaining replicas after a quorum has answered, as Swift does for a write."""
+ANSWER_SECONDS = 10
+LISTING_LIMIT = 10_000
+MAX_IDLE_CONNECTIONS = 16
+_IDLE: dict[str, list[BufferedHTTPConnection]] = {}
+
+Row = dict[str, Any]
+"""An entry of a Swift listing in JSON format."""
+
+
+@dataclass(frozen=True)
+class Answer:
+    """A replica's answer. A 404 for a deleted object carries the time of the deletion."""
+
+    exists: bool
+    headers: HeaderKeyDict
+    body: bytes
+
+    @property
+    def timestamp(self) -> Timestamp:
+        return Timestamp(self.headers.get("X-Backend-Timestamp") or 0)
+
+
+def find_newest(proxy: Any, account: str, container: str, name: str) -> Answer:
+    """Return the newest state of an object. Raises Swift's 503 response unless a quorum of its replicas answers."""
+    ring, path = proxy.get_object_ring(0), f"/{account}/{container}/{name}"
+    partition, nodes = ring.get_nodes(account, container, name)
+    # A read quorum overlaps every write quorum. Only a write that one site accepted alone needs more answers.
+    answers = _ask_all(nodes, quorum_size(len(nodes)), partition, "HEAD", path, "", waits_for_all=not _is_settled())
+    if not any(answer.timestamp for answer in answers):  # its partition may be moving to a new server
+        answers += _ask_all(list(ring.get_more_nodes(partition)), 0, partition, "HEAD", path, "", waits_for_all=True)
+    return max(answers, key=lambda answer: answer.timestamp)
+
+
+def list_merged(proxy: Any, account: str, container: str | None, query: Mapping[str, str]) -> list[Row]:
+    """Return one page of a listing with the entries of all replicas that answer. Raises Swift's 503 response.
+
+    A replica that is behind lacks entries, and has some of deleted objects. The result can have the latter too.
+    """
+    ring = proxy.container_ring if container else proxy.account_ring
+    partition, nodes = ring.get_nodes(account, container)
+    path, text = f"/{account}/{container}" if container else f"/{account}", urlencode({**query, "format": "json"})
+    answers = _ask_all(nodes, quorum_size(len(nodes)), partition, "GET", path, text, waits_for_all=True)
+    pages = (json.loads(answer.body or "[]") for answer in answers if answer.exists)
+    return merge_pages(pages, int(query.get("limit") or LISTING_LIMIT))
+
+
+def merge_pages(pages: Iterable[list[Row]], limit: int) -> list[Row]:
+    """Return the first `limit` names of several sorted pages, each with its newest entry."""
+    rows = sorted((row for page in pages for row in page), key=lambda row: row.get("last_modified", ""))
+    newest = {row.get("name") or row["subdir"]: row for row in rows}
+    return [newest[name] for name in sorted(newest)[:limit]]
+
+
+def _is_settled() -> bool:
+    try:
+        return 0 <= time.time() - SETTLED.stat().st_mtime < SETTLED_SECONDS
+    except FileNotFoundError:
+        return False
+
+
+def _ask_all(
+    nodes: list[Row], needed: int, partition: int, method: str, path: str, query: str, *, waits_for_all: bool
+) -> list[Answer]:
+    pile, answers, began = GreenAsyncPile(len(nodes) or 1), list[Answer](), time.monotonic()
+    for node in nodes:
+        pile.spawn(_ask, node, partition, method, path, query)
+    for _ in nodes:
+        if len(answers) < needed and (answer := next(pile)):
+            answers.append(answer)
+    if len(answers) < needed:
+        raise HTTPServiceUnavailable(body=b"Too few replicas answered.")
+    if waits_for_all:
+        answers += filter(None, pile.waitall(EXTRA_WAIT_SECONDS + time.monotonic() - began))
+    return answers
+
+
+def _ask(node: Row, partition: int, method: str, path: str, query: str) -> Answer | None:
+    """Return a replica's answer, or None. Connections are reused, because each new one costs a TLS handshake."""
+    idle = _IDLE.setdefault(address := f"{node['ip']}:{node['port']}", [])
+    target = quote(f"/{node['device']}/{partition}{path}") + (f"?{query}" if query else "")
+    while True:
+        connection = idle.pop() if (is_reused := bool(idle)) else BufferedHTTPConnection(address)
+        try:
+            with Timeout(ANSWER_SECONDS):
+                connection.request(method, target)
+                response = connection.getresponse()
+                answer = Answer(response.status < 300, HeaderKeyDict(response.getheaders()), response.read())
+        except (OSError, HTTPException, Timeout) as error:
+            connection.close()
+            if is_reused and not isinstance(error, Timeout):
+                continue
+            return None
+        if len(idle) < MAX_IDLE_CONNECTIONS:
+            idle.append(connection)
+        else:
+            connection.close()
+        return answer if answer.exists or response.status == 404 else None

@@ -1,0 +1,232 @@
+"""Restores an account's objects from its history, for `govcloud restore`: ACTION ACCOUNT [OPTIONS AS JSON].
+
+It prints lines of JSON: a `progress` every second, and then a `result` or an `error`. It stops when nobody reads them.
+Every object is replaced in one step, and the replaced one enters the history, so it is safe to stop and repeat.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import shutil
+import sys
+import time
+from collections.abc import Callable, Iterable, Iterator
+from hashlib import md5
+from itertools import islice
+from typing import Any
+
+import eventlet
+from swift.common.swob import Response
+from swift.common.utils import Timestamp, close_if_possible, monkey_patch
+
+from playbooks.host.object_store.accounts import ACCOUNT_PREFIX
+from playbooks.host.object_store.client import StoreClient, StoreFailed
+from playbooks.host.object_store.folders import VERSION, WRITER
+from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload
+from playbooks.host.object_store.settings import load_settings
+from playbooks.host.object_store.snapshot import EXAMPLES, TEST_BUCKET, File, Snapshot
+from playbooks.host.object_store.upkeep import read_history_state
+
+PARALLEL_COPIES = 8
+RESERVE_PERCENT = 10
+"""A restore leaves this share of the volume free, so that it stops neither uploads nor database backups."""
+SAMPLE_FILES, SAMPLE_BYTES = 100, 256 << 20
+SETTLE_SECONDS = 60
+"""A restore test does not expect an object at every site before it has this age."""
+PARTS = "+segments"
+KEPT_HEADERS = ("content-", "cache-control", "expires", "etag", "x-object-", "x-static-large-object")
+
+
+class FileRestore:
+    """The actions on one account. `progress` counts the entries that were listed, and the files and bytes copied."""
+
+    def __init__(self, name: str) -> None:
+        self.progress = {"listed": 0, "files": 0, "bytes": 0}
+        self._name, self._account, self._store = name, ACCOUNT_PREFIX + name, StoreClient()
+        self._buckets: set[str] = set()
+
+    def describe(self) -> dict[str, Any]:
+        return read_history_state(self._store, self._name)
+
+    def compare(self, at: float, under: str) -> dict[str, Any]:
+        return self._read_snapshot(at, under).summarize()
+
+    def put_back(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
+        """Bring back the missing files and, if allowed, the changed ones. `began` is the limit for `remove_new`."""
+        began, snapshot = time.time(), self._read_snapshot(at, under)
+        summary = snapshot.summarize()
+        self._require_space(summary["bytes"] + summary["replaced_bytes"])
+        selected = f"(state = 'missing' OR state = 'changed' AND {may_overwrite})"
+        # The parts of multipart objects and the directories come before the objects that need them.
+        for kind in (f"path LIKE '%{PARTS}/%'", "path LIKE '%/'", "true"):
+            selected, now = f"{selected} AND NOT {kind}", f"{selected} AND {kind}"
+            self._run_parallel(lambda file: self._copy(snapshot, file, file.path), snapshot.list_files(now))
+        return {"began": began, **self.progress}
+
+    def remove_new(self, at: float, under: str, until: float) -> dict[str, Any]:
+        """Move the files that were created between `at` and `until` to the history."""
+        snapshot, selected = self._read_snapshot(at, under), "state = 'new' AND live_since < ? AND path"
+        self._run_parallel(self._remove, snapshot.list_files(f"{selected} NOT LIKE '%/'", until))
+        for directory in snapshot.list_files(f"{selected} LIKE '%/' ORDER BY path DESC", until):
+            if len(list(islice(self._store.list_rows(self._account, *directory.path.split("/", 1)), 2))) < 2:
+                self._remove(directory)
+        return self.progress | self.describe()
+
+    def copy_beside(self, at: float, under: str, directory: str) -> dict[str, Any]:
+        """Copy the files that have changed or gone since `at` into a directory of their bucket."""
+        snapshot = self._read_snapshot(at, under)
+        self._require_space(snapshot.summarize()["bytes"])
+        files = snapshot.list_files(f"state IN ('missing', 'changed') AND path NOT LIKE '%{PARTS}/%'")
+        self._run_parallel(lambda file: self._copy(snapshot, file, _move(file.path, directory), directory), files)
+        return self.progress
+
+    def rehearse(self) -> dict[str, Any]:
+        """Destroy and restore a test file, and verify a sample of files and versions in this site's replica."""
+        self._restore_test_file()
+        self.progress |= {"files": 0, "bytes": 0}
+        site, snapshot = StoreClient(is_site_only=True), self._read_snapshot(now := time.time(), "")
+        condition = "path NOT LIKE '%/' AND live_since < ? AND size <= ? ORDER BY random() LIMIT ?"
+        live = snapshot.list_files(condition, now - SETTLE_SECONDS, SAMPLE_BYTES, SAMPLE_FILES)
+        old = snapshot.sample_versions(now - SETTLE_SECONDS, SAMPLE_BYTES, SAMPLE_FILES)
+        damaged = []
+        for files in (live, old):
+            limit = self.progress["bytes"] + SAMPLE_BYTES
+            within = (file for file in files if self.progress["bytes"] < limit)
+            damaged += [file.path for file in within if not self._is_intact(site, snapshot.locate(file))]
+        same = self.progress["files"] - len(damaged)
+        examples = dict.fromkeys(damaged[:EXAMPLES], "changed")
+        return {"same": same, "changed": len(damaged), "bytes": self.progress["bytes"], "examples": examples}
+
+    def _restore_test_file(self) -> None:
+        name, content = secrets.token_hex(8), secrets.token_bytes(1024)
+        path = f"{self._account}/{TEST_BUCKET}/{name}"
+        self._create_bucket(TEST_BUCKET)
+        self._store.send("PUT", path, {"Content-Length": len(content)}, [content])
+        at = time.time()
+        try:
+            self._store.send("PUT", path, {"Content-Length": 1}, [b"-"], has_limits=True)
+            self._store.send("DELETE", path, has_limits=True)
+            self.put_back(at, name, may_overwrite=False)
+            if self._store.send("GET", path, allowed=(404,)).body != content:
+                raise StoreFailed("test-file-differs", path)
+        finally:
+            self._store.send("DELETE", path, allowed=(404,))
+
+    def _is_intact(self, site: StoreClient, path: str) -> bool:
+        """Return whether this site has the newest content of an object, unless that has just been written."""
+        self.progress["files"] += 1
+        newest = self._store.find_newest(path)
+        if float(newest.timestamp) > time.time() - SETTLE_SECONDS:
+            return True
+        response, digest = site.send("GET", path, allowed=(404,)), md5(usedforsecurity=False)
+        if not response.is_success or Timestamp(response.headers["X-Backend-Timestamp"]) < newest.timestamp:
+            close_if_possible(response.app_iter)
+            return bool(self._store.find_newest(path).timestamp > newest.timestamp)
+        for chunk in self._read_chunks(response):
+            digest.update(chunk)
+        return bool(digest.hexdigest() == response.headers["Etag"].strip('"'))
+
+    def _read_snapshot(self, at: float, under: str) -> Snapshot:
+        def count() -> None:
+            self.progress["listed"] += 1
+
+        return Snapshot(self._store, self._name, at, under, count)
+
+    def _require_space(self, needed: int) -> None:
+        settings = load_settings()
+        disk = shutil.disk_usage(settings.path)
+        servers = sum(server.replica == settings.own.replica for server in settings.servers)
+        if needed > (free := max(0, disk.free - disk.total * RESERVE_PERCENT // 100) * servers):
+            raise StoreFailed("no-space", f"{needed >> 20:,} MiB > {free >> 20:,} MiB")
+
+    def _run_parallel(self, action: Callable[[File], None], files: Iterable[File]) -> None:
+        """Apply an action to each file. The first failure ends the program, and Swift discards unfinished copies."""
+
+        def try_action(file: File) -> StoreFailed | None:
+            try:
+                action(file)
+            except StoreFailed as error:
+                return error
+            self.progress["files"] += not file.path.endswith("/")
+            return None
+
+        for error in eventlet.GreenPool(PARALLEL_COPIES).imap(try_action, files):
+            if error:
+                raise error
+
+    def _create_bucket(self, bucket: str) -> None:
+        if bucket not in self._buckets:
+            self._store.send("PUT", f"{self._account}/{bucket}")
+            self._buckets.add(bucket)
+
+    def _remove(self, file: File) -> None:
+        self._store.send("DELETE", f"{self._account}/{file.path}", allowed=(404,))
+
+    def _copy(self, snapshot: Snapshot, file: File, target: str, directory: str = "") -> None:
+        """Write a file's earlier content to BUCKET/NAME. Swift verifies the copy against the version's MD5."""
+        self._create_bucket(target.partition("/")[0])
+        source = self._store.send("GET", snapshot.locate(file))
+        headers = {key: value for key, value in source.headers.items() if key.lower().startswith(KEPT_HEADERS)}
+        headers = {key: value for key, value in headers.items() if key not in {VERSION, WRITER}}
+        body: Iterable[bytes] = self._read_chunks(source)
+        if size := headers.get("X-Object-Sysmeta-Slo-Size"):
+            headers["Content-Type"] += f";swift_bytes={size}"
+            if directory:
+                body = [manifest := self._copy_parts(snapshot, source.body, directory)]
+                headers |= {"Content-Length": len(manifest), "Etag": md5(manifest, usedforsecurity=False).hexdigest()}
+        allowed: tuple[int, ...] = ()
+        if file.state == "missing" or directory:
+            headers["If-None-Match"], allowed = "*", (412,)
+        try:
+            self._store.send("PUT", f"{self._account}/{target}", headers, body, allowed=allowed)
+        finally:
+            close_if_possible(source.app_iter)
+
+    def _copy_parts(self, snapshot: Snapshot, manifest: bytes, directory: str) -> bytes:
+        """Give the copy of a multipart object parts of its own, because deleting an object deletes its parts."""
+        parts = json.loads(manifest)
+        for part in parts:
+            path = part["name"].removeprefix("/")
+            if (file := next(snapshot.list_files("path = ? AND state != 'new'", path), None)) is None:
+                raise StoreFailed("unavailable", f"the part {path} did not exist at that time")
+            self._copy(snapshot, file, _move(path, directory), directory)
+            part["name"] = f"/{_move(path, directory)}"
+        return json.dumps(parts).encode()
+
+    def _read_chunks(self, response: Response) -> Iterator[bytes]:
+        for chunk in response.app_iter or [response.body]:
+            self.progress["bytes"] += len(chunk)
+            yield chunk
+
+
+def _move(path: str, directory: str) -> str:
+    bucket, _, name = path.partition("/")
+    return f"{bucket}/{directory}/{name}"
+
+
+def _print_progress(restore: FileRestore) -> None:
+    while True:
+        eventlet.sleep(1)
+        try:
+            print(json.dumps({"progress": restore.progress}), flush=True)
+        except BrokenPipeError:
+            os._exit(1)
+
+
+def main() -> None:
+    monkey_patch()
+    forbid_handoff_writes()
+    shorten_ring_reload()
+    action, name, options = sys.argv[1:]
+    restore = FileRestore(name)
+    eventlet.spawn(_print_progress, restore)
+    try:
+        print(json.dumps({"result": getattr(restore, action)(**json.loads(options))}))
+    except StoreFailed as error:
+        print(json.dumps({"error": error.code, "detail": str(error)}))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,74 @@
+"""Time and memory of a restore with one very large file, and with very long listings. `make bench` runs these."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import subprocess
+import time
+from typing import Any
+
+import pytest
+
+from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
+
+pytestmark = [*NEEDS_STORE, pytest.mark.bench, pytest.mark.timeout(3600)]
+MEMORY_LIMIT_MIB = 300
+# A million uploads would take hours, so their entries are written straight into a server's listings.
+FILL_LISTINGS = """
+import glob, sys
+from swift.container.backend import ContainerBroker
+from swift.common.utils import Timestamp
+name, first, second = sys.argv[1], float(sys.argv[2]), float(sys.argv[3])
+for file in glob.glob("/srv/node/data/containers/*/*/*/*.db"):
+    if name not in (broker := ContainerBroker(file)).account:
+        continue
+    for start in range(0, 1_000_000, 50_000):
+        names = (f"{number // 1000:04}/scan-{number:07}.pdf" for number in range(start, start + 50_000))
+        if is_history := broker.account.endswith("+history"):
+            names = (f"{len(one) + 5:03x}data/{one}/{Timestamp(first).internal}" for one in names)
+        row = dict(created_at=Timestamp(second).internal, size=1, content_type="a/b", deleted=0, storage_policy_index=0)
+        broker.merge_items([dict(row, name=one, etag=str(is_history)) for one in names])
+"""
+
+
+def measure(cluster: Cluster, name: str, action: str, **options: Any) -> dict[str, Any]:
+    argv = cluster.build_command(0, "-m", "playbooks.host.object_store.restore", action, name, json.dumps(options))
+    began = time.monotonic()
+    with subprocess.Popen(argv, stdout=subprocess.PIPE) as process:
+        assert process.stdout
+        *progress, last = process.stdout
+        memory = os.wait4(process.pid, 0)[2].ru_maxrss >> 10
+    print(f"{action}: {time.monotonic() - began:.0f} s, {memory} MiB, {len(progress)} lines of progress")
+    assert memory < MEMORY_LIMIT_MIB
+    return dict(json.loads(last)["result"])
+
+
+def test_a_file_of_five_gigabytes_is_deleted_and_restored(cluster: Cluster) -> None:
+    """It is written and read through a mount."""
+    name, block, written = cluster.add_account(is_folder=True, history=6 << 30), os.urandom(1_000_000), hashlib.sha256()
+    with cluster.mount(name, 0) as mount:
+        began = time.monotonic()
+        with (mount / "video").open("wb") as file:
+            for number in range(5000):
+                written.update(content := block[number:] + block[:number])
+                file.write(content)
+        at, closed = time.time(), time.monotonic()
+        (mount / "video").unlink()
+        print(f"written in {closed - began:.0f} s, deleted in {time.monotonic() - closed:.0f} s")
+
+        measure(cluster, name, "put_back", at=at, under="", may_overwrite=False)
+
+        with (mount / "video").open("rb") as file:
+            assert hashlib.file_digest(file, "sha256").digest() == written.digest()
+
+
+def test_a_million_overwritten_files_are_compared(cluster: Cluster) -> None:
+    """The listings are real, but the files in them are not."""
+    name, now = cluster.add_account(), time.time()
+    for site in range(3):
+        argv = cluster.build_command(site, "-c", FILL_LISTINGS, name, str(now), str(now + 2))
+        subprocess.run(argv, check=True, timeout=600)
+
+    assert measure(cluster, name, "compare", at=now + 1, under="")["changed"] == 1_000_000
