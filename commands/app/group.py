@@ -57,6 +57,13 @@ def listing(console: Console, path: o.Topology) -> None:
     print_applications(console, load_cloud(path))
 
 
+@command(applications, "load", "app")
+def load(console: Console, path: o.Topology, name: a.Name, need: a.NeedName, source: a.FilesFolder) -> int:
+    from commands.app.load import load_directory
+
+    return load_directory(console, path, name, need, source)
+
+
 @command(applications, "credentials", "app")
 def credentials(console: Console, path: o.Topology, name: a.Name, output: a.AccessFolder = None) -> None:
     from commands.app.secrets import output_credentials

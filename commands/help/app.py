@@ -36,6 +36,13 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
         ),
         (f"govcloud app list {EXAMPLE_TOPOLOGY}",),
     ),
+    "app load": CommandHelp(
+        Text(
+            "Copy existing files, with their dates, into a managed application's folder or bucket. Replaces no file.",
+            "将现有文件连同其日期复制到托管应用的文件夹或存储桶；不会替换任何文件。",
+        ),
+        (f"govcloud app load {_HOTLINE} attachments --from old-server/files",),
+    ),
     "app credentials": CommandHelp(
         Text(
             "Print an application's connection details, including its passwords and secrets.",

@@ -163,6 +163,7 @@ class LabMachine:
             *(f"--directory={self.root}", f"--machine={self.uuid}", f"--hostname={spec.name}"),
             *(f"--network-namespace-path=/run/netns/{self.namespace}", "--resolv-conf=off", "--timezone=off"),
             *("--link-journal=no", "--kill-signal=SIGRTMIN+4", "--capability=CAP_NET_ADMIN"),
+            "--system-call-filter=fanotify_init fanotify_mark",  # for replicated folders, as on a virtual machine
             *(f"--bind={self.console}:{image_setup.CONSOLE_LOG}", f"--bind={self.folder}/disk:/dev/disk", *binds),
         ]
 

@@ -75,6 +75,26 @@ def run_request(settings: Settings) -> int:
     return run_confined(f"exec-{os.getpid()}", argv, settings.program.user, seconds).code
 
 
+def run_folder_command(settings: Settings, command: str, key: str) -> int:
+    """Mount a folder, or load files into a folder or bucket and print JSON lines: `progress`, `result` or `error`."""
+    from playbooks.host.applications import file_import, folders  # noqa: PLC0415 - see the module's docstring
+
+    need = next(need for need in settings.needs if need.key == key)
+    if command == "mount":
+        url, keys = folders.build_store_url(need), (need.name, settings.secrets[key])
+        return folders.run_mount(Path(need.path), url, keys, settings.program.user, settings.instance.host)
+
+    def report(result: file_import.ImportResult, kind: str = "progress") -> None:
+        print(json.dumps({kind: vars(result)}), flush=True)
+
+    try:
+        entries = file_import.read_tar_stream(sys.stdin.buffer)
+        report(file_import.import_entries(folders.open_bucket(settings, need), entries, report), "result")
+    except InstallFailed as error:
+        print(json.dumps({"error": "not-stored", "detail": str(error).partition("] ")[2]}))
+    return 0
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="govcloud-application", description="Runs a department's application.")
     commands = parser.add_subparsers(dest="command", required=True)
@@ -83,7 +103,8 @@ def main() -> int:
     commands.add_parser("agent", help="supervise the program")
     commands.add_parser("fence", help="kill the program when the agent dies")
     commands.add_parser("job", help="run a scheduled job (called by its systemd timer)").add_argument("name")
-    commands.add_parser("await-mount", help="wait until a folder is mounted").add_argument("path", type=Path)
+    commands.add_parser("mount", help="mount a folder (called by its systemd unit)").add_argument("need")
+    commands.add_parser("load", help="store the tar archive on stdin in a folder or bucket").add_argument("need")
     commands.add_parser("exec", help='run {"argv": [...], "timeout": SECONDS} from stdin as the program\'s user')
     arguments, paths = parser.parse_args(), HostPaths()
     os.umask(0o022)
@@ -103,10 +124,8 @@ def main() -> int:
 
         run_fence(load_settings(paths.active), paths)
         return 0
-    if arguments.command == "await-mount":
-        from playbooks.host.applications.folders import await_mount  # noqa: PLC0415 - see the module's docstring
-
-        return 0 if await_mount(arguments.path) else 1
+    if arguments.command in {"mount", "load"}:
+        return run_folder_command(load_settings(paths.active), arguments.command, arguments.need)
     return run_deployment_step(paths, arguments.command, arguments.deployment)
 
 

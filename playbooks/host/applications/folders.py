@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-import filecmp
 import os
 import pwd
 import re
 import shutil
+import subprocess
 import time
 from pathlib import Path
 
+from playbooks.host.applications.bucket import Bucket
+from playbooks.host.applications.file_import import import_entries, read_directory
+from playbooks.host.applications.open_guard import OpenGuard
 from playbooks.host.applications.processes import run_tool
 from playbooks.host.applications.reporting import InstallFailed, report_progress
-from playbooks.host.applications.settings import BUCKET, LOOPBACK, REGION, HostPaths, Need
+from playbooks.host.applications.settings import CA_FILE, LOOPBACK, REGION, Need, Settings
+from playbooks.host.folder_protocol import BUCKET, WRITER_HEADER
+from playbooks.host.systemd import notify_ready
 
 MOUNTS = Path("/proc/self/mountinfo")
 FIRST_NEGATIVE_CACHE_VERSION = (1, 92)
@@ -24,7 +29,9 @@ MOUNT_OPTIONS = (
     # s3fs checks every parent folder for each operation, which takes two requests each unless it remembers them.
     "stat_cache_expire=60",
     # HAProxy cuts the connections to a lost site, and s3fs sends the request again after 2 to 4 s.
-    *("connect_timeout=5", "readwrite_timeout=20", "retries=4"),
+    *("connect_timeout=5", "retries=4"),
+    # The store is silent while it copies a large file for a rename or for the history. HAProxy allows it 5 minutes.
+    "readwrite_timeout=280",
     # Open files are buffered in tmpdir, and /tmp is in memory on Debian 13. Swift checks each upload against its MD5.
     *("tmpdir=/var/tmp", "enable_content_md5", "complement_stat"),
     # Swift keeps the parts of a multipart object that is overwritten, and they would count against the quota for ever.
@@ -36,17 +43,43 @@ def folder_unit_name(need: Need) -> str:
     return f"govcloud-folder-{need.key}.service"
 
 
-def locate_credentials(paths: HostPaths, need: Need) -> Path:
-    return paths.configuration / f"folder-{need.key}.env"
+def build_store_url(need: Need) -> str:
+    return f"https://{LOOPBACK}:{need.port}"
 
 
-def build_mount_command(need: Need, account: pwd.struct_passwd, s3fs_version: tuple[int, ...]) -> list[str]:
-    options = [f"url=https://{LOOPBACK}:{need.port}", f"uid={account.pw_uid}", f"gid={account.pw_gid}", *MOUNT_OPTIONS]
+def open_bucket(settings: Settings, need: Need) -> Bucket:
+    return Bucket(build_store_url(need), need.name, settings.secrets[need.key])
+
+
+def build_mount_command(path: Path, url: str, account: pwd.struct_passwd, s3fs_version: tuple[int, ...]) -> list[str]:
+    options = [f"url={url}", f"uid={account.pw_uid}", f"gid={account.pw_gid}", "ahbe_conf=/dev/stdin", *MOUNT_OPTIONS]
     if s3fs_version >= FIRST_NEGATIVE_CACHE_VERSION:
         options.append("disable_noobj_cache")
     else:
         options.append("notsup_compat_dir")  # halves the requests for a missing name; later versions do so by default
-    return ["/usr/bin/s3fs", BUCKET, need.path, "-f", "-o", ",".join(options)]
+    return ["s3fs", BUCKET, str(path), "-f", "-o", ",".join(options)]
+
+
+def run_mount(path: Path, url: str, keys: tuple[str, str], user: str, host: str) -> int:
+    """Mount a folder, guard its opens, and return s3fs's exit code. systemd is notified when the folder can be used."""
+    command = build_mount_command(path, url, pwd.getpwnam(user), read_s3fs_version())
+    # The access key contains a colon, which s3fs's password file cannot express.
+    environment = {"AWS_ACCESS_KEY_ID": keys[0], "AWS_SECRET_ACCESS_KEY": keys[1], "CURL_CA_BUNDLE": CA_FILE}
+    s3fs = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment | {"PATH": os.environ["PATH"]})
+    try:
+        assert s3fs.stdin
+        with s3fs.stdin as headers:
+            headers.write(f" {WRITER_HEADER} {host}\n".encode())
+        while s3fs.poll() is None and not is_folder_mounted(path):  # the unit's TimeoutStartSec bounds this
+            time.sleep(0.1)
+        # s3fs mounts first, and exits afterwards if it cannot use the bucket.
+        if s3fs.poll() is not None or not os.access(path, os.F_OK):
+            return 1
+        OpenGuard(path, Bucket(url, *keys), host).start()
+        notify_ready()
+        return s3fs.wait()
+    finally:
+        s3fs.terminate()
 
 
 def read_s3fs_version() -> tuple[int, ...]:
@@ -58,16 +91,6 @@ def is_folder_mounted(path: Path) -> bool:
     """Return whether s3fs is mounted at a path, without touching the mount, which could block."""
     place = str(path.parent.resolve() / path.name)
     return any(line.split()[4] == place and " - fuse.s3fs " in line for line in MOUNTS.read_text().splitlines())
-
-
-def await_mount(path: Path) -> bool:
-    """Wait until s3fs is mounted at `path`, and return whether the mount is accessible.
-
-    s3fs mounts first, and exits afterwards if it cannot use the bucket.
-    """
-    while not is_folder_mounted(path):  # the unit's TimeoutStartSec bounds this
-        time.sleep(0.1)
-    return os.access(path, os.F_OK)
 
 
 def locate_local_files(path: Path) -> Path:
@@ -99,45 +122,21 @@ def unseal_mount_point(path: Path) -> None:
     run_tool("chattr", "-i", str(path), check=False)
 
 
-def import_local_files(path: Path) -> None:
-    """Move the local files that were in a mount point before it was mounted into the replicated (s3fs) folder.
+def import_local_files(path: Path, bucket: Bucket) -> None:
+    """Move the local files that were in a mount point before it was mounted into the replicated folder.
 
-    Raises InstallFailed, and keeps those files, if the folder already has other content under the same names.
+    Raises InstallFailed, and keeps those files, if the folder has other content under a name or cannot hold a file.
     """
     aside = locate_local_files(path)
     if not aside.exists():
         return
-    conflicts = []
-    for source in sorted(aside.rglob("*")):
-        target = path / source.relative_to(aside)
-        report_progress(f"copying {target} to the object store")
-        if not _import_entry(source, target):
-            conflicts.append(str(source.relative_to(aside)))
-    if conflicts:
+    result = import_entries(
+        bucket, read_directory(aside), lambda so_far: report_progress(f"copied {so_far.loaded} files to {path}")
+    )
+    if result.examples:
         raise InstallFailed(
             "folder",
-            f"{len(conflicts)} local file(s), such as {conflicts[0]}, differ from those in the replicated folder {path}"
-            f" and were kept in {aside}. Merge or delete them there.",
+            f"{result.conflicts} local file(s) differ from those in the replicated folder {path}, and it cannot hold"
+            f" {result.unsupported}. All are kept in {aside}; merge or delete there: {', '.join(result.examples)}",
         )
     shutil.rmtree(aside)
-
-
-def _import_entry(source: Path, target: Path) -> bool:
-    """Copy a file, link or directory to `target` unless that exists; return whether `target` then matches `source`."""
-    if not target.parent.is_dir():
-        return False
-    if source.is_symlink():
-        if not os.path.lexists(target):
-            target.symlink_to(source.readlink())
-        return target.is_symlink() and target.readlink() == source.readlink()
-    if source.is_dir():
-        if not os.path.lexists(target):
-            target.mkdir(exist_ok=True)
-        return target.is_dir()
-    if source.is_file() and not os.path.lexists(target):
-        # s3fs also uploads what a killed process has written so far.
-        draft = target.with_name(f".{target.name}.{os.uname().nodename}")
-        shutil.copyfile(source, draft)
-        draft.rename(target)
-        return True
-    return target.is_file() and filecmp.cmp(source, target, shallow=False)

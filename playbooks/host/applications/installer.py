@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import pwd
-import shlex
 from contextlib import closing
 from dataclasses import asdict
 from functools import cached_property, partial
@@ -102,7 +100,7 @@ class Installer:
         account = ensure_user(self.settings.program.user, self._paths.locate(DATA_FOLDER))
         self._artifacts.install(account)
         install_files(self._paths, self.record, "files", self._files, account.pw_gid)
-        self._install_units(account)
+        self._install_units()
         for need in self.settings.list_needs("folder"):
             self._mount_folder(need)
         if needs_hook and "install" in self.settings.program.hooks:
@@ -142,7 +140,8 @@ class Installer:
         for need in (Need(**entry) for entry in self.record.get("folders", [])):
             run_tool("systemctl", "stop", folders.folder_unit_name(need), check=False)
             folders.unseal_mount_point(self._paths.locate(need.path))
-            folders.locate_credentials(self._paths, need).unlink(missing_ok=True)
+            # Earlier releases kept the folder's keys in this file.
+            (self._paths.configuration / f"folder-{need.key}.env").unlink(missing_ok=True)
         self.record.save(
             {
                 "timers": [job_timer_name(job) for job in self.settings.program.jobs],
@@ -162,9 +161,8 @@ class Installer:
         apply_proxy(self.settings, self._paths, self.record)
         run_tool("systemctl", "restart", AGENT_UNIT)
 
-    def _install_units(self, account: pwd.struct_passwd) -> None:
-        version = folders.read_s3fs_version() if self.settings.list_needs("folder") else ()
-        install_files(self._paths, self.record, "units", build_program_units(self.settings, account, version), -1)
+    def _install_units(self) -> None:
+        install_files(self._paths, self.record, "units", build_program_units(self.settings), -1)
         run_tool("systemctl", "daemon-reload")
 
     def _require_units(self) -> None:
@@ -179,9 +177,6 @@ class Installer:
 
     def _mount_folder(self, need: Need) -> None:
         path, unit = self._paths.locate(need.path), folders.folder_unit_name(need)
-        keys = {"AWS_ACCESS_KEY_ID": need.name, "AWS_SECRET_ACCESS_KEY": self.settings.secrets[need.key]}
-        lines = "".join(f"{name}={shlex.quote(value)}\n" for name, value in keys.items())
-        write_file(folders.locate_credentials(self._paths, need), lines.encode())
         folders.seal_mount_point(path)
 
         def try_to_mount() -> str:
@@ -192,7 +187,8 @@ class Installer:
             errors = (line for line in read_journal([unit], MOUNT_TIMEOUT_S).splitlines() if "[INF]" not in line)
             output = summarize_output("\n".join(errors), self.settings.secrets.values())
             raise InstallFailed("mount", f"The folder {need.path} cannot be mounted. {output}")
-        folders.import_local_files(path)
+        with closing(folders.open_bucket(self.settings, need)) as bucket:
+            folders.import_local_files(path, bucket)
 
     def _migrate(self) -> None:
         hook = self.settings.program.hooks.get("migrate")

@@ -16,7 +16,7 @@ CA_FILE = str(TLS / "ca.crt")
 COMMAND = "/usr/local/sbin/govcloud-application"
 DATA_FOLDER = "/var/lib/application"
 LOOPBACK = "127.0.0.1"
-BUCKET, REGION = "data", "us-east-1"
+REGION = "us-east-1"
 AGENT_UNIT = "govcloud-application.service"
 PROGRAM_SLICE = "govcloud-program.slice"
 """The control group of the program's units and jobs, through which they are all killed at once."""

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import pwd
-
 from playbooks.host.applications.files import RenderedFile
-from playbooks.host.applications.folders import build_mount_command, folder_unit_name, locate_credentials
+from playbooks.host.applications.folders import folder_unit_name
 from playbooks.host.applications.settings import (
     AGENT_UNIT,
-    CA_FILE,
     COMMAND,
     DATA_FOLDER,
     PROGRAM_SLICE,
@@ -58,14 +55,12 @@ def build_agent_units(settings: Settings) -> list[RenderedFile]:
     return [agent, proxy, *([fence] if settings.is_single_instance else [])]
 
 
-def build_program_units(
-    settings: Settings, account: pwd.struct_passwd, s3fs_version: tuple[int, ...]
-) -> list[RenderedFile]:
+def build_program_units(settings: Settings) -> list[RenderedFile]:
     folders = settings.list_needs("folder")
     # A unit with a private view of the file system keeps a dead mount, so it must restart with the mount.
     mounts = map(folder_unit_name, folders)
     bound = " ".join([*([AGENT_UNIT, FENCE_UNIT] if settings.is_single_instance else []), *mounts])
-    units = [_build_folder_unit(need, account, s3fs_version) for need in folders]
+    units = [_build_folder_unit(need) for need in folders]
     units += [
         _build_unit(
             f"{unit}.d/zz-govcloud.conf",
@@ -90,16 +85,12 @@ def build_program_units(
     return units
 
 
-def _build_folder_unit(need: Need, account: pwd.struct_passwd, s3fs_version: tuple[int, ...]) -> RenderedFile:
+def _build_folder_unit(need: Need) -> RenderedFile:
     return _build_unit(
         folder_unit_name(need),
         *("[Unit]", f"Description=Replicated folder {need.path}", "After=haproxy.service", "StartLimitIntervalSec=0"),
         f"RequiresMountsFor={need.path.rpartition('/')[0]}",
-        *("[Service]", "Type=exec", f"Environment=CURL_CA_BUNDLE={CA_FILE}"),
-        "# The access key contains a colon, which s3fs's password file cannot express.",
-        f"EnvironmentFile={locate_credentials(HOST, need)}",
-        f"ExecStart={' '.join(build_mount_command(need, account, s3fs_version))}",
-        f"ExecStartPost={COMMAND} await-mount {need.path}",
+        *("[Service]", "Type=notify", f"ExecStart={COMMAND} mount {need.key}", "SuccessExitStatus=143"),
         f"ExecStopPost=-/bin/umount --lazy --quiet --no-canonicalize --types fuse.s3fs {need.path}",
-        *("TimeoutStartSec=60", "TimeoutStopSec=20", "LimitCORE=0"),
+        *("TimeoutStartSec=60", "TimeoutStopSec=20", "LimitCORE=0", "LimitNOFILE=16384"),
     )

@@ -6,7 +6,8 @@ from typing import Any
 from urllib.parse import quote
 
 from playbooks.host.applications.reporting import InstallFailed
-from playbooks.host.applications.settings import BUCKET, CA_FILE, LOOPBACK, REGION, Need, Settings
+from playbooks.host.applications.settings import CA_FILE, LOOPBACK, REGION, Need, Settings
+from playbooks.host.folder_protocol import BUCKET
 
 SSL_MODE = "verify-full"
 

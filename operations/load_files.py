@@ -1,0 +1,115 @@
+"""Loads a local directory into a managed application's folder or bucket, through one of the application's hosts."""
+
+from __future__ import annotations
+
+import os
+import stat
+import tarfile
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from threading import Thread
+from typing import IO, Any
+
+from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.text import Text, make_printable
+from operations.restore.files import list_application_data, read_answer
+from operations.restore.progress import describe_progress
+from operations.restore.service import RestoreService, build_choice_error
+from operations.restore.transfer import start_process
+from topology.derived.applications import find_application
+
+LOADED = Text("files loaded:", "已载入文件：")
+
+
+def load_files(service: RestoreService, need: str, source: Path) -> dict[str, Any]:
+    """Return how many files were loaded, were there already, conflict or are unsupported. Raises GovcloudError."""
+    hosts = _list_hosts(service, need)
+    if not source.is_dir():
+        what, fix = Text("this is not a directory", "这不是目录"), Text("name a directory", "请指定一个目录")
+        raise InputInvalid(what, code="files-source-unreadable", where=str(source), fix=fix)
+    for host in hosts:
+        command = service.build_ssh_command(host, "/usr/local/sbin/govcloud-application", "load", need)
+        answer = send_directory(command, source, host, service.note)
+        if "result" in answer:
+            return dict(answer["result"])
+        detail = make_printable(answer["detail"])
+        error = OutsideFailed(
+            Text(f"the files were not all loaded: {detail}", f"文件未全部载入：{detail}"),
+            code="files-load-failed",
+            where=host,
+            fix=Text("fix the cause and repeat; loaded files are skipped", "请排除原因后重试；已载入的文件将跳过"),
+        )
+        if answer["error"] != "unavailable" or host == hosts[-1]:
+            break
+        service.note(Text(error.say("en"), error.say("zh")))
+    raise error
+
+
+def send_directory(command: list[str], source: Path, host: str, note: Callable[[Text], None]) -> dict[str, Any]:
+    """Stream a directory to a command as a tar archive, and return its answer. Raises InputInvalid."""
+    failures: list[OSError] = []
+
+    def describe(counts: Mapping[str, int], seconds: float) -> Text:
+        return describe_progress(host, LOADED, f"{counts['loaded']:,} ({counts['bytes'] >> 20:,} MiB)", seconds)
+
+    with start_process(command) as process:
+
+        def write() -> None:
+            assert process.stdin
+            try:
+                with suppress(BrokenPipeError, ValueError):  # the host's program has ended, and its answer says why
+                    _write_archive(source, process.stdin)
+                    process.stdin.close()
+            except OSError as error:
+                failures.append(error)
+                process.kill()
+
+        Thread(target=write, daemon=True).start()
+        answer = read_answer(process, describe, note)
+    if failures:
+        reason = failures[0].strerror or str(failures[0])
+        raise InputInvalid(
+            Text(f"a file cannot be read: {reason}", f"无法读取文件：{reason}"),
+            code="files-source-unreadable",
+            where=str(failures[0].filename or source),
+            fix=Text("fix the cause and repeat; loaded files are skipped", "请排除原因后重试；已载入的文件将跳过"),
+        )
+    return answer
+
+
+def _list_hosts(service: RestoreService, need: str) -> list[str]:
+    loadable = {
+        name: (hosts, [account.need for account in data.accounts])
+        for name, data in list_application_data(service.cloud).items()
+        if (application := find_application(service.cloud, name)) and application.is_managed and data.accounts
+        if (hosts := [host.name for host in service.inventory.registry.of_service(application.name)])
+    }
+    if service.name not in loadable:
+        raise build_choice_error("APP", list(loadable))
+    hosts, needs = loadable[service.name]
+    if need not in needs:
+        raise build_choice_error("NEED", needs)
+    return hosts
+
+
+def _write_archive(source: Path, stream: IO[bytes]) -> None:
+    """Write every entry with its date. Hard links become separate files, and symbolic links are not followed."""
+
+    def fail(error: OSError) -> None:
+        raise error
+
+    kinds = {stat.S_IFREG: tarfile.REGTYPE, stat.S_IFDIR: tarfile.DIRTYPE, stat.S_IFLNK: tarfile.SYMTYPE}
+    with tarfile.open(fileobj=stream, mode="w|") as archive:
+        for parent, directories, files in os.walk(source, onerror=fail):
+            for path in (Path(parent, name) for name in (*directories, *files)):
+                entry, status = tarfile.TarInfo(str(path.relative_to(source))), path.lstat()
+                entry.type, entry.mtime = kinds.get(stat.S_IFMT(status.st_mode), tarfile.FIFOTYPE), status.st_mtime
+                if entry.isfile():
+                    entry.size = status.st_size
+                    with path.open("rb") as content:
+                        archive.addfile(entry, content)
+                else:
+                    entry.linkname = str(path.readlink()) if entry.issym() else ""
+                    archive.addfile(entry)
+                archive.members.clear()  # type: ignore[attr-defined]  # it would keep every member in memory

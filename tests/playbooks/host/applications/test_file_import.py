@@ -1,0 +1,107 @@
+"""Existing files go into a real store with their dates: from a mount point, and from an operator's directory."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from govcloud.errors import InputInvalid
+from operations.load_files import send_directory
+from playbooks.host.applications import folders
+from playbooks.host.applications.files import write_file
+from playbooks.host.applications.reporting import InstallFailed
+from tests.playbooks.host.object_store.cluster import NEEDS_STORE, SECRET, Cluster, run_cluster
+
+pytestmark = NEEDS_STORE
+DATE = 1_550_000_000
+LOAD = """
+import sys, types
+from playbooks.host.applications import command, folders
+folders.build_store_url = lambda need: sys.argv[1]
+need = types.SimpleNamespace(key="scans", name=sys.argv[2])
+command.run_folder_command(types.SimpleNamespace(needs=[need], secrets={"scans": sys.argv[3]}), "load", "scans")
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    with run_cluster(tmp_path_factory.mktemp("store")) as running:
+        yield running
+
+
+def load(cluster: Cluster, name: str, source: Path, secret: str = SECRET) -> dict[str, Any]:
+    return send_directory([sys.executable, "-c", LOAD, cluster.get_url(0), f"{name}:s3", secret], source, "host", print)
+
+
+def seal_and_import(cluster: Cluster, name: str, path: Path) -> None:
+    try:
+        folders.seal_mount_point(path)
+        assert (list(path.iterdir()), path.stat().st_mode & 0o222) == ([], 0)
+    finally:
+        folders.unseal_mount_point(path)
+    folders.import_local_files(path, cluster.open_bucket(name))
+
+
+def test_local_files_move_into_the_folder_with_their_dates(cluster: Cluster, tmp_path: Path) -> None:
+    """A file that another host has already copied is no conflict."""
+    name, files = cluster.add_account(is_folder=True), tmp_path / "files"
+    write_file(files / "2030/案卷 1", b"local")
+    write_file(files / "same", b"same")
+    (files / "link").symlink_to("2030")
+    for path in ("2030/案卷 1", "2030"):
+        os.utime(files / path, (DATE, DATE))
+    cluster.open_s3(name).put("same", b"same")
+
+    seal_and_import(cluster, name, files)
+
+    assert list(tmp_path.iterdir()) == [files]
+    with cluster.mount(name, 1) as mount:
+        assert (mount / "link/案卷 1").read_bytes() == b"local"
+        assert [(mount / path).stat().st_mtime for path in ("2030/案卷 1", "2030")] == [DATE, DATE]
+
+
+def test_conflicting_local_file_is_kept_and_reported(cluster: Cluster, tmp_path: Path) -> None:
+    """Neither version is lost."""
+    name = cluster.add_account(is_folder=True)
+    write_file(tmp_path / "files/a", b"local")
+    cluster.open_s3(name).put("a", b"stored")
+
+    with pytest.raises(InstallFailed, match="before-mount"):
+        seal_and_import(cluster, name, tmp_path / "files")
+
+    assert (cluster.read_at_site(0, name, "a"), (tmp_path / "files.before-mount/a").read_bytes()) == (
+        b"stored",
+        b"local",
+    )
+
+
+def test_a_directory_is_loaded_except_what_a_folder_cannot_hold(cluster: Cluster, tmp_path: Path) -> None:
+    """A second run loads nothing. A GBK name, a pipe, and a file in place of a directory are named."""
+    name, large = cluster.add_account(is_folder=True), os.urandom(3 << 20)
+    write_file(tmp_path / "deep" / ("长" * 60) / "large", large)
+    os.link(tmp_path / "deep" / ("长" * 60) / "large", tmp_path / "again")
+    write_file(tmp_path / os.fsdecode("案".encode("gbk")), b"")
+    write_file(tmp_path / "taken", b"")
+    os.mkfifo(tmp_path / "pipe")
+    cluster.open_s3(name).put("taken/inside", b"")
+
+    first, second = (load(cluster, name, tmp_path)["result"] for _ in range(2))
+
+    assert [(one["loaded"], one["same"]) for one in (first, second)] == [(2, 0), (0, 2)]
+    assert first["examples"] == {"\\xb0\\xb8": "unsupported", "pipe": "unsupported", "taken": "conflicts"}
+    assert cluster.read_at_site(2, name, "again") == cluster.read_at_site(2, name, f"deep/{'长' * 60}/large") == large
+
+
+def test_a_failure_at_either_end_is_no_success(cluster: Cluster, tmp_path: Path) -> None:
+    """The store refuses the key, or the directory is gone."""
+    name = cluster.add_account()
+    write_file(tmp_path / "a", os.urandom(3 << 20))
+
+    assert load(cluster, name, tmp_path, "wrong")["error"] == "not-stored"
+    with pytest.raises(InputInvalid):
+        load(cluster, name, tmp_path / "gone")
