@@ -73,8 +73,10 @@ _APPLICATION_FIXES = {
         "请用 `govcloud status PATH` 确认该应用所依赖的服务正在运行，然后重新部署",
     ),
     "mount": Text(
-        "check with `govcloud status PATH` that the object store is running, and that the host has /dev/fuse",
-        "请用 `govcloud status PATH` 确认对象存储正在运行，并确认该主机有 /dev/fuse",
+        "check with `govcloud status PATH` that the object store is running, and that the host has /dev/fuse and "
+        "fanotify; the hosts of an older lab get that after `govcloud lab power off` and `on`",
+        "请用 `govcloud status PATH` 确认对象存储正在运行，并确认该主机有 /dev/fuse 与 fanotify；"
+        "旧实验环境的主机须先 `govcloud lab power off` 再 `on`",
     ),
     "folder": Text(
         "no file was lost: correct the application's folder as the error describes, then deploy again",

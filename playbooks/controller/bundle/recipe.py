@@ -16,8 +16,10 @@ from govcloud.text import Text
 from playbooks.controller.bundle.artifacts import BundleArtifact, list_artifacts
 from playbooks.controller.bundle.locks import Pin, format_requirements, normalize_name, parse_pins
 from playbooks.controller.bundle.programs import ProgramPackages, list_program_packages
+from topology.derived.applications import list_applications
 from topology.model import Cloud
-from topology.model.releases import RELEASES, Architecture
+from topology.model.extensions import list_extension_packages
+from topology.model.releases import RELEASES, Architecture, Suite
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[2]
 BUNDLE_FORMAT = 4  # version of the folder layout; changing it invalidates every existing bundle
@@ -96,7 +98,8 @@ def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOO
             debian={
                 name: tuple(package.format_map(RELEASES[suite]._asdict()) for package in role.get("debian", ()))
                 for name, role in roles.items()
-            },
+            }
+            | _list_extension_packages(cloud, suite),
             locks=locks,
             base=_base_packages(cloud, folder, suite),
             programs=list_program_packages(cloud, suite),
@@ -120,6 +123,13 @@ def _role_packages(cloud: Cloud, playbooks_dir: Path) -> dict[str, dict[str, Any
     return {
         role: found for role, found in lists.items() if "only_with" not in found or cloud.of_kind(found["only_with"])
     }
+
+
+def _list_extension_packages(cloud: Cloud, suite: Suite) -> dict[str, tuple[str, ...]]:
+    """Return the packages of the applications' PostgreSQL extensions, as if a role needed them."""
+    names = (name for one in list_applications(cloud) for need in one.spec.needs.values() for name in need.extensions)
+    packages = list_extension_packages(names, RELEASES[suite].postgresql)
+    return {"extensions": tuple(packages)} if packages else {}
 
 
 def _base_packages(cloud: Cloud, folder: Path, suite: str) -> frozenset[str]:

@@ -21,7 +21,7 @@ from playbooks.host.paths import PROGRAMS
 SAMPLE_ROWS = 100
 HEARTBEAT_SECONDS = 10
 # Generated columns are computed by the load. A sample cannot satisfy foreign keys, so tables that have one are emptied
-# before the keys are added.
+# before the keys are added. An extension fills its own tables.
 SAMPLE_SCRIPT = f"""
 SELECT format('SELECT %L', format('COPY %s (%s) FROM stdin;', name, columns)),
     format('COPY (SELECT %s FROM ONLY %s LIMIT {SAMPLE_ROWS}) TO stdout', columns, name), $$SELECT '\\.'$$,
@@ -30,7 +30,8 @@ SELECT format('SELECT %L', format('COPY %s (%s) FROM stdin;', name, columns)),
 FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
     SELECT string_agg(quote_ident(attname), ', ') AS columns FROM pg_attribute
     WHERE attrelid = name::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = '') AS listed
-WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL \\gexec
+WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL AND NOT EXISTS (
+    SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = name::regclass AND deptype = 'e') \\gexec
 """
 
 

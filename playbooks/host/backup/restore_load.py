@@ -65,6 +65,11 @@ WHERE attrelid = {table}::regclass \\gexec
 """
 # The dump comments on each extension, which only the extension's owner may do.
 LEND_EXTENSION = "UPDATE pg_extension SET extowner = {owner} WHERE extname = {name};"
+# The dump has the rows that the application added to an extension's table, such as PostGIS's spatial_ref_sys.
+GRANT_EXTENSION_TABLES = """
+SELECT format('GRANT INSERT, UPDATE, DELETE ON %s TO %s', unnest(extconfig)::regclass, extowner::regrole)
+FROM pg_extension WHERE extname = {name} \\gexec
+"""
 
 
 def read_frames(stream: BinaryIO) -> Iterator[bytes]:
@@ -185,6 +190,7 @@ def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
     for name, schema in request.get("extensions", {}).items():
         before += f"CREATE EXTENSION IF NOT EXISTS {identifier(name)} SCHEMA {identifier(schema)};"
         before += LEND_EXTENSION.format(owner=owner[0], name=literal(name))
+        before += GRANT_EXTENSION_TABLES.format(name=literal(name))
         after += LEND_EXTENSION.format(owner="current_user::text::regrole", name=literal(name))
     server.ask(before, STAGING)
     yield

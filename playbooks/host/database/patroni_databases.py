@@ -17,6 +17,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
+from playbooks.host.database.patroni_extensions import ensure_extensions
 from playbooks.host.database.patroni_limits import (
     ADVISORY_LOCK,
     APPLICATION_COMMENT,
@@ -76,9 +77,9 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
     """Bring the roles and databases to the declared state, and yield each change once it is made.
 
     `wanted` is {databases, passwords: {role: password}, connections}. A database is {name, owner}; that of a
-    department's application also has `limits`: {connections, size_mb, temp_file_mb}, of which the sizes may be None.
-    The other owners get `connections`. The optional `parameters` names the service's own PostgreSQL parameters.
-    Raises NameTaken before it changes anything.
+    department's application also has `limits`: {connections, size_mb, temp_file_mb}, of which the sizes may be None,
+    and may have `extensions`. The other owners get `connections`. The optional `parameters` names the service's own
+    PostgreSQL parameters. Raises NameTaken before it changes anything.
     """
     # The server finishes the statement of a killed run on its own, so wait for that session to end.
     connection.execute(f"set lock_timeout = 0; select pg_advisory_lock({ADVISORY_LOCK}); reset lock_timeout".encode())
@@ -92,6 +93,9 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
     for owner, password in wanted["passwords"].items():
         yield from ensure_login_role(connection, owner, password)
     yield from _ensure_databases(connection, {database["name"]: database["owner"] for database in wanted["databases"]})
+    for database in wanted["databases"]:
+        if names := database.get("extensions"):
+            yield from ensure_extensions(connection.info.dsn, database["name"], database["owner"], names)
     yield from reserve_connections(connection, wanted)
     yield from _set_session_defaults(connection, wanted)
     for role in roles.values():

@@ -12,3 +12,4 @@ backup_queue_max: 16GiB
 backup_processes: 2
 backup_metrics_dir: /var/lib/prometheus/node-exporter
 backup_scratch: /var/lib/govcloud-restore
+backup_packages: []

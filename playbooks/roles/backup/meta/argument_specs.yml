@@ -5,6 +5,7 @@ argument_specs:
     options:
       backup_address: {type: str, required: true, description: The address pgBackRest's server listens at.}
       backup_server: {type: bool, default: false, description: Whether this host keeps backups.}
+      backup_packages: {type: list, elements: str, default: [], description: The packages of the extensions that a restored copy needs.}
       backup_stanzas:
         type: list
         elements: dict

@@ -27,3 +27,4 @@ patroni_wait_seconds: 180
 patroni_end_sessions: ""
 patroni_flows: []
 patroni_flow_accounts: []
+patroni_packages: []

@@ -17,7 +17,7 @@
 - name: Install PostgreSQL and the tools, and grant access to the host's TLS key
   govcloud_host:
     host_package: true
-    packages: ["{{ base_release.postgresql_package }}", iputils-ping, pgbackrest, python3-venv]
+    packages: "{{ [base_release.postgresql_package, 'iputils-ping', 'pgbackrest', 'python3-venv'] + patroni_packages }}"
     folders:
       - {path: /etc/patroni}
       - {path: /opt/govcloud}
