@@ -237,10 +237,13 @@ def restore(
     path: o.Topology,
     at: o.RestoreAt = None,
     service: o.OneService = "",
+    application: o.OneApplication = None,
+    file: o.OnePath = None,
     database: o.OneDatabase = None,
     table: o.OneTable = None,
     repository: o.Repository = "",
     keep: o.KeepInstance = False,
+    beside: o.Beside = False,
     put_back: o.PutBack = False,
     approval: o.ApprovalFile = None,
     yes: o.Yes = False,
@@ -253,21 +256,25 @@ def restore(
 
     from commands import restore as c
     from operations.restore.run import RestoreRequest
-    from operations.restore.service import open_service
+    from operations.restore.service import open_application, open_service
     from operations.restore.target_time import parse_target_time
 
     restore_flags = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
-    restore_flags |= {"--rebuild": rebuild}
+    restore_flags |= {"--rebuild": rebuild, "--beside": beside}
+    restore_flags |= {"--application": application, "--path": file, "--service": service or None}
     c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
     target_time = parse_target_time(at, datetime.now(UTC)) if at else None
-    with open_service(path, service, repository, console.note) as database_service:
+    open_target = open_application if application else open_service
+    with open_target(path, application or service, repository, console.note) as database_service:
         if rebuild:
             return c.rebuild_cluster(console, database_service, target_time, approval, yes=yes)
         if target_time:
             return c.restore_to_time(
                 console,
                 database_service,
-                RestoreRequest(target_time, database or "", table or "", put_back, keep, approval),
+                RestoreRequest(
+                    target_time, database or "", table or "", put_back, keep or beside, approval, file or "", beside
+                ),
                 yes=yes,
             )
         if schedule:

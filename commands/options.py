@@ -327,6 +327,19 @@ RestoreAt = Annotated[
         "TIME",
     ),
 ]
+OneApplication = Annotated[
+    str | None,
+    build_option("--application", "restore this application's databases and files", "恢复此应用的数据库与文件", "APP"),
+]
+OnePath = Annotated[
+    str | None,
+    build_option(
+        "--path",
+        "restore only this file or directory: NEED/PATH, or its path on the application's hosts",
+        "仅恢复此文件或目录：需求名/路径，或其在应用主机上的路径",
+        "PATH",
+    ),
+]
 OneDatabase = Annotated[
     str | None,
     build_option(
@@ -347,6 +360,14 @@ PutBack = Annotated[
     ),
 ]
 KeepInstance = Annotated[bool, build_option("--keep", "keep the temporary instance for 4 hours", "临时实例保留 4 小时")]
+Beside = Annotated[
+    bool,
+    build_option(
+        "--beside",
+        "copy the application's earlier files to a new directory beside the live ones; implies --keep",
+        "将应用较早的文件复制到现网文件旁的新目录；同时启用 --keep",
+    ),
+]
 Rebuild = Annotated[
     bool,
     build_option(

@@ -12,21 +12,42 @@ from typing import TYPE_CHECKING
 from commands.terminal import create_terminal
 from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
-from govcloud.text import Text
+from govcloud.text import Text, make_printable
 
 if TYPE_CHECKING:
     from operations.restore.report import RestoreReport
     from operations.restore.run import RestoreRequest
     from operations.restore.service import RestoreService
 
-PITR_OPTIONS = ("--database", "--table", "--put-back", "--keep")
-REQUIRED_OPTIONS = {
-    **dict.fromkeys(PITR_OPTIONS, ("--at",)),
-    "--approval": ("--put-back", "--rebuild"),
-    "--schedule": ("--rehearse",),
-    "--to": ("--schedule",),
-}
-CONFLICTING_OPTIONS = (("--at", "--rehearse"), *(("--rebuild", other) for other in (*PITR_OPTIONS, "--rehearse")))
+PITR_OPTIONS = ("--database", "--table", "--put-back", "--keep", "--path", "--beside")
+REQUIRED_OPTIONS = (
+    *((option, ("--at",)) for option in PITR_OPTIONS),
+    ("--path", ("--application",)),
+    ("--beside", ("--application",)),
+    ("--approval", ("--put-back", "--rebuild")),
+    ("--schedule", ("--rehearse",)),
+    ("--to", ("--schedule",)),
+)
+CONFLICTING_OPTIONS = (
+    ("--at", "--rehearse"),
+    ("--beside", "--put-back"),
+    *(("--rebuild", other) for other in (*PITR_OPTIONS, "--rehearse")),
+    *(("--application", other) for other in ("--service", "--database", "--table", "--rebuild", "--rehearse")),
+)
+HISTORY_COLUMNS = (
+    Text("bucket or folder", "存储桶或文件夹"),
+    Text("earliest restore point", "最早可恢复时刻"),
+    Text("history (MiB)", "历史版本（MiB）"),
+    Text("limit (MiB)", "上限（MiB）"),
+)
+FILE_COLUMNS = (
+    Text("bucket or folder", "存储桶或文件夹"),
+    Text("server", "服务器"),
+    Text("same files", "相同的文件"),
+    Text("changed", "已改变"),
+    Text("missing", "缺失"),
+    Text("new", "新增"),
+)
 BACKUP_COLUMNS = (
     Text("repository", "备份库"),
     Text("backups", "备份数"),
@@ -63,7 +84,7 @@ def check_usage(given: Mapping[str, object]) -> None:
                 Text(f"{one} cannot be combined with {other}", f"{one} 与 {other} 不能同时使用"),
                 code="options-conflict",
             )
-    for option, needed in REQUIRED_OPTIONS.items():
+    for option, needed in REQUIRED_OPTIONS:
         if given[option] and not any(given[one] for one in needed):
             raise WrongUsage(
                 Text(f"{option} requires {' or '.join(needed)}", f"{option} 须与 {' 或 '.join(needed)} 一起使用"),
@@ -72,31 +93,54 @@ def check_usage(given: Mapping[str, object]) -> None:
 
 
 def list_backups(console: Console, service: RestoreService) -> int:
-    from operations.restore.target_time import format_utc
+    """List how far back a database service and the files of its applications, or one application, can be restored."""
+    from operations.restore.application import list_restore_points
 
-    rows, found = [], service.list_backups()
+    found, histories = list_restore_points(service)
+    rows = []
     for host, backups in found.items():
         if isinstance(backups, list):
-            ends = sorted(format_utc(datetime.fromtimestamp(one.ended + 1, UTC)) for one in backups) or ["-"]
+            ends = sorted(_format_restore_point(one.ended) for one in backups) or ["-"]
             rows.append((host, str(len(backups)), ends[0], ends[-1]))
         else:
             rows.append((host, "?", "?", "?"))
             console.note(backups.reason)
+    files = tuple(
+        (account.label, _format_restore_point(one["earliest"]), f"{one['bytes'] >> 20:,}", f"{one['limit'] >> 20:,}")
+        if one
+        else (account.label, "?", "?", "?")
+        for account, one in histories.items()
+    )
     listed = {host: list(map(asdict, own)) if isinstance(own, list) else None for host, own in found.items()}
-    code = OutsideFailed.exit_code if None in listed.values() else 0
-    console.print_table(Table(BACKUP_COLUMNS, tuple(rows)))
+    code = OutsideFailed.exit_code if None in (*listed.values(), *histories.values()) else 0
+    for table in (Table(BACKUP_COLUMNS, tuple(rows)), Table(HISTORY_COLUMNS, files)):
+        if table.rows:
+            console.print_table(table)
     console.note(Text("to compare with an earlier time, add --at '10m ago'", "与较早时刻比对：加上 --at '10m ago'"))
-    console.print_document({"ok": not code, "exit_code": code, "service": service.name, "repositories": listed})
+    described = [{"application": one.application, "need": one.need, "history": own} for one, own in histories.items()]
+    console.print_document(
+        {"ok": not code, "exit_code": code, "service": service.name, "repositories": listed, "files": described}
+    )
     return code
 
 
+def _format_restore_point(after: float | None) -> str:
+    from operations.restore.target_time import format_utc
+
+    return "-" if after is None else format_utc(datetime.fromtimestamp(after + 1, UTC))
+
+
 def restore_to_time(console: Console, service: RestoreService, request: RestoreRequest, *, yes: bool) -> int:
-    from operations.restore import run
+    from operations.restore.application import restore_application
+    from operations.restore.run import run_restore
 
     confirm = partial(_confirm, console, Text("Replace the live data? (yes/no)", "替换现网数据？（yes/no）"), yes=yes)
-    report = run.run_restore(service, request, partial(_show_comparison, console), confirm)
+    restore = restore_application if service.is_application else run_restore
+    report = restore(service, request, partial(_show_comparison, console), confirm)
+    for place in report.beside:
+        console.say(Text(f"the earlier files are in {place}", f"较早的文件位于 {place}"))
     _show_applied_changes(console, report)
-    if report.changes and not request.put_back:
+    if report.changes and not (request.put_back or report.beside or report.errors):
         again = f"--at {request.at.isoformat()} --put-back"
         console.say(
             Text(
@@ -134,9 +178,9 @@ def rebuild_cluster(
 
 
 def run_restore_test(console: Console, service: RestoreService) -> int:
-    from operations.restore import run
+    from operations.restore.rehearsal import rehearse_restore
 
-    report = run.rehearse_restore(service)
+    report = rehearse_restore(service)
     _show_comparison(console, report)
     console.say(
         Text("restore test: not passed", "恢复测试：未通过")
@@ -198,9 +242,19 @@ def _show_comparison(console: Console, report: RestoreReport) -> None:
         console.print_table(Table(COMPARISON_COLUMNS, tuple(rows), title))
         if copy.loaded:
             console.say(LOAD_TEST_MESSAGES[copy.loaded])
+    if report.files:
+        counts = ("same", "changed", "missing", "new")
+        files = (
+            (f"{one['application']} ({one['need']})", one["host"], *(f"{one[key]:,}" for key in counts))
+            for one in report.files
+        )
+        console.print_table(Table(FILE_COLUMNS, tuple(files)))
+    for path, state in report.examples.items():
+        label, name = TABLE_STATES["differs" if state == "changed" else state], make_printable(path)
+        console.say(Text(f"for example, {name}: {label.en}", f"例如 {name}：{label.zh}"))
     for todo in map(change, report.changes):
         console.say(Text(f"planned change to the live data: {todo.en}", f"将对现网数据执行：{todo.zh}"))
-    if any(one["second_person"] for one in report.changes):
+    if report.plan_sha256 and any(one["second_person"] for one in report.changes):
         plan = report.plan_sha256
         console.say(Text(f"a second person must sign plan {plan}", f"需第二人对计划 {plan} 签名"))
 

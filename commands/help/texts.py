@@ -147,12 +147,13 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "restore": CommandHelp(
         Text(
-            "Point-in-time restore (PITR) of a cluster, database or table into a temporary instance. "
+            "Point-in-time restore (PITR) of an application with its files, or of a cluster, database or table. "
             "Compares the result with the live data, and can replace the live data with it.",
-            "将集群、数据库或单个表按时间点恢复到临时实例，与现网比对，并可回写到现网。",
+            "将应用（含文件）、集群、数据库或单个表按时间点恢复，与现网比对，并可回写到现网。",
         ),
         (
             f"govcloud restore {_EXAMPLE}",
+            f"govcloud restore {_EXAMPLE} --at '10m ago' --application petitions-hotline",
             f"govcloud restore {_EXAMPLE} --at '10m ago' --table applications --put-back",
             f"govcloud restore {_EXAMPLE} --rebuild",
             f"govcloud restore {_EXAMPLE} --rehearse",

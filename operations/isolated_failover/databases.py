@@ -26,6 +26,11 @@ from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
 from topology.model.releases import POSTGRESQL_HOME
 
 LIVE_SOCKET = "/var/run/postgresql"
+# The dump has the rows that the application added to an extension's table. Its role has the name of its database.
+GRANT_EXTENSION_TABLES = """
+SELECT format('GRANT INSERT, UPDATE, DELETE ON %s TO %I', unnest(extconfig)::regclass, current_database())
+FROM pg_extension \\gexec
+"""
 AS_POSTGRES = ("env", "-C", "/", "runuser", "-u", "postgres", "--")
 QUERY_TIMEOUT_S, SETUP_TIMEOUT_S = 120.0, 600.0
 SPARE_CONNECTIONS = 20
@@ -174,7 +179,7 @@ def _copy_database(
     install = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA {} CASCADE;\n")
     extensions = [install.format(*map(sql.Identifier, pair)).as_string() for pair in before["extensions"].items()]
     if extensions:
-        run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, "".join(extensions))
+        run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, "".join(extensions) + GRANT_EXTENSION_TABLES)
     dump = (*AS_POSTGRES, "nice", "pg_dump", "-Fc", "-Z1", "--no-subscriptions", "-h", source.socket, name)
     # The load runs functions that a department wrote, so it logs in as the application and not as the superuser.
     # That role may not comment on an extension that the superuser has installed.

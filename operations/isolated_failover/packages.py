@@ -16,6 +16,7 @@ from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestS
 from operations.isolated_failover.streams import send_files
 from playbooks.controller.runner import PLAYBOOKS_DIR
 from topology.model import Cloud
+from topology.model.extensions import list_extension_packages
 
 REPOSITORY = "/var/lib/govcloud-packages"
 APT_TIMEOUT_S = 3600.0
@@ -79,7 +80,9 @@ def _list_installation_steps(
     """Return the packages of each `apt-get install` on a test server. Ansible roles run all but the first install."""
     own: list[tuple[str, ...]]
     if copy.kind == "database":
-        own = [(*BASE_PACKAGES, cloud.get_platform(copy.service).postgresql_package)]
+        platform = cloud.get_platform(copy.service)
+        extensions = (name for need in plan.list_needs(copy.service) for name in need.spec.extensions)
+        own = [(*BASE_PACKAGES, platform.postgresql_package, *list_extension_packages(extensions, platform.postgresql))]
     elif copy.kind == "store":
         own = [BASE_PACKAGES, _read_role_packages("object_store")]
     else:

@@ -70,6 +70,7 @@ def build_store_variables(
         "object_store_quorum": 1,
         "object_store_servers": [server],
         "object_store_buckets": {need.storage_name: object_store.DATA_BUCKET for need in needs},
+        "object_store_folder_accounts": [need.storage_name for need in needs if need.kind == "folder"],
         "object_store_keys": {need.storage_name: passwords[need.secret_name] for need in needs},
     }
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
+from pathlib import Path
 from threading import Event
 from typing import Any
 
@@ -22,9 +23,11 @@ from dr_drills.evidence.report.files import REPORT_HTML, REPORT_JSON, write_repo
 from dr_drills.evidence.report.history import RESTORES_FOLDER
 from dr_drills.evidence.report.restores import get_restore_state
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown
+from govcloud.home import StateDirectory
 from govcloud.interrupts import allow_interrupts
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
+from operations.restore.files import FileAccount
 from operations.restore.plan import TableComparison
 from operations.restore.service import RestoreService
 from stacks.store.sharing import hold_shared_state_for_recovery, try_pull_state
@@ -53,11 +56,14 @@ class RestoreReport:
     exit_code: int = OutcomeUnknown.exit_code
     seconds: float = 0.0
     copies: list[RestoredCopy] = field(default_factory=list)
+    files: list[dict[str, Any]] = field(default_factory=list)
     scratch: str | None = None
+    beside: list[str] = field(default_factory=list)
     plan_sha256: str | None = None
     approval: dict[str, Any] | None = None
     changes: list[dict[str, Any]] = field(default_factory=list)
     errors: list[dict[str, str]] = field(default_factory=list)
+    examples: dict[str, str] = field(default_factory=dict)
 
     @property
     def service(self) -> str:
@@ -81,6 +87,15 @@ class RestoreReport:
         self.approval = agreement.document()
         self.journal.append(EventKind.APPROVAL, "second-person", **self.approval)
 
+    def record_files(self, account: FileAccount, at: datetime, result: Mapping[str, Any]) -> None:
+        """Record how a bucket or folder compares with the live one. File names may be personal, so none is saved."""
+        counts = {key: result.get(key, 0) for key in ("same", "changed", "missing", "new", "bytes")}
+        facts = {"application": account.application, "need": account.need, "host": result["host"]}
+        self.files.append({**facts, "at": at.isoformat(), **counts})
+        self.examples |= {
+            f"{account.need}/{path.removeprefix('data/')}": state for path, state in result["examples"].items()
+        }
+
     def record_error(self, error: GovcloudError) -> None:
         self.exit_code = error.exit_code
         self.errors.append({lang: error.say(lang) for lang in ("en", "zh")})
@@ -99,8 +114,14 @@ class RestoreReport:
         }
 
     def _state(self) -> dict[str, Any]:
-        own = {name: value for name, value in vars(self).items() if name != "journal"}
+        own = {name: value for name, value in vars(self).items() if name not in {"journal", "examples"}}
         return own | {"copies": [asdict(copy) for copy in self.copies]}
+
+
+def locate_restore_lock(home: StateDirectory, name: str) -> Path:
+    """Return the file that a restore of a service or application locks, and create its folder."""
+    (folder := home.folder / RESTORES_FOLDER / name).mkdir(mode=0o700, parents=True, exist_ok=True)
+    return folder / "lock"
 
 
 @contextmanager
@@ -112,11 +133,10 @@ def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreRe
     home, began = service.home, time.monotonic()
     try_pull_state(home, service.note)
     folder, run = home.folder / RESTORES_FOLDER, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
-    (folder / service.name).mkdir(mode=0o700, parents=True, exist_ok=True)
     facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
     heads = load_journal_replicas(service.path, service.inventory.registry, service.note).heads_only()
     with (
-        hold_cloud_lock(folder / service.name / "lock", "restore"),
+        hold_cloud_lock(locate_restore_lock(home, service.name), "restore"),
         Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, targets=heads) as journal,
     ):
         report = RestoreReport(journal)

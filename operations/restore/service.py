@@ -8,7 +8,7 @@ import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -20,12 +20,13 @@ from govcloud.home import StateDirectory, get_state_directory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from inventories.fleet import Fleet
-from inventories.hosts import build_host_registry
+from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.settings.backup import list_wal_archives
 from operations.restore.plan import BaseBackup
 from playbooks.controller.readiness import ssh_command
 from topology.addressing.ledger import load_address_plan
+from topology.derived.applications import find_application
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
@@ -40,10 +41,10 @@ TOOL_MISSING_PATTERN = re.compile(
 
 @dataclass(frozen=True)
 class RestoreService:
-    """A PostgreSQL service and its backup repositories, reached over SSH.
+    """A PostgreSQL service and its backup repositories, or an application, with SSH access to the hosts.
 
     `digest` is the topology's digest. `stanzas` lists the service's pgBackRest stanzas on each repository host, with
-    the DR cluster's first.
+    the DR cluster's first; an application has none. `repository` is the host or site that the user chose, if any.
     """
 
     name: str
@@ -55,6 +56,15 @@ class RestoreService:
     hosts: SshCommandRunner
     stanzas: dict[str, list[str]]
     note: NoteCallback
+    repository: str = ""
+
+    @property
+    def is_application(self) -> bool:
+        return not self.stanzas
+
+    def select_database(self, name: str) -> RestoreService:
+        """Return the same access for a database service. Raises InputInvalid or WrongUsage without a repository."""
+        return replace(self, name=name, stanzas=_find_stanzas(self.inventory.registry, name, self.repository))
 
     @property
     def fleet(self) -> Fleet:
@@ -120,6 +130,33 @@ def open_service(path: Path, name: str, repository: str, note: NoteCallback) -> 
     name = name or (names[0] if len(names) == 1 else "")
     if name not in names:
         raise build_choice_error("--service", names)
+    stanzas = _find_stanzas(hosts, name, repository)
+    with _connect(path, reading.digest, hosts, note) as service:
+        yield replace(service, name=name, stanzas=stanzas, repository=repository)
+
+
+@contextmanager
+def open_application(path: Path, name: str, repository: str, note: NoteCallback) -> Iterator[RestoreService]:
+    """Yield the access to an application's data, under the application's current name."""
+    reading = read(path)
+    cloud = cloud_of(reading)
+    hosts, application = build_host_registry(cloud, load_address_plan(cloud, path)), find_application(cloud, name)
+    with _connect(path, reading.digest, hosts, note) as service:
+        yield replace(service, name=application.current_name if application else name, repository=repository)
+
+
+@contextmanager
+def _connect(path: Path, digest: str, hosts: HostRegistry, note: NoteCallback) -> Iterator[RestoreService]:
+    inventory, home = (
+        open_inventory_for_hosts(hosts, path, os.environ, note),
+        get_state_directory(hosts.cloud.name, os.environ),
+    )
+    use_inventory_routes(inventory)
+    with closing(build_ssh_hosts(inventory)) as ssh:
+        yield RestoreService("", path, hosts.cloud, digest, home, inventory, ssh, {}, note)
+
+
+def _find_stanzas(hosts: HostRegistry, name: str, repository: str) -> dict[str, list[str]]:
     stanzas: dict[str, list[str]] = {}
     for host, stanza in sorted(list_wal_archives(hosts, name), key=lambda pair: pair[1] == name):
         stanzas.setdefault(host, []).append(stanza)
@@ -130,12 +167,7 @@ def open_service(path: Path, name: str, repository: str, note: NoteCallback) -> 
     named = {host.name for host in hosts.hosts if repository in {"", host.name, host.site}}
     if not (chosen := {host: own for host, own in stanzas.items() if host in named}):
         raise build_choice_error("--from", list(stanzas))
-    inventory = open_inventory_for_hosts(hosts, path, os.environ, note)
-    use_inventory_routes(inventory)
-    with closing(build_ssh_hosts(inventory)) as ssh:
-        yield RestoreService(
-            name, path, cloud, reading.digest, get_state_directory(cloud.name, os.environ), inventory, ssh, chosen, note
-        )
+    return chosen
 
 
 def build_choice_error(option: str, names: list[str]) -> WrongUsage:

@@ -30,7 +30,7 @@ services:
   entrance: {kind: dns, tier: critical, department: operator, placement: {north: 1, south: 1, away: 1}, ttl: 5s}
   # Only deployments need the repository, so one is enough.
   packages: {kind: repository, department: operator, placement: {south: 1}}
-  files: {kind: object-store, tier: important, department: operator, placement: {north: 1, south: 1, away: 1}, volume_gb: 40}
+  files: {kind: object-store, tier: important, department: operator, placement: {north: 1, south: 1, away: 1}, volume_gb: 80}
 departments:
   operator: {title: {zh: 云运营方, en: Cloud operator}, quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}}
   petitions:

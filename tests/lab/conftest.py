@@ -14,7 +14,7 @@ import yaml
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
-from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed, require_lab
+from tests.lab.serve.deployed_city import STAGE, THIRD_PARTY_FOLDER, DeployedCity, deployed, require_lab
 from tests.soak.city import LabCity, open_city
 from topology.model import Cloud
 
@@ -106,6 +106,9 @@ def add_third_party_application(city: DeployedCity) -> None:
     city.path.write_text(city.path.read_text(encoding="utf-8") + APPLICATION_OWNER, encoding="utf-8")
     options = ("--template", "web", "--tier", "critical", "--from", "powerdns")
     city.govcloud.run("app", "add", city.path, "network-office", "zones", *options)
+    with city.edit() as data:  # PowerDNS does not use the folder, but the tests do
+        needs = data["departments"]["network-office"]["applications"]["zones"]["needs"]
+        needs["exports"] = {"folder": THIRD_PARTY_FOLDER, "store": "files", "size_gb": 1}
 
 
 def register_lab(config: pytest.Config, fixture: str) -> ExitStack:

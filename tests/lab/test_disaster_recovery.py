@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
+from tests.lab.command import CommandResult
+from tests.lab.ransomware import DESTROY, restore_with_approval
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.background_clients import BackgroundClients
-from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, THIRD_PARTY_FOLDER, DeployedCity
 from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.single_site import LAB
 
@@ -45,6 +48,31 @@ def test_dropped_table_is_restored_to_a_point_in_time(stage: DeployedCity) -> No
     stage.govcloud.run("restore", stage.path, *options, limit=600)
 
     assert query(stage, primary, LIST_IDS.format("deeds"), "DROP TABLE deeds") == "1,2"
+
+
+def test_rows_and_files_come_back_after_ransomware(stage: DeployedCity, tmp_path: Path) -> None:
+    """Root on one of PowerDNS's hosts destroys its folder and its rows. The host at the DR site reads the result."""
+
+    def run(command: str, *options: str | Path, expect: int | None = 0) -> CommandResult:
+        return stage.govcloud.run(*command.split(), stage.path, *options, expect=expect, limit=600)
+
+    def run_on(site: str, *argv: str) -> str:
+        return run("lab shell", f"{THIRD_PARTY_APPLICATION}-{site}-1", "--", *argv).out
+
+    def read_state() -> tuple[str, str]:
+        files = run_on("away", "sh", "-ec", f"cd {THIRD_PARTY_FOLDER}; find . -type f | sort | xargs sha256sum")
+        return files, run_on("away", "pdnsutil", "list-zone", "town.invalid")
+
+    export = f"cd {THIRD_PARTY_FOLDER}; mkdir 2026; for n in 1 2 3 4 5 6; do head -c 9000 /dev/urandom > 2026/$n; done"
+    run_on("south", "sh", "-ec", f"pdnsutil create-zone town.invalid ns.town.invalid; {export}")
+    before, at = read_state(), datetime.now(UTC).isoformat()
+    run_on("south", "python3", "-c", DESTROY, "UPDATE records SET ttl = 1")
+    assert all(now != then for now, then in zip(read_state(), before, strict=True))
+
+    restore_with_approval(run, stage.path, tmp_path, "--application", THIRD_PARTY_APPLICATION, "--at", at)
+
+    assert read_state() == before
+    stage.wait_until_healthy()
 
 
 @pytest.mark.last

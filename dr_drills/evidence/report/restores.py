@@ -18,6 +18,7 @@ RULE_DESCRIPTIONS = {
     "B02": Text("Every restored table matches the original.", "恢复出的每个表都与原表一致。"),
     "B03": Text("Every change that was started has completed.", "已开始的变更均已完成。"),
     "B04": Text("The journal is complete and unmodified.", "日志完整且未被改动。"),
+    "B05": Text("A test file was restored, and every sampled file is intact.", "测试文件已恢复，且抽查的文件均完好。"),
 }
 FAILING_EXIT_CODES = frozenset({AnswerNo.exit_code, InputInvalid.exit_code, OutsideFailed.exit_code})
 """Exit codes that make a restore's verdict "fail".
@@ -50,6 +51,7 @@ def build_restore_report(
     results = [
         _check_finished(state, ended),
         *_check_tables(state, first.data["restore"]),
+        *_check_files(state, first.data["restore"]),
         *_check_changes(state),
         _check_journal(findings),
     ]
@@ -100,6 +102,14 @@ def _check_tables(state: Mapping[str, Any], kind: str) -> Iterator[RestoreRuleRe
         verdict = Verdict.FAIL if same < len(tables) else Verdict.PASS if tables else Verdict.UNKNOWN
         en = f"{same} of {len(tables)} tables from {repositories} repositories have the same checksum"
         yield "B02", verdict, Text(en, f"取自 {repositories} 个备份库的 {len(tables)} 个表中，{same} 个校验和一致")
+
+
+def _check_files(state: Mapping[str, Any], kind: str) -> Iterator[RestoreRuleResult]:
+    if kind == "rehearsal" and (tests := state.get("files")):
+        intact, damaged = (sum(test[key] for test in tests) for key in ("same", "changed"))
+        en = f"{len(tests)} test file(s) restored; {intact} of {intact + damaged} files and versions are intact"
+        zh = f"已恢复 {len(tests)} 个测试文件；{intact + damaged} 个文件及历史版本中 {intact} 个完好"
+        yield "B05", Verdict.FAIL if damaged else Verdict.PASS, Text(en, zh)
 
 
 def _check_changes(state: Mapping[str, Any]) -> Iterator[RestoreRuleResult]:

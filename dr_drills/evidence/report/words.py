@@ -123,6 +123,10 @@ CHANGES = {
     "replace-rows": Text("replace the rows of {table} in {database}", "替换 {database} 中 {table} 的数据"),
     "create-database": Text("create database {database}", "创建数据库 {database}"),
     "replace-database": Text("replace database {database}, ending its sessions", "替换数据库 {database} 并断开其会话"),
+    "restore-files": Text(
+        "restore the files in {path}; replaced and newer files go to the history",
+        "恢复 {path} 中的文件；被替换的及较新的文件转入历史版本",
+    ),
     "resync": Text("make the target of {flow} equal to its source", "使 {flow} 的目标与源一致"),
     "start": Text("copy and follow {flow}", "复制并持续同步 {flow}"),
     "cut-over": Text("switch {flow} to the cloud", "将 {flow} 割接上云"),

@@ -38,6 +38,7 @@ STAGE = Path(__file__).parent / "stage.yaml"
 """The smaller one, for rehearsals."""
 THIRD_PARTY_APPLICATION = "network-office-zones"
 """The managed application that the fixture `stage` adds to STAGE."""
+THIRD_PARTY_FOLDER = "/srv/zones/exports"
 SCENARIOS = Path(scenarios.__file__).parent
 DEPLOY_SECONDS = 1800.0
 """Only detects a hang. The 30 hosts of ten applications need more than half of it on a slow machine."""

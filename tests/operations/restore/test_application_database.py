@@ -130,6 +130,28 @@ def test_one_database_goes_back_while_leases_and_others_go_on(cluster: SharedClu
     assert cluster.deploy(DECLARATION) == []
 
 
+@pytest.mark.parametrize("is_sample", [False, True])
+def test_a_postgis_database_comes_back_with_its_own_coordinate_system(
+    monkeypatch: pytest.MonkeyPatch, *, is_sample: bool
+) -> None:
+    """The dump has only that row of the extension's table. The restore test loads a sample of a large database."""
+    with shared_cluster() as cluster:
+        server = point_tools_at(cluster, monkeypatch)
+        cluster.deploy(build_declaration(derive_variables({"own": {"extensions": ["postgis"]}})))
+        cluster.query(OWN, "INSERT INTO spatial_ref_sys (srid) VALUES (990001)")
+        cluster.query(OWN, "CREATE TABLE plots AS SELECT st_point(1, 2, 990001) AS corner")
+        server.ask(f"CREATE DATABASE past OWNER {OWN} TEMPLATE {OWN}; REVOKE ALL ON DATABASE past FROM PUBLIC")
+        cluster.query(OWN, "DELETE FROM plots; DELETE FROM spatial_ref_sys WHERE srid = 990001")
+        monkeypatch.setattr("operations.restore.plan.REHEARSAL_MAX_BYTES", 1)
+
+        put_back(cluster, rehearse=is_sample)
+
+        read = "SELECT st_astext(corner) FROM plots JOIN spatial_ref_sys ON srid = st_srid(corner)"
+        assert cluster.query(OWN, "DELETE FROM spatial_ref_sys WHERE srid = 2000", read) == (
+            None if is_sample else "POINT(1 2)"
+        )
+
+
 def test_lease_renewals_alone_are_no_reason_to_restore(cluster: SharedCluster) -> None:
     """A different record of migrations is one."""
     server = Server(str(cluster.server.folder))

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from govcloud.errors import AnswerNo
-from operations.restore import run
+from operations.restore import rehearsal
 from operations.restore.plan import BaseBackup
 from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
 from tests.playbooks.host.programs import write_programs
@@ -24,7 +24,7 @@ DATABASES = ("one", "three", "two")
 class LocalService:
     """A `RestoreService` whose primary and repository are this machine. `restores` counts the restored clusters."""
 
-    name, home, stanzas = "db", None, {"store": ["db"]}
+    name, cloud, home, stanzas = "db", None, None, {"store": ["db"]}
     fleet = SimpleNamespace(get_host=lambda _: SimpleNamespace(backup=SimpleNamespace(stanza="db")))
     inventory = SimpleNamespace(registry=SimpleNamespace(of_kind=lambda _: ()))
 
@@ -79,16 +79,17 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[LocalService]:
             site.sql(f"CREATE DATABASE {database} STRATEGY file_copy")
             site.run("psql", "-d", database, "-c", "CREATE TABLE t AS SELECT 1 AS n")
         site.sql("SELECT pg_sleep(1)")
-        monkeypatch.setattr(run, "publish_metrics", lambda *_: None)
+        monkeypatch.setattr(rehearsal, "publish_metrics", lambda *_: None)
+        monkeypatch.setattr(rehearsal, "list_service_accounts", lambda *_: [])
         monkeypatch.setattr("operations.restore.transfer.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
         yield LocalService(site, stack)
 
 
 def rehearse(service: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     errors: list[Exception] = []
-    report = SimpleNamespace(copies=[], errors=errors, record_error=errors.append)
-    monkeypatch.setattr(run, "record_restore_run", lambda *_: nullcontext(report))
-    return run.rehearse_restore(service)
+    report = SimpleNamespace(copies=[], files=[], errors=errors, record_error=errors.append)
+    monkeypatch.setattr(rehearsal, "record_restore_run", lambda *_: nullcontext(report))
+    return rehearsal.rehearse_restore(service)
 
 
 def test_one_restore_verifies_every_changing_database(service: LocalService, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -103,7 +104,7 @@ def test_one_restore_verifies_every_changing_database(service: LocalService, mon
 
 def test_copy_that_does_not_advance_fails_the_rehearsal(service: LocalService, monkeypatch: pytest.MonkeyPatch) -> None:
     """The later databases then lack rows."""
-    monkeypatch.setattr(run, "advance_scratch_copy", lambda *_: None)
+    monkeypatch.setattr(rehearsal, "advance_scratch_copy", lambda *_: None)
 
     with pytest.raises(AnswerNo):
         rehearse(service, monkeypatch)

@@ -28,7 +28,7 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     service.inventory = SimpleNamespace(registry=clouds.hosts())
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    monkeypatch.setattr(run, "_flush_wal", lambda *_: None)
+    monkeypatch.setattr(run, "flush_wal", lambda *_: None)
     monkeypatch.setattr(run, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
     monkeypatch.setattr(run, "transfer_dump", lambda *args: loaded.append(args) or [])
     request = run.RestoreRequest(AT, table="t", put_back=True)

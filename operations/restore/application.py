@@ -1,0 +1,171 @@
+"""Restores an application's databases, buckets and folders to the same moment, or only one path."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from datetime import UTC
+from hashlib import sha256
+from typing import Any
+
+from govcloud.errors import GovcloudError, InputInvalid
+from govcloud.locks import hold_cloud_lock
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from operations.restore.files import (
+    ApplicationData,
+    FileAccount,
+    FileTool,
+    list_application_data,
+    list_service_accounts,
+)
+from operations.restore.plan import BaseBackup
+from operations.restore.report import RestoreReport, locate_restore_lock, record_restore_run
+from operations.restore.run import RestoreRequest, approve_changes, compare_database, put_back_database
+from operations.restore.service import RestoreService, build_choice_error
+
+BESIDE_PREFIX = "govcloud-restored-"
+
+
+@dataclass(frozen=True)
+class _FileChange:
+    """The files of an account that differ from those at the restore point. `entry` is the change in the report."""
+
+    account: FileAccount
+    options: dict[str, Any]
+    entry: dict[str, Any]
+
+
+def select_data(service: RestoreService, path: str) -> tuple[ApplicationData, str]:
+    """Return the application's data that a `--path` selects, and the path within its bucket or folder."""
+    everything = list_application_data(service.cloud)
+    if (data := everything.get(service.name)) is None:
+        raise build_choice_error("--application", list(everything))
+    if not path:
+        return data, ""
+    parts = f"{path.rstrip('/')}/"
+    for account in data.accounts:
+        for root in filter(None, (account.need, account.folder)):
+            if parts.startswith(f"{root}/"):
+                return ApplicationData((), (account,)), parts.removeprefix(f"{root}/").rstrip("/")
+    roots = ", ".join(filter(None, (root for one in data.accounts for root in (one.need, one.folder)))) or "-"
+    raise InputInvalid(
+        Text("the path is in none of the application's buckets and folders", "该路径不在应用的任何存储桶或文件夹中"),
+        code="restore-path-unknown",
+        where=path,
+        fix=Text(f"begin it with one of: {roots}", f"请以下列之一开头：{roots}"),
+    )
+
+
+def list_restore_points(
+    service: RestoreService,
+) -> tuple[dict[str, list[BaseBackup] | Unknown], dict[FileAccount, dict[str, Any] | None]]:
+    """Return the backups at each repository, and the state of each bucket's and folder's history; None if unknown."""
+    if service.is_application:
+        data = select_data(service, "")[0]
+        accounts, backups = list(data.accounts), dict[str, list[BaseBackup] | Unknown]()
+        for name in (names := dict(data.databases)):
+            found = service.select_database(name).list_backups()
+            backups |= {f"{name}: {host}" if len(names) > 1 else host: own for host, own in found.items()}
+    else:
+        accounts, backups = list_service_accounts(service.cloud, service.name), service.list_backups()
+    tool, histories = FileTool(service), dict[FileAccount, dict[str, Any] | None]()
+    for account in accounts:
+        try:
+            histories[account] = tool.run(account, "describe")
+        except GovcloudError as error:
+            histories[account] = None
+            service.note(Text(error.say("en"), error.say("zh")))
+    return backups, histories
+
+
+def restore_application(
+    service: RestoreService, request: RestoreRequest, show: Callable[[RestoreReport], None], confirm: Callable[[], None]
+) -> RestoreReport:
+    """Compare an application's data at an earlier time with the live data, and with --put-back replace it.
+
+    Files come back before the databases and leave after them, so that no row names a missing file at any step.
+    """
+    tool = FileTool(service)
+    select_data(service, "")  # an unknown application must not get a journal under its name
+    with record_restore_run(service, "restore") as report, ExitStack() as stack:
+        data, under = select_data(service, request.path)
+        try:
+            files = [one for account in data.accounts if (one := _compare(tool, account, request, under, report))]
+            for name in sorted({name for name, _ in data.databases}):
+                stack.enter_context(hold_cloud_lock(locate_restore_lock(service.home, name), "restore"))
+            databases = [
+                compare_database(service.select_database(name), replace(request, database=database), report, stack)
+                for name, database in data.databases
+            ]
+            if report.changes:
+                parts = [[one.account.name, one.options] for one in files] + [one.digest for one in databases]
+                report.plan_sha256 = sha256(json.dumps(["restore", service.name, parts]).encode()).hexdigest()
+        finally:
+            show(report)
+        if request.beside:
+            _copy_beside(tool, files, request, report)
+        if request.put_back and report.changes:
+            approve_changes(service, request, report)
+            confirm()
+            began = [_put_back_files(tool, one, report) for one in files]
+            for database in databases:
+                put_back_database(database, report)
+            for change, until in zip(files, began, strict=True):
+                _remove_new_files(service, tool, change, until, report)
+    return report
+
+
+def _compare(
+    tool: FileTool, account: FileAccount, request: RestoreRequest, under: str, report: RestoreReport
+) -> _FileChange | None:
+    options = {"at": request.at.timestamp(), "under": under}
+    result = tool.run(account, "compare", **options)
+    if under and not (result["same"] or result["changed"] or result["missing"]):
+        raise InputInvalid(
+            Text("this path had no file at that time", "该路径在所选时刻没有文件"),
+            code="restore-object-not-found",
+            where=request.path,
+            fix=Text("try another --at, or a shorter --path", "请尝试其他 --at，或更短的 --path"),
+        )
+    report.record_files(account, request.at, result)
+    if not result["changes"]:
+        return None
+    entry: dict[str, Any] = {"action": "restore-files", "database": None, "table": None, "need": account.need}
+    entry |= {"path": f"{account.need}/{under}", "second_person": result["overwrites"], "state": "not-done", "kept": []}
+    report.changes.append(entry)
+    return _FileChange(account, options, entry)
+
+
+def _copy_beside(tool: FileTool, files: list[_FileChange], request: RestoreRequest, report: RestoreReport) -> None:
+    directory = f"{BESIDE_PREFIX}{request.at.astimezone(UTC):%Y%m%dT%H%M%SZ}"
+    for change in files:
+        report.beside.append(f"{change.account.folder or change.account.need}/{directory}")
+        report.save()
+        if not tool.run(change.account, "copy_beside", **change.options, directory=directory)["files"]:
+            report.beside.pop()
+
+
+def _put_back_files(tool: FileTool, change: _FileChange, report: RestoreReport) -> float:
+    change.entry["state"] = "unknown"
+    report.save()
+    return float(tool.run(change.account, "put_back", **change.options, may_overwrite=bool(report.approval))["began"])
+
+
+def _remove_new_files(
+    service: RestoreService, tool: FileTool, change: _FileChange, until: float, report: RestoreReport
+) -> None:
+    if change.entry["second_person"]:
+        history = tool.run(change.account, "remove_new", **change.options, until=until)
+        if history["bytes"] > history["limit"]:
+            label = change.account.label
+            service.note(
+                Text(
+                    f"{label}: the history is full, so the application cannot change or delete files; raise history_gb",
+                    f"{label}：历史版本已满，应用无法修改或删除文件；请调大 history_gb",
+                )
+            )
+    change.entry["state"] = "done"
+    report.save()
