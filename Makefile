@@ -69,7 +69,7 @@ year: install
 
 bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench </dev/null
-	$(BIN)/pytest -q -s -m bench tests/playbooks/host/flows </dev/null
+	$(BIN)/pytest -q -s -m bench tests/playbooks/host/flows tests/playbooks/host/object_store </dev/null
 	$(BIN)/pytest -q -s -m bench tests/lab --ignore tests/lab/test_controller_death.py </dev/null
 
 rto: install
