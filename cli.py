@@ -255,7 +255,7 @@ def restore(
     from datetime import UTC, datetime
 
     from commands import restore as c
-    from operations.restore.run import RestoreRequest
+    from operations.restore.request import RestoreRequest
     from operations.restore.service import open_application, open_service
     from operations.restore.target_time import parse_target_time
 

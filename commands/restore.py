@@ -16,7 +16,7 @@ from govcloud.text import Text, make_printable
 
 if TYPE_CHECKING:
     from operations.restore.report import RestoreReport
-    from operations.restore.run import RestoreRequest
+    from operations.restore.request import RestoreRequest
     from operations.restore.service import RestoreService
 
 PITR_OPTIONS = ("--database", "--table", "--put-back", "--keep", "--path", "--beside")
@@ -134,12 +134,14 @@ def restore_to_time(console: Console, service: RestoreService, request: RestoreR
     from operations.restore.application import restore_application
     from operations.restore.run import run_restore
 
-    confirm = partial(_confirm, console, Text("Replace the live data? (yes/no)", "替换现网数据？（yes/no）"), yes=yes)
+    confirm = partial(
+        require_confirmation, console, Text("Replace the live data? (yes/no)", "替换现网数据？（yes/no）"), yes=yes
+    )
     restore = restore_application if service.is_application else run_restore
     report = restore(service, request, partial(_show_comparison, console), confirm)
     for place in report.beside:
         console.say(Text(f"the earlier files are in {place}", f"较早的文件位于 {place}"))
-    _show_applied_changes(console, report)
+    show_applied_changes(console, report)
     if report.changes and not (request.put_back or report.beside or report.errors):
         again = f"--at {request.at.isoformat()} --put-back"
         console.say(
@@ -164,9 +166,18 @@ def rebuild_cluster(
 ) -> int:
     from operations.restore.rebuild import rebuild_cluster
 
-    confirm = partial(_confirm, console, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes)
+    if service.is_mysql:
+        what = Text("a MySQL service is not rebuilt with --rebuild", "MySQL 服务不使用 --rebuild 重建")
+        fix = Text(
+            "deploy it with empty volumes, then use --at and --put-back",
+            "请以空数据卷重新部署，再使用 --at 与 --put-back",
+        )
+        raise WrongUsage(what, code="restore-unsupported", where=service.name, fix=fix)
+    confirm = partial(
+        require_confirmation, console, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes
+    )
     report = rebuild_cluster(service, at, approval, partial(_show_comparison, console), confirm)
-    _show_applied_changes(console, report)
+    show_applied_changes(console, report)
     for copy in report.copies:
         console.say(Text(f"last restored transaction: {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
     if not report.exit_code:
@@ -206,12 +217,12 @@ def schedule_restore_test(
     return 0
 
 
-def _confirm(console: Console, question: Text, *, yes: bool) -> None:
+def require_confirmation(console: Console, question: Text, *, yes: bool) -> None:
     if not yes and not create_terminal(console).confirm(question, "yes"):
         raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何修改"), code="not-confirmed")
 
 
-def _show_applied_changes(console: Console, report: RestoreReport) -> None:
+def show_applied_changes(console: Console, report: RestoreReport) -> None:
     from dr_drills.evidence.report.words import change
 
     for one in report.changes:
@@ -263,9 +274,9 @@ def _format_count(rows: int | None) -> str:
     return "-" if rows is None else f"{rows:,}"
 
 
-def finish_report(console: Console, report: RestoreReport) -> int:
+def finish_report(console: Console, report: RestoreReport, **more: object) -> int:
     console.say(Text(f"report: {report.page}", f"报告：{report.page}"))
     for error in report.errors:
         console.note(Text(**error))
-    console.print_document(report.document())
+    console.print_document(report.document() | more)
     return report.exit_code

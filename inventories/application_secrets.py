@@ -42,7 +42,7 @@ def generate_missing_secrets(cloud: Cloud, known: Mapping[str, str]) -> dict[str
 
 
 def _is_missing(need: ResolvedNeed, value: str | None) -> bool:
-    if need.service:
+    if need.service or need.spec.cache:
         # The need may have been a given secret earlier, whose value is arbitrary text.
         return not LOGIN_PASSWORD.fullmatch(value or "")
     return need.spec.secret == "generated" and not value  # noqa: S105 - the kind of the secret, not its value
@@ -55,7 +55,7 @@ def build_secret_variables(cloud: Cloud, passwords: Mapping[str, str]) -> dict[s
         "application_secrets": {
             one.name: {
                 need.key: passwords[need.secret_name]
-                for need in one.list_needs("database", "bucket", "folder", "secret")
+                for need in one.list_needs("database", "bucket", "folder", "cache", "secret")
                 if need.secret_name in passwords
             }
             for one in managed

@@ -26,7 +26,7 @@ class ApplicationInstance:
 
 @dataclass(frozen=True)
 class ProxiedDatabase:
-    """A PostgreSQL database with its login role and the proxies that route to its primary. `service` is its cluster.
+    """A database with its login role and the proxies that route to its primary. `service` is its cluster.
 
     `secret_name` is the name of the role's password among the cloud's passwords.
     """
@@ -36,11 +36,11 @@ class ProxiedDatabase:
     user: str
     secret_name: str
     proxies: tuple[ProxyEndpoint, ...]
+    kind: str = "postgresql"
 
     @classmethod
     def from_variable(cls, entry: Mapping[str, Any]) -> Self:
-        proxies = tuple(ProxyEndpoint(**proxy) for proxy in entry["proxies"])
-        return cls(entry["service"], entry["name"], entry["user"], entry["secret_name"], proxies)
+        return cls(**{**entry, "proxies": tuple(ProxyEndpoint(**proxy) for proxy in entry["proxies"])})
 
 
 @dataclass(frozen=True)

@@ -33,14 +33,19 @@ class Component(Enum):
     FLOW_AGENT = "patroni_flows"
     LOG_SHIPPER = "telemetry_monitors"
     MONITORING = "monitoring_address"
+    MYSQL = "mysql_members"
     OBJECT_STORE = "object_store_port"
     PACKAGE_REPOSITORY = "repository_address"
     PATRONI = "patroni_scope"
     POOLER = "patroni_pooler"
     POSTGRESQL_EXPORTER = "telemetry_postgresql"
+    REDIS = "redis_members"
     PROXY = "haproxy_clusters"
     """HAProxy as the database proxy, with its lease agent."""
     WAL_ARCHIVER = "backup_stanza"
+
+
+DATABASE_COMPONENTS = (Component.PATRONI, Component.MYSQL)
 
 
 @dataclass(frozen=True)
@@ -163,6 +168,12 @@ class PatroniView(ComponentView):
             AppDatabase(entry["name"], entry["owner"], entry.get("secret_name", ""))
             for entry in self._variables["patroni_databases"]
         )
+
+
+class MysqlMemberView(ComponentView):
+    """The settings of a member of a MySQL group."""
+
+    has_backups = _Variable("mysql_backup", bool)
 
 
 class EtcdMemberView(ComponentView):

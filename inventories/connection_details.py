@@ -19,7 +19,7 @@ from topology.derived.applications import (
     find_dns_service,
 )
 from topology.derived.hostnames import service_domain
-from topology.kinds import object_store
+from topology.kinds import mysql, object_store
 from topology.model import Cloud, SiteRole
 
 S3_REGION = "us-east-1"
@@ -57,6 +57,8 @@ def build_connection_details(
                 details[need.key] = _describe_bucket(registry, need, passwords, ca_file)
             case "folder":
                 details[need.key] = {"path": need.spec.folder}
+            case "cache":  # only the application's own hosts reach it, through their proxy
+                details[need.key] = {"password": passwords.get(need.secret_name)}
             case "application":
                 details[need.key] = _describe_other_application(cloud, str(need.spec.application))
             case _:
@@ -89,6 +91,11 @@ def _describe_database(
     proxies.sort(key=lambda proxy: cloud.sites[proxy["site"]].role is SiteRole.DR)
     host, port = f"{need.service}.{service_domain(cloud)}", proxies[0]["port"]
     addresses = [proxy["address"] for proxy in proxies]
+    if cloud.services[str(need.service)].kind == mysql.NAME:
+        user, location = mysql.name_account(name), f"{host}:{port}/{name}"
+        login = {"host": host, "port": port, "name": name, "user": user, "password": password, "addresses": addresses}
+        urls = {"url": f"mysql://{user}:{password}@{location}", "jdbc_url": f"jdbc:mysql://{location}?sslMode=REQUIRED"}
+        return login | {"sslmode": "VERIFY_IDENTITY", "sslrootcert": ca_file} | urls
     tls = {"sslmode": "verify-full", "sslrootcert": ca_file}
     libpq = {**tls, "connect_timeout": CONNECT_TIMEOUT_SECONDS, **DEAD_PEER_OPTIONS}
     # libpq connects to `hostaddr` and verifies `host`. The database's certificate does not name the proxies' addresses.

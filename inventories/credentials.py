@@ -29,6 +29,7 @@ from inventories.certificates import (
 from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings import redis
 from inventories.settings.data_flows import derive_flow_passwords
 from inventories.settings.object_store import secret_name, secret_names_by_account
 from stacks.passwords import generate_password
@@ -37,6 +38,7 @@ from topology.derived.applications import PROBE_DATABASE, find_application
 from topology.derived.data_flows import list_hosted_databases
 from topology.derived.dependencies import app_account_name, find_app_store
 from topology.derived.hostnames import service_domain
+from topology.derived.service_kind import list_databases
 from topology.kind_names import MANAGED_APPLICATION
 
 DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")
@@ -160,7 +162,7 @@ def _list_accounts(registry: HostRegistry, before: CloudSecrets | None) -> Itera
     for store in registry.cloud.of_kind("object-store"):
         yield from secret_names_by_account(registry.cloud, store).values()
     databases = tuple(registry.cloud.of_kind("postgresql"))
-    if not all(list_dependents(registry.cloud, database, "app") for database in databases):
+    if not all(list_dependents(registry.cloud, database, "app") for database in list_databases(registry.cloud)):
         yield application_secrets.PROBE_SECRET_NAME
     for database in databases[1:] if before is None else databases:
         # An existing cluster keeps its original passwords; a cluster exists if its hosts already have certificates.
@@ -173,10 +175,15 @@ def _database_passwords(registry: HostRegistry, credentials: CloudSecrets, datab
     known = credentials.passwords
     account_passwords = {account: known.get(f"{database}.{account}") or known[account] for account in DATABASE_ACCOUNTS}
     owners = [sql_identifier(app) for app in list_dependents(registry.cloud, database, "app")]
-    return {
-        # The platform's accounts follow, so that an application can never choose one of their passwords.
+    hosted = {
         **{need.storage_name: known[need.secret_name] for need in list_hosted_databases(registry.cloud, database)},
         **({} if owners else {PROBE_DATABASE: known[application_secrets.PROBE_SECRET_NAME]}),
+    }
+    if registry.cloud.services[database].kind != "postgresql":
+        return hosted
+    return {
+        # The platform's accounts follow, so that an application can never choose one of their passwords.
+        **hosted,
         **account_passwords,
         PATRONI_API_ACCOUNT: known[PATRONI_API_ACCOUNT],
         **{name: known[name] for name in owners},
@@ -213,10 +220,16 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
                 if is_server_only(pair.certificate)
             },
             "database_passwords": {
-                name: _database_passwords(registry, credentials, name) for name in cloud.of_kind("postgresql")
+                name: _database_passwords(registry, credentials, name) for name in list_databases(cloud)
             },
             "flow_passwords": {
                 name: derive_flow_passwords(cloud, name, credentials.passwords) for name in cloud.of_kind("postgresql")
+            },
+            "cache_passwords": {
+                name: redis.derive_passwords(
+                    cloud, name, credentials.passwords, credentials.passwords[BACKUP_PASSPHRASE_NAME]
+                )
+                for name in cloud.of_kind("redis")
             },
             "app_passwords": {name: credentials.passwords[sql_identifier(name)] for name in cloud.of_kind("app")},
             "object_store_passwords": {

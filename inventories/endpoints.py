@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from inventories.applications import ProxiedDatabase
 from inventories.hosts import HostRegistry
 from stacks.fixed_ips import fixed_addresses
 from topology.addressing.server_slots import name_address_owner
 from topology.derived.applications import DeclaredApplication
 from topology.derived.hostnames import server_name
+from topology.derived.service_kind import get_kind_spec
 from topology.kinds.dns import get_write_port, list_proxied_databases
 from topology.model import SiteRole
 
@@ -31,10 +33,12 @@ def describe_database(
     registry: HostRegistry, dns_service: str | None, database_service: str, name: str, secret_name: str
 ) -> dict[str, Any]:
     """Return a database's name, login role and proxies, in the format that `ProxiedDatabase.from_variable` reads."""
+    kind = registry.cloud.services[database_service].kind
     return {
         "service": database_service,
+        **({} if kind == ProxiedDatabase.kind else {"kind": kind}),
         "name": name,
-        "user": name,
+        "user": get_kind_spec(kind).name_account(name),
         "secret_name": secret_name,
         "proxies": list_database_proxies(registry, dns_service, database_service),
     }

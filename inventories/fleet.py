@@ -50,7 +50,7 @@ class Host:
 
     @property
     def probe_database(self) -> ProxiedDatabase | None:
-        """The database that govcloud's built-in SQL health probe uses in this host's PostgreSQL cluster, or None."""
+        """The database that govcloud's built-in SQL health probe uses in this host's service, or None."""
         entry = self._variables.get("govcloud_probe_database")
         return ProxiedDatabase.from_variable(entry) if entry else None
 
@@ -77,6 +77,10 @@ class Host:
     @property
     def monitoring(self) -> components.MonitoringServerView:
         return components.MonitoringServerView(self._variables)
+
+    @property
+    def mysql(self) -> components.MysqlMemberView:
+        return components.MysqlMemberView(self._variables)
 
     @property
     def object_store(self) -> components.ObjectServerView:
@@ -148,13 +152,17 @@ class Fleet:
         return tuple(one for one in found if not one.is_managed or one.name in services)
 
     def list_probe_databases(self) -> tuple[ProxiedDatabase, ...]:
-        """Return the databases that govcloud's built-in SQL health probe uses, at most one per PostgreSQL cluster."""
-        found = (host.probe_database for host in self.running(Component.PATRONI))
+        """Return the databases that govcloud's built-in SQL health probe uses, at most one per service."""
+        found = (host.probe_database for host in self.hosts)
         return tuple({database.service: database for database in found if database}.values())
 
     def patroni_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the database servers of each Patroni scope."""
         return self._group_by(Component.PATRONI, lambda host: host.patroni.scope)
+
+    def mysql_groups(self) -> dict[str, tuple[Host, ...]]:
+        """Return the members of each MySQL service."""
+        return self._group_by(Component.MYSQL, lambda host: host.service)
 
     def etcd_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the members of each etcd cluster."""

@@ -11,11 +11,13 @@ COMMON_UNITS = ("nftables", "chrony", "prometheus-node-exporter", "govcloud-roun
 UNITS_BY_COMPONENT = {
     Component.ETCD: ("etcd",),
     Component.PATRONI: ("patroni",),
+    Component.MYSQL: ("govcloud-mysql",),
     Component.POOLER: ("pgbouncer",),
     Component.FAILOVER_AGENT: ("govcloud-failover",),
     Component.WAL_ARCHIVER: ("pgbackrest",),
     Component.BACKUP_REPOSITORY: ("pgbackrest",),
     Component.PROXY: ("govcloud-lease-agent", "haproxy"),
+    Component.REDIS: ("govcloud-sentinel", "govcloud-redis-agent"),
     Component.DNS: ("pdns",),
     Component.APP: ("govcloud-app",),
     # The program's own units are left out: only the agent may start them, or a single instance could run twice.
@@ -30,6 +32,7 @@ SUPPORTING_UNITS = {
     Component.ETCD: ("govcloud-etcd-filter", "govcloud-etcd-watch"),
     Component.PATRONI: ("govcloud-catchup.timer", "govcloud-stall-watch", "govcloud-tenant-watch"),
     Component.OBJECT_STORE: ("govcloud-objects-watch",),
+    Component.MYSQL: ("govcloud-mysql-agent", "govcloud-mysql-backup.timer"),
     Component.FLOW_AGENT: ("govcloud-flows",),
     Component.WAL_ARCHIVER: ("govcloud-archive",),
     Component.BACKUP_REPOSITORY: ("govcloud-backup-budget.timer", "govcloud-backup-report.timer"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,13 +25,12 @@ from lab.site import LabSite
 from lab.up import StageListener, load_sites
 from lab.wan.faults import NetworkFault
 from lab.wan.reconcile import CLEAR_TABLE_SCRIPT, read_faults
-from topology.derived.service_units import SERVICE_UNITS
+from topology.derived.service_units import DATABASE_HOMES, SERVICE_UNITS
 from topology.model import Cloud
 
 STATE_FILE = "injected.json"
-PATRONI_UNIT = "patroni"
-POSTGRES_DIR = "/var/lib/postgresql"
-BALLAST = f"{POSTGRES_DIR}/govcloud-drill-ballast"
+PATRONI_UNIT = "patroni.service"
+BALLAST = "govcloud-drill-ballast"
 FILL_DISK_SCRIPT = """
 touch "$1" || exit
 offset=0 length=$(df --output=avail -B1 "$1" | tail -1)
@@ -140,7 +140,7 @@ class LabInjector:
             disk_faults.resume_disk(machine.folder)
             self._run_in_host(host, "systemctl", "disable", "--now", PATRONI_UNIT)
         for top in (machine.root, machine.root_disk / "upper"):
-            (top / "etc/systemd/system/multi-user.target.wants" / f"{PATRONI_UNIT}.service").unlink(missing_ok=True)
+            (top / "etc/systemd/system/multi-user.target.wants" / PATRONI_UNIT).unlink(missing_ok=True)
 
     def is_off(self, host: str) -> bool:
         """Return whether the host is powered off. Raises WrongUsage for an unknown host."""
@@ -212,15 +212,25 @@ class LabInjector:
     def _run_in_host(self, name: str, *argv: str) -> str:
         return self.enter(name, argv, HOST_COMMAND_TIMEOUT_S)
 
+    def _find_database_unit(self, host: str) -> str:
+        units = self._machine(host).root / "etc/systemd/system"
+        return next((unit for unit in DATABASE_HOMES if (units / unit).exists()), PATRONI_UNIT)
+
+    def _locate_ballast(self, host: str) -> str:
+        return f"{DATABASE_HOMES[self._find_database_unit(host)]}/{BALLAST}"
+
     def _crash_database(self, _kind: str, name: str) -> None:
-        self._run_in_host(name, "systemctl", "kill", "--kill-who=all", "--signal=SIGKILL", PATRONI_UNIT)
+        self._run_in_host(
+            name, "systemctl", "kill", "--kill-who=all", "--signal=SIGKILL", self._find_database_unit(name)
+        )
 
     def _stop_database(self, _kind: str, name: str) -> None:
-        self._run_in_host(name, "systemctl", "stop", PATRONI_UNIT)
+        self._run_in_host(name, "systemctl", "stop", self._find_database_unit(name))
 
     def _start_database(self, _kind: str, name: str) -> None:
-        self._run_in_host(name, "systemctl", "reset-failed", PATRONI_UNIT)
-        self._run_in_host(name, "systemctl", "start", PATRONI_UNIT)
+        # systemd forgets a stopped unit that it has not loaded at boot, and then has no failure to reset.
+        script = 'systemctl reset-failed "$0" 2> /dev/null; systemctl start "$0"'
+        self._run_in_host(name, "sh", "-c", script, self._find_database_unit(name))
 
     def _stop_service(self, _kind: str, name: str) -> None:
         self._run_in_host(name, "sh", "-c", STOP_UNITS_SCRIPT, "stop", *SERVICE_UNITS)
@@ -235,10 +245,10 @@ class LabInjector:
         self._machine(name).stop(SHUTDOWN_GRACE_S)
 
     def _fill_disk(self, _kind: str, name: str) -> None:
-        self._run_in_host(name, "bash", "-c", FILL_DISK_SCRIPT, "fill", BALLAST)
+        self._run_in_host(name, "bash", "-c", FILL_DISK_SCRIPT, "fill", self._locate_ballast(name))
 
     def _free_disk(self, kind: str, name: str) -> None:
-        self._run_in_host(name, "rm", "-f", BALLAST)
+        self._run_in_host(name, "rm", "-f", self._locate_ballast(name))
         self._start_database(kind, name)
 
     def _stall_disk(self, _kind: str, name: str) -> None:
@@ -268,11 +278,11 @@ class LabInjector:
         run_in_namespace(machine.edge, "nft", "-f", "-", stdin=build_one_way_rules(machine, match, drop=False))
 
     def _skew_clock(self, kind: str, name: str) -> None:
-        clock.skew_clock(self._machine(name).root, partial(self._run_in_host, name), PATRONI_UNIT)
+        clock.skew_clock(self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem)
         self._crash_database(kind, name)
 
     def _restore_clock(self, kind: str, name: str) -> None:
-        clock.restore_clock(self._machine(name).root, partial(self._run_in_host, name), PATRONI_UNIT)
+        clock.restore_clock(self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem)
         self._crash_database(kind, name)
         self._start_database(kind, name)
 

@@ -16,6 +16,9 @@
 - name: Patroni
   ansible.builtin.import_playbook: patroni.yml
   vars: {govcloud_stage: platform, govcloud_track: database}
+- name: MySQL
+  ansible.builtin.import_playbook: mysql.yml
+  vars: {govcloud_stage: platform, govcloud_track: database}
 - name: Proxy
   ansible.builtin.import_playbook: haproxy.yml
   vars: {govcloud_stage: platform, govcloud_track: database}
@@ -25,12 +28,22 @@
 - name: Object store
   ansible.builtin.import_playbook: object_store.yml
   vars: {govcloud_stage: platform, govcloud_track: store}
+- name: Redis
+  ansible.builtin.import_playbook: redis.yml
+  vars: {govcloud_stage: platform, govcloud_track: store}
 - name: Failover agent
   ansible.builtin.import_playbook: failover.yml
   vars: {govcloud_stage: services, govcloud_track: protection}
 - name: Backup
   ansible.builtin.import_playbook: backup.yml
   vars: {govcloud_stage: services, govcloud_track: protection}
+- name: First MySQL backup
+  hosts: runs_mysql
+  become: true
+  vars: {govcloud_stage: services, govcloud_track: protection}
+  tasks:
+    - name: Back up
+      ansible.builtin.import_role: {name: mysql, tasks_from: backup}
 - name: Application
   ansible.builtin.import_playbook: app.yml
   vars: {govcloud_stage: services, govcloud_track: demo}

@@ -58,10 +58,19 @@ def listing(console: Console, path: o.Topology) -> None:
 
 
 @command(applications, "load", "app")
-def load(console: Console, path: o.Topology, name: a.Name, need: a.NeedName, source: a.FilesFolder) -> int:
-    from commands.app.load import load_directory
+def load(
+    console: Console,
+    path: o.Topology,
+    name: a.Name,
+    need: a.NeedName,
+    source: a.FilesFolder,
+    approval: o.ApprovalFile = None,
+    *,
+    yes: o.Yes = False,
+) -> int:
+    from commands.app.load import load_data
 
-    return load_directory(console, path, name, need, source)
+    return load_data(console, path, name, need, source, approval, yes=yes)
 
 
 @command(applications, "credentials", "app")

@@ -111,4 +111,6 @@ CaFile = Annotated[
     Path | None,
     build_option("--ca-file", "the CA to trust, instead of this machine's", "要信任的 CA，替代本机的证书库", "FILE"),
 ]
-FilesFolder = Annotated[Path, build_option("--from", "the directory with the files", "文件所在的目录", "DIR")]
+FilesFolder = Annotated[
+    Path, build_option("--from", "the directory with the files, or the dump", "文件所在的目录，或转储文件", "PATH")
+]

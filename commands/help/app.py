@@ -38,10 +38,13 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "app load": CommandHelp(
         Text(
-            "Copy existing files, with their dates, into a managed application's folder or bucket. Replaces no file.",
-            "将现有文件连同其日期复制到托管应用的文件夹或存储桶；不会替换任何文件。",
+            "Copy existing files into a managed application's folder or bucket, or a dump into a MySQL database.",
+            "将现有文件复制到托管应用的文件夹或存储桶，或将转储文件载入 MySQL 数据库。",
         ),
-        (f"govcloud app load {_HOTLINE} attachments --from old-server/files",),
+        (
+            f"govcloud app load {_HOTLINE} attachments --from old-server/files",
+            "govcloud app load city.yaml news-site db --from site.sql.gz",
+        ),
     ),
     "app credentials": CommandHelp(
         Text(

@@ -16,6 +16,7 @@ from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.interfaces import PowerControl
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.failover.hosts.ssh import SshCommandRunner
+from dr_drills.failover.mysql import MysqlDriver
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
 from dr_drills.failover.postgresql import PatroniDriver
@@ -28,7 +29,7 @@ from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
-from inventories.components import Component
+from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.derive import derive_inventory
 from inventories.fences import SiteNetworks, site_networks
 from inventories.fleet import Fleet, Host
@@ -40,6 +41,8 @@ from topology.derived.service_kind import get_kind_spec
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
+DRIVER_BUILDERS: dict[str, Callable[..., DatabaseDriver]] = {"postgresql": PatroniDriver, "mysql": MysqlDriver}
+"""The driver of each kind with `is_database`."""
 ROLE_TIMEOUT_S = 5.0
 _DEPLOY_HINT = Text("deploy it first: govcloud deploy", "请先部署：govcloud deploy")
 
@@ -74,9 +77,8 @@ class CloudConnection:
     def map_database_hosts(self) -> dict[tuple[str, str], str]:
         """Return the database server that a fault targets, for each (service, site) pair."""
         servers: dict[tuple[str, str], list[Host]] = {}
-        for name, database in self.observer.databases.items():
-            for host in database.servers:
-                servers.setdefault((name, host.site), []).append(host)
+        for host in self.fleet.running(*DATABASE_COMPONENTS):
+            servers.setdefault((host.service, host.site), []).append(host)
         rivals = [host for hosts in servers.values() if len(hosts) > 1 for host in hosts]
         readings = call_parallel({host.name: partial(self._read_patroni, host) for host in rivals}, ROLE_TIMEOUT_S + 1)
         return {key: choose_target_server([host.name for host in hosts], readings) for key, hosts in servers.items()}
@@ -154,27 +156,18 @@ def build_database_driver(
     power = power or connection.power
     power = LabPowerControl(connection.lab.injector, power) if connection.lab else power
     kinds = {host.service: host.kind for host in connection.fleet.hosts if get_kind_spec(host.kind).is_database}
-    drivers = {kind: DRIVER_BUILDERS[kind](connection, note, power) for kind in dict.fromkeys(kinds.values())}
+    drivers = {
+        kind: DRIVER_BUILDERS[kind](
+            *(connection.fleet, connection.credentials, connection.observer),
+            fencer=connection.fencer,
+            hosts=connection.hosts,
+            power=power,
+            attestations=connection.attestations,
+            show_progress=note,
+        )
+        for kind in dict.fromkeys(kinds.values())
+    }
     return ServiceDrivers(drivers, kinds)
-
-
-def _build_patroni_driver(
-    connection: CloudConnection, note: Callable[[Text], None], power: PowerControl
-) -> DatabaseDriver:
-    return PatroniDriver(
-        connection.fleet,
-        connection.credentials,
-        connection.observer,
-        fencer=connection.fencer,
-        hosts=connection.hosts,
-        power=power,
-        attestations=connection.attestations,
-        show_progress=note,
-    )
-
-
-DRIVER_BUILDERS = {"postgresql": _build_patroni_driver}
-"""The function that builds the driver, for each kind with `is_database`."""
 
 
 def build_ssh_hosts(inventory: LoadedInventory) -> SshCommandRunner:

@@ -204,6 +204,8 @@ def _plan_request(
 
 
 def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
+    if not connection.observer.databases.keys() >= set(services):
+        return None  # an estimate for only some of them would understate the loss
     databases = (connection.observer.databases[name] for name in services)
     hosts = [host for database in databases for host in database.list_hosts_at(site)]
     return estimate_data_loss(hosts, ProbeClient(connection.credentials, QUERY_TIMEOUT_S), connection.hosts)

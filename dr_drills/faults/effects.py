@@ -14,7 +14,7 @@ from inventories.components import Component
 from inventories.fences import SiteNetworks
 from inventories.fleet import Fleet, Host
 from topology.derived.links import link_names
-from topology.derived.service_units import DATABASE_UNIT, SERVICE_UNITS
+from topology.derived.service_units import DATABASE_HOMES, SERVICE_UNITS
 from topology.model import Cloud
 
 ALL_UNITS = (
@@ -45,11 +45,11 @@ HOST_EFFECTS = {
     "power": HostEffect(TrafficCut("all"), "kill", ALL_UNITS),
     # The SSH server of a frozen host would not answer, so the planner must not reach it either.
     "freeze": HostEffect(TrafficCut("ssh"), "freeze-all", ALL_UNITS),
-    "crash-database": HostEffect(None, "crash", (DATABASE_UNIT,)),
-    "stop-database": HostEffect(None, "stop", (DATABASE_UNIT,)),
+    "crash-database": HostEffect(None, "crash", tuple(DATABASE_HOMES)),
+    "stop-database": HostEffect(None, "stop", tuple(DATABASE_HOMES)),
     "stop-service": HostEffect(None, "stop", SERVICE_UNITS),
     "freeze-service": HostEffect(None, "freeze", SERVICE_UNITS),
-    "disk-stall": HostEffect(None, "stall", (DATABASE_UNIT,)),
+    "disk-stall": HostEffect(None, "stall", tuple(DATABASE_HOMES)),
 }
 
 

@@ -26,7 +26,7 @@ Record = dict[str, Any]
 """A fault on this host: `id`, `key`, `owner`, `lease_s`, `deadline`, `timer`, `renewal`, `action` and `units`."""
 RunTool = Callable[[Sequence[str], str], "subprocess.CompletedProcess[str]"]
 UNIT_PREFIX = "govcloud-fault-"
-DATABASE_UNIT, DATABASE_VOLUME = "patroni.service", "var/lib/postgresql"
+DATABASE_UNIT, DATABASE_VOLUME, MYSQL_VOLUME = "patroni.service", "var/lib/postgresql", "var/lib/mysql"
 BOOT_CHECK_MARKER = "run/patroni/started"
 """A marker file. If it is missing, as after a boot, Patroni starts only after a check that no site took over."""
 PLAN_STOP_DROP_IN = "etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
@@ -142,7 +142,7 @@ class HostFaults:
         action, units = record["action"], record["units"]
         if action == "stall" and not self._control_volume(FIFREEZE):
             self._write({**record, "action": "", "units": {}})  # The undo must not end a freeze for a snapshot.
-            raise FaultRefused(f"/{DATABASE_VOLUME} is not a volume of its own, or is already frozen")
+            raise FaultRefused("the database has no volume of its own, or it is already frozen")
         if action in {"stop", "kill"} and DATABASE_UNIT in units:
             (self._root / BOOT_CHECK_MARKER).unlink(missing_ok=True)
         if action in {"freeze", "freeze-all"}:
@@ -154,7 +154,7 @@ class HostFaults:
 
     def _control_volume(self, request: int) -> bool:
         """Freeze or thaw the database's volume, but never a system disk. Return whether that changed its state."""
-        path = self._root / DATABASE_VOLUME
+        path = self._root / (MYSQL_VOLUME if (self._root / MYSQL_VOLUME).exists() else DATABASE_VOLUME)
         system = {folder.stat().st_dev for folder in path.parents}
         with _open_folder(path) as volume:
             device = os.fstat(volume).st_dev  # A subvolume of the root disk has the major number 0.

@@ -14,6 +14,7 @@ from dr_drills.workloads.database_targets import build_probe_login, build_proxy_
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.object_store import ObjectStoreView
+from health.probes import mysql
 from health.probes.application import look_up_receipt, read_health
 from health.probes.application_agent import InstanceState, describe_instance_state
 from health.probes.application_instances import ObservableApplication, list_observable_applications, read_instance
@@ -88,6 +89,15 @@ def _list_probes(
             instances = [instance for instance in apps if instance.service == service]
             impact = ClientImpact(service, "app", Tristate.UNKNOWN, Text("a test request", "测试请求"), name)
             yield impact, _list_application_routes(fleet, instances, client)
+    for name, members in fleet.mysql_groups().items():
+        probed = members[0].probe_database
+        assert probed
+        impact = ClientImpact(name, probed.kind, Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
+        logins = {proxy.name: build_probe_login(probed, proxy) for proxy in probed.proxies}
+        yield (
+            impact,
+            {one: partial(mysql.make_test_write, login, keys, PROBE_TIMEOUT_S) for one, login in logins.items()},
+        )
     for application in list_observable_applications(fleet):
         needs = application.deployed.databases.values() if application.deployed else ()
         first = next((need.service for need in needs), "")

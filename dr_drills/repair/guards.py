@@ -90,6 +90,8 @@ def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
         return True
     if kind is PlanKind.REPROTECT:
         return False  # With no fence to lift, it would only wait for a database that it does not start.
+    if not hosts:  # the members of a group report themselves whether a plan holds them
+        return any(site.off is Tristate.YES for site in state.worlds[service].sites.values())
     databases = [host.report.database for host in hosts if host.report and host.report.database]
     return any(server.kept_down or server.boot_wait_s > BOOT_GUARD_S for server in databases)
 

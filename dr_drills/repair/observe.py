@@ -24,7 +24,7 @@ from govcloud.text import Text
 from health.kinds.postgresql import DatabaseView
 from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import check_health
-from inventories.components import Component
+from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from inventories.loading import open_inventory_for_hosts
@@ -137,7 +137,7 @@ def build_report_command(server: Host) -> tuple[str, ...]:
     """Return the command that prints a host's state as JSON. It embeds its script, so the host needs no copy of it."""
     paths = ["/", "/var/lib/etcd", POSTGRESQL_HOME, server.disk.path or "/var/lib"]
     # Without a volume, a service keeps its data on the root disk.
-    has_data = any(map(server.runs, (Component.PATRONI, Component.ETCD, Component.OBJECT_STORE)))
+    has_data = any(map(server.runs, (*DATABASE_COMPONENTS, Component.ETCD, Component.OBJECT_STORE)))
     data = server.disk.path or ("/var/lib" if has_data else "")
     request = {"units": list_units(server), "paths": paths, "data": data, "kept_down": STOP_DROP_IN}
     return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)

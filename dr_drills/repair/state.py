@@ -16,7 +16,7 @@ from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterState, Tristate
 
 PATRONI_UNIT, ETCD_UNIT, CATCHUP_UNIT = "patroni.service", "etcd.service", "govcloud-catchup.service"
-ADVISORY_RULES = DEPARTMENT_RULES | {"S63", "S64", "S73"}
+ADVISORY_RULES = DEPARTMENT_RULES | {"S45", "S63", "S64", "S73"}
 """The checks on departments' applications, the backup budget, gaps in the WAL archive and certificate lifetimes."""
 
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from threading import Condition, Thread
 
-from dr_drills.workloads.session import DatabaseNotAccepting, DatabaseSession, build_timeout_error
+from dr_drills.workloads.session import DatabaseNotAccepting, DatabaseSession, Session, build_timeout_error
 from govcloud.parallel import NoAnswer
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
@@ -52,16 +52,16 @@ class ConnectionPool:
         credentials: ProbeCredentials,
         *,
         writes: bool,
-        connect: Callable[..., DatabaseSession] = DatabaseSession,
+        connect: Callable[..., Session] = DatabaseSession,
     ) -> None:
         self._logins, self._credentials, self._writes, self._connect = tuple(logins), credentials, writes, connect
         self._changed = Condition()
-        self._idle: list[DatabaseSession] = []
+        self._idle: list[Session] = []
         self._latest: dict[DatabaseLogin, _ConnectAttempt] = {}
         self._preferred = self._logins[0]
         self._is_fill_started = self._is_closed = False
 
-    def acquire(self, deadline_s: float) -> DatabaseSession:
+    def acquire(self, deadline_s: float) -> Session:
         """Return an idle session, or the first one that becomes available. Raises NoAnswer."""
         attempt: _ConnectAttempt | None = None
         with self._changed:
@@ -78,7 +78,7 @@ class ConnectionPool:
                 self._changed.wait(min(deadline_s, attempt.retry_at_s) - now_s)
             return self._idle.pop()
 
-    def release(self, session: DatabaseSession) -> None:
+    def release(self, session: Session) -> None:
         """Return a working session to the pool, and prefer its proxy from now on."""
         with self._changed:
             self._preferred = session.login
@@ -87,7 +87,7 @@ class ConnectionPool:
         if first:
             Thread(target=self._fill, args=(session.login,), daemon=True).start()
 
-    def discard(self, session: DatabaseSession) -> None:
+    def discard(self, session: Session) -> None:
         """Close a session that failed or hung, and stop preferring its proxy."""
         self._switch_away_from(session.login)
         self._close_idle([session.login])
@@ -128,7 +128,7 @@ class ConnectionPool:
     def _open_session(self, login: DatabaseLogin) -> None:
         self._add_idle(self._connect(login, self._credentials, CONNECT_TIMEOUT_S, writes=self._writes))
 
-    def _add_idle(self, session: DatabaseSession) -> None:
+    def _add_idle(self, session: Session) -> None:
         with self._changed:
             if self._is_closed:
                 session.close()

@@ -26,6 +26,7 @@ class DatabaseTarget:
     write_logins: tuple[DatabaseLogin, ...]
     read_logins: tuple[DatabaseLogin, ...]
     is_demo: bool
+    kind: str = "postgresql"
 
 
 def list_database_targets(
@@ -65,6 +66,7 @@ def build_probe_login(database: ProxiedDatabase, endpoint: ProxyEndpoint) -> Dat
         endpoint.port,
         proxied=bool(database.proxies),
         secret_name=database.secret_name,
+        kind=database.kind,
     )
 
 
@@ -81,14 +83,16 @@ def _list_demo_targets(fleet: Fleet) -> Iterator[DatabaseTarget]:
 
 
 def _list_probe_targets(fleet: Fleet, database: ProxiedDatabase) -> Iterator[DatabaseTarget]:
-    servers = [host for host in fleet.running(Component.PATRONI) if host.service == database.service]
+    servers = [host for host in fleet.hosts if host.service == database.service]
     endpoints = database.proxies or tuple(ProxyEndpoint(one.name, one.site, one.address, PORT) for one in servers)
     active_sites = {host.site for host in fleet.hosts if host.active}
     for site in dict.fromkeys(server.site for server in servers if server.active):
         ordered = sorted(endpoints, key=lambda endpoint: (endpoint.site != site, endpoint.site not in active_sites))
         logins = tuple(build_probe_login(database, endpoint) for endpoint in ordered)
         read_logins = _list_read_logins(fleet, logins) if database.proxies else logins
-        yield DatabaseTarget(database.service, database.service, site, logins, read_logins, is_demo=False)
+        yield DatabaseTarget(
+            database.service, database.service, site, logins, read_logins, is_demo=False, kind=database.kind
+        )
 
 
 def _list_read_logins(fleet: Fleet, write_logins: Sequence[DatabaseLogin]) -> tuple[DatabaseLogin, ...]:

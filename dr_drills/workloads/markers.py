@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 import psycopg
 from psycopg import sql
 
+from dr_drills.workloads import mysql
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
@@ -56,17 +57,19 @@ class MarkerTables:
 
     def prepare(self) -> None:
         """Create in each database the table that the drill's test clients write to. Raises NoAnswer."""
+        self._run_in_mysql(mysql.CREATE_TABLE)
         for target in self._list_targets():
             self._run_on_primary(target, lambda connection, _: connection.execute(CREATE_TABLE.format(self._table)))
 
     def read_markers(self) -> frozenset[str]:
         """Return the IDs of the test writes now on the primaries. Raises NoAnswer if any database cannot be read."""
-        return frozenset(
+        return frozenset(self._run_in_mysql(mysql.SELECT_MARKERS)).union(
             marker for target in self._list_targets() for marker in self._run_on_primary(target, self._read)
         )
 
     def delete_markers(self) -> None:
         """Delete the table and the rows that the drill's test clients wrote. Idempotent. Raises NoAnswer."""
+        self._run_in_mysql(mysql.DROP_TABLE)
         for target in self._list_targets():
             self._run_on_primary(target, self._remove)
 
@@ -74,10 +77,18 @@ class MarkerTables:
     def _table(self) -> sql.Identifier:
         return sql.Identifier(get_marker_table_name(self.run))
 
-    def _list_targets(self) -> tuple[DatabaseTarget, ...]:
-        """Return one target per database."""
+    def _list_targets(self, kind: str = "postgresql") -> tuple[DatabaseTarget, ...]:
+        """Return one target per database of an engine."""
         targets = list_database_targets(self.fleet, self.credentials, self.services)
-        return tuple({target.service: target for target in targets}.values())
+        return tuple({target.service: target for target in targets if target.kind == kind}.values())
+
+    def _run_in_mysql(self, template: str) -> list[str]:
+        statement = template.format(get_marker_table_name(self.run))
+        return [
+            row
+            for target in self._list_targets("mysql")
+            for row in mysql.run_on_primary(target.write_logins, self.credentials, statement, DATABASE_TIMEOUT_S)
+        ]
 
     def _read(self, connection: Connection, target: DatabaseTarget) -> list[str]:
         """Return the IDs of the test writes in one database. If their table was lost, it counts as empty."""

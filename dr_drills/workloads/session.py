@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from typing import Protocol
 
 import psycopg
 from psycopg import pq
@@ -43,6 +44,18 @@ class StatementResult:
 
     row: tuple[str, ...]
     warnings: tuple[str, ...]
+
+
+class Session(Protocol):
+    """One connection of a test client, to a database of any engine."""
+
+    login: DatabaseLogin
+
+    def execute(self, statement: bytes, parameters: Sequence[bytes], seconds: float) -> StatementResult: ...
+
+    def cancel(self, seconds: float) -> None: ...
+
+    def close(self) -> None: ...
 
 
 class DatabaseSession:

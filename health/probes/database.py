@@ -34,6 +34,7 @@ class DatabaseLogin:
     proxied: bool = False
     pooled: bool = False
     secret_name: str = ""
+    kind: str = "postgresql"
 
 
 def build_platform_login(server: Host) -> DatabaseLogin | None:

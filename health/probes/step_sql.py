@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import re
 import selectors
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
 import psycopg
 from psycopg import pq
 
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
+from health.probes import mysql
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
 from health.probes.http_client import MAX_RESPONSE_BYTES, RequestTimeouts
@@ -32,7 +34,10 @@ def list_proxy_logins(database: ProxiedDatabase, site: str) -> tuple[DatabaseLog
     """Return a login through each proxy of a database, those at `site` first."""
     return tuple(
         DatabaseLogin(
-            proxy.address, database.name, database.user, proxy.port, proxied=True, secret_name=database.secret_name
+            *(proxy.address, database.name, database.user, proxy.port),
+            proxied=True,
+            secret_name=database.secret_name,
+            kind=database.kind,
         )
         for proxy in sorted(database.proxies, key=lambda proxy: proxy.site != site)
     )
@@ -58,6 +63,9 @@ def run_statement(
             try:
                 # Test the TCP connection first, because libpq waits at least 2 s for an unreachable host.
                 open_tcp_connection(login.address, login.port, timeouts.connect_s).close()
+                if login.kind == "mysql":
+                    session = mysql.MysqlConnection(login, credentials, timeouts.total_s, writes=writes)
+                    return _execute_in_mysql(stack.enter_context(closing(session)), *statement)
                 connection = stack.enter_context(
                     open_connection(login, credentials, timeouts.total_s, writes=writes, client_encoding="UTF8")
                 )
@@ -97,6 +105,23 @@ def _execute(connection: pq.abc.PGconn, statement: str, parameters: Sequence[str
             Text("the connection to the database was lost", "与数据库的连接已断开"), code="database-query-failed"
         ) from None
     texts = [cell.decode(errors="replace") for cell in cells]
+    return StepResponse(200, "\n".join(texts), texts[0] if texts else None)
+
+
+def _execute_in_mysql(connection: mysql.MysqlConnection, statement: str, parameters: Sequence[str]) -> StepResponse:
+    numbers = {f"${number}" for number in range(1, len(parameters) + 1)}
+    marked = re.sub(r"\$\d+", lambda found: "%s" if found[0] in numbers else found[0], statement.replace("%", "%%"))
+    texts, size = list[str](), 0
+    try:
+        for row in connection.read_rows(marked if parameters else statement, parameters):
+            cells = [one.decode(errors="replace") if isinstance(one, bytes) else str(one) for one in row]
+            texts += ["" if one is None else cell for one, cell in zip(row, cells, strict=True)]
+            if (size := size + sum(len(cell) + 1 for cell in cells)) > MAX_RESPONSE_BYTES:
+                raise response_too_large_error()
+    except mysql.StatementFailed as error:
+        if error.number in mysql.MISSING_OBJECTS:
+            raise SchemaMissing(error.what, code="database-query-failed") from None
+        raise
     return StepResponse(200, "\n".join(texts), texts[0] if texts else None)
 
 

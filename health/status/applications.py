@@ -11,6 +11,7 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import known_or_none
+from health.kinds.mysql import list_group_views
 from health.kinds.object_store import ObjectStoreView
 from health.probes.application_agent import InstanceReading, InstanceState, JobRun
 from health.probes.application_instances import (
@@ -29,7 +30,7 @@ from health.readings import Readings
 from health.service_checks import ProbeCall
 from health.verdicts import Verdict
 from inventories.applications import ApplicationInstance
-from inventories.components import Component
+from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.fleet import Fleet
 from topology.derived.protection import Protection
 
@@ -227,7 +228,8 @@ def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
     responses: dict[str, list[PatroniReading | Unknown]] = {}
     for host in fleet.running(Component.PATRONI):
         responses.setdefault(host.service, []).append(readings.of(read_patroni).get(host.name, NOT_PROBED))
-    return {service: _has_primary(found) for service, found in responses.items()}
+    groups = {view.name: view.has_primary for view in list_group_views(fleet, readings)}
+    return {service: _has_primary(found) for service, found in responses.items()} | groups
 
 
 def _has_primary(responses: Sequence[PatroniReading | Unknown]) -> bool | None:
@@ -240,7 +242,7 @@ def _collect_sizes(fleet: Fleet, readings: Readings) -> dict[tuple[str, str], Da
     """Return the size of each database, by service and name. Only a primary reports sizes."""
     return {
         (host.service, name): size
-        for host in fleet.running(Component.PATRONI)
+        for host in fleet.running(*DATABASE_COMPONENTS)
         if (reading := known_or_none(readings.of(read_host).get(host.name, NOT_PROBED)))
         for name, size in reading.database_sizes.items()
     }

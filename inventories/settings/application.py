@@ -5,6 +5,7 @@ from __future__ import annotations
 from base64 import b64encode
 from typing import Any
 
+from inventories.applications import ProxiedDatabase
 from inventories.endpoints import list_database_proxies, list_instances
 from inventories.hosts import HostRegistry, PlannedHost, ProgramFolder
 from inventories.settings.disk import DataDirectory
@@ -17,15 +18,16 @@ from topology.derived.applications import (
     find_application,
     find_dns_service,
 )
+from topology.derived.service_kind import get_kind_spec
 from topology.derived.timings import DNS_CHECK_SECONDS
-from topology.kinds import object_store
+from topology.kinds import object_store, redis
 from topology.language.time_zones import add_time_zone, has_time_zone
 from topology.model import Cloud, SiteRole
 from topology.model.applications import Hook, Probe, Program
 
 ROLES = ("application",)
 DATA = DataDirectory("/var/lib/application", ("govcloud-application",))
-FIRST_LOCAL_PORTS = {"database": 15432, "store": 18080, "application": 18443}
+FIRST_LOCAL_PORTS = {"database": 15432, "cache": 16379, "store": 18080, "application": 18443}
 """The first port of the local HAProxy for each kind of upstream."""
 NEEDS_TIMEOUT_S = 120
 """How long a deployment waits for a database or an object store that the application needs."""
@@ -122,6 +124,8 @@ def _identify_upstream(need: ResolvedNeed) -> tuple[str, str] | None:
     """Return the kind and name of the HAProxy upstream for an entry under `needs`, or None if it has no upstream."""
     if need.spec.application:
         return "application", need.spec.application
+    if need.spec.cache:
+        return "cache", need.storage_name
     return ("database" if need.spec.database else "store", need.service) if need.service else None
 
 
@@ -153,11 +157,15 @@ def _list_servers(
 ) -> list[dict[str, Any]]:
     if kind == "database":
         return list_database_proxies(registry, find_dns_service(registry.cloud, application), name)
+    if kind == "cache":
+        need = next(one for one in application.list_needs("cache") if one.storage_name == name)
+        hosts, port = registry.of_service(str(need.spec.cache)), redis.compute_port(need)
+        return [{**host.peer, "site": host.site, "port": port} for host in hosts]
     if kind == "store":
         return [{**host.peer, "site": host.site, "port": object_store.PORT} for host in registry.of_service(name)]
     needed = _require_application(registry.cloud, name)
-    port = HTTPS_PORT if needed.is_managed else needed.spec.port
-    return [{**instance, "port": port} for instance in list_instances(registry, needed)]
+    own_port = HTTPS_PORT if needed.is_managed else needed.spec.port
+    return [{**instance, "port": own_port} for instance in list_instances(registry, needed)]
 
 
 def _describe_need(cloud: Cloud, need: ResolvedNeed, upstreams: list[dict[str, Any]]) -> dict[str, Any]:
@@ -166,7 +174,9 @@ def _describe_need(cloud: Cloud, need: ResolvedNeed, upstreams: list[dict[str, A
         if (upstream["kind"], upstream["name"]) == _identify_upstream(need):
             described["port"] = upstream["port"]
     if need.spec.database:
-        described["name"] = need.storage_name
+        described["name"], kind = need.storage_name, cloud.services[need.spec.database].kind
+        if kind != ProxiedDatabase.kind:
+            described |= {"engine": kind, "user": get_kind_spec(kind).name_account(need.storage_name)}
     elif need.service:
         described |= {"name": access_key(need.storage_name), "path": need.spec.folder or ""}
     elif need.spec.application:

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.clusters import etcd_members, patroni_scope
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.named_applications import WRITABLE_PATH
 from topology.derived.application_traffic import list_naming_services
+from topology.derived.service_kind import import_kind_module
 from topology.kinds.dns import get_pool_port, get_write_port, list_proxied_databases
 from topology.language.postgresql_parameters import count_pooler_clients
-from topology.model import SiteRole
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -25,7 +24,6 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
 
 
 def _cluster_settings(registry: HostRegistry, dns_service: str, database: str) -> dict[str, Any]:
-    active_hosts = registry.of_site_role(database, SiteRole.ACTIVE)
     port = get_write_port(registry.cloud, dns_service, database)
     service, pooled = registry.cloud.services[database], get_pool_port(registry.cloud, dns_service, database)
     has_dns_name = dns_service in list_naming_services(registry.cloud, database)
@@ -36,16 +34,5 @@ def _cluster_settings(registry: HostRegistry, dns_service: str, database: str) -
         "connections": service.connections,
         **({"pool_port": pooled, "pool_clients": count_pooler_clients(service)} if pooled else {}),
         **({"health_path": WRITABLE_PATH + database} if has_dns_name else {}),
-        "city_scope": database,
-        "city": [{**host.peer, "site": host.site} for host in active_hosts],
-        "city_etcd": [member.peer for member in etcd_members(registry, active_hosts[0])] if active_hosts else [],
-        "dr": [
-            {
-                "scope": patroni_scope(registry, host),
-                **host.peer,
-                "site": host.site,
-                "etcd": [member.peer for member in etcd_members(registry, host)],
-            }
-            for host in registry.of_site_role(database, SiteRole.DR)
-        ],
+        **import_kind_module("inventories.settings", service.kind).describe_route(registry, database),
     }

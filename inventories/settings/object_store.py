@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from inventories.dependencies import find_dependency
+from inventories.dependencies import find_dependency, list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import backup
 from inventories.settings.disk import DataDirectory
@@ -12,6 +12,7 @@ from topology.derived.application_traffic import list_store_databases
 from topology.derived.applications import list_needs_of_service
 from topology.derived.dependencies import app_account_name, list_store_apps
 from topology.derived.history import list_history_limits
+from topology.derived.service_kind import list_databases
 from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model
 from topology.model import Cloud, SiteRole
 
@@ -19,7 +20,7 @@ ROLES = ("object_store", "backup")
 DATA = DataDirectory("/var/lib/pgbackrest", ("pgbackrest",))
 OPERATOR_ACCOUNT, CHECKS_BUCKET = "operator", "checks"
 """The account and the bucket that smoke tests and drills use."""
-SCANS_BUCKET = "scans"
+SCANS_BUCKET, BACKUP_BUCKET = "scans", "backups"
 DATA_BUCKET = "data"
 """The name of the S3 bucket created for each `bucket` or `folder` entry under an application's `needs`."""
 BYTES_PER_GIB = 1024**3
@@ -51,7 +52,17 @@ def _list_platform_buckets(cloud: Cloud, store: str) -> dict[str, str]:
     return {
         OPERATOR_ACCOUNT: CHECKS_BUCKET,
         **{app_account_name(app): SCANS_BUCKET for app in list_store_apps(cloud, store)},
+        **dict.fromkeys(_list_backup_accounts(cloud, store), BACKUP_BUCKET),
     }
+
+
+def name_backup_account(service: str) -> str:
+    return f"backups-{service}"
+
+
+def _list_backup_accounts(cloud: Cloud, store: str) -> list[str]:
+    """Return the accounts of the database services that send their backups over S3."""
+    return [name_backup_account(name) for name in list_dependents(cloud, store, "mysql")]
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -63,6 +74,8 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         for name, limit in list_history_limits(registry.cloud, host.service).items()
     }
     folders = [need.storage_name for need in needs if need.kind == "folder"]
+    # These are read from a quorum too: restic would delete what an outdated listing does not show to be in use.
+    folders += _list_backup_accounts(registry.cloud, host.service)
     return {
         "object_store_cluster": f"{registry.cloud.name}/{host.service}",
         "object_store_port": PORT,
@@ -92,7 +105,8 @@ def find_takeover_databases(registry: HostRegistry, host: PlannedHost) -> list[P
     needed = list_store_databases(cloud, host.service)
     local = [
         database
-        for database in registry.of_kind("postgresql")
+        for name in list_databases(cloud)
+        for database in registry.of_service(name)
         if database.site == host.site and (database.zone == host.zone or database.service in needed)
     ]
     of_apps = needed | {name for app in list_store_apps(cloud, host.service) for name in cloud.services[app].uses}

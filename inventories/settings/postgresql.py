@@ -74,6 +74,25 @@ def list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]]
     return [*(platform or [probe]), *(_describe_need(registry, service, need) for need in needs)]
 
 
+def describe_route(registry: HostRegistry, database: str) -> dict[str, Any]:
+    """Return what a database proxy needs to find the primary: the Patroni clusters and their etcd members."""
+    active_hosts = registry.of_site_role(database, SiteRole.ACTIVE)
+    return {
+        "city_scope": database,
+        "city": [{**host.peer, "site": host.site} for host in active_hosts],
+        "city_etcd": [member.peer for member in etcd_members(registry, active_hosts[0])] if active_hosts else [],
+        "dr": [
+            {
+                "scope": patroni_scope(registry, host),
+                **host.peer,
+                "site": host.site,
+                "etcd": [member.peer for member in etcd_members(registry, host)],
+            }
+            for host in registry.of_site_role(database, SiteRole.DR)
+        ],
+    }
+
+
 def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed) -> dict[str, Any]:
     """Return the entry of `patroni_databases` for an application's database: its name, owner and resource limits."""
     service, connections = registry.cloud.services[service_name], _count_connections(registry, need)

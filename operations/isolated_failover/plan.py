@@ -95,6 +95,19 @@ class IsolatedFailoverPlan:
                 yield self.get_copy(application.name).address, server.address, CLIENT_PORTS[server.kind]
 
 
+def _require_copyable_needs(cloud: Cloud, application: DeclaredApplication) -> None:
+    for need in application.list_needs("database", "cache"):
+        if (kind := cloud.services[need.service or need.spec.cache or ""].kind) != "postgresql":
+            raise GateRefused(
+                Text(
+                    f"a test failover cannot copy a service of kind {kind}", f"隔离切换测试无法复制 {kind} 类型的服务"
+                ),
+                code="test-failover-unsupported",
+                where=application.current_name,
+                fix=Text("choose other applications with --application", "请用 --application 选择其他应用"),
+            )
+
+
 def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApplication, ...]:
     """Return the applications to test, together with the applications that they depend on.
 
@@ -121,6 +134,7 @@ def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApp
         application = waiting.pop(0)
         if not application.is_managed:
             raise _build_self_managed_error(application)
+        _require_copyable_needs(cloud, application)
         if selected.setdefault(application.name, application) is application:
             needs = application.list_needs("application")
             waiting += [_require_application(cloud, need.spec.application or "") for need in needs]

@@ -79,7 +79,7 @@ def find_source_database(cloud: Cloud, app: str) -> tuple[str, str, str]:
     choices: dict[str, tuple[ResolvedNeed, tuple[str, ...]]] = {}
     listed = list(cloud.of_kind("app"))
     for application in list_applications(cloud):
-        needs = application.list_needs("database")
+        needs = [need for need in application.list_needs("database") if need.service in cloud.of_kind("postgresql")]
         names = [need.storage_name for need in needs]
         if application.name == app and len(needs) > 1:
             raise build_choice_error("APP", names)

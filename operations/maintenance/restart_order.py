@@ -13,6 +13,7 @@ from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from health.kinds.etcd import EtcdView
+from health.kinds.mysql import GroupView
 from health.kinds.postgresql import DatabaseView
 from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import HealthReport
@@ -32,8 +33,8 @@ RESTART_TIMEOUT_S = 600.0
 """How long a restarted server may go without progress in booting and resyncing. Emulated servers boot for minutes."""
 NON_BLOCKING_RULES = frozenset(
     {
-        "S06", "S09", "S10", "S16", "S17", "S37", "S38", "S39", "S51", "S52", "S55", "S63", "S64", "S73", "S74",
-        "S75", "S91", "S93",
+        "S06", "S09", "S10", "S16", "S17", "S37", "S38", "S39", "S45", "S51", "S52", "S55", "S63", "S64", "S73",
+        "S74", "S75", "S91", "S93",
     }
 )  # fmt: skip
 """Health rules that do not block a restart: those on versions, archiving, free space, jobs and maintenance.
@@ -76,6 +77,9 @@ def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> S
             weight |= {leader.host: 1 if view.standby else 2 for leader in view.leaders}
             if view.leaders and not view.standby:
                 primary, has_standby = view.leaders[0].host, len(view.members) > 1
+        elif isinstance(view, GroupView) and view.primaries:
+            primary, has_standby = view.primaries[0].name, True
+            weight[primary] = 2
         elif isinstance(view, EtcdView) and view.leader:
             weight[view.leader] = max(1, weight.get(view.leader, 0))
     if any(host.application.is_single_instance for host in members.running(Component.APPLICATION)):

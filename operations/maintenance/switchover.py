@@ -6,18 +6,19 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import Any
 
-from dr_drills.drills.cloud import build_ssh_hosts
+from dr_drills.drills.cloud import DRIVER_BUILDERS, build_ssh_hosts
 from dr_drills.failover.actions.patroni import send_patroni_request
 from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.drivers import DatabaseDriver
 from dr_drills.failover.next_steps import STATUS_HINT
 from dr_drills.failover.observe.observer import ClusterObserver
-from dr_drills.failover.postgresql import PatroniDriver
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
 from govcloud.polling import poll
 from govcloud.text import Text
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PORT
+from inventories.components import Component
 from inventories.fleet import Host
 from operations.maintenance.deployed_cloud import HEALTH_TIMEOUT_S, DeployedCloud
 from topology.planning.cluster_state import Tristate
@@ -38,15 +39,19 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
     """Move the primary off a host, and return whether the move is confirmed. Raises GateRefused if it is not safe."""
     assert cloud.credentials is not None
     host = cloud.fleet.get_host(primary)
-    cluster = cloud.fleet.patroni_clusters()[host.patroni.scope]
-    other_site = next((member.site for member in cluster if member.site != host.site), None)
+    is_patroni = host.runs(Component.PATRONI)
+    others = (one for one in cloud.fleet.hosts if one.service == host.service and one.active == host.active)
+    other_site = next((member.site for member in others if member.site != host.site), None)
     try:
-        if other_site is None or not host.patroni.is_synchronous:
+        if is_patroni and (other_site is None or not host.patroni.is_synchronous):
             _switch_over_without_plan(cloud, host, host.patroni.name, _read_members(cloud, host))
             return True
+        if other_site is None:
+            return False
         observer = ClusterObserver(cloud.fleet, cloud.credentials, seconds=HEALTH_TIMEOUT_S)
         with closing(build_ssh_hosts(cloud.inventory)) as hosts:
-            driver = PatroniDriver(cloud.fleet, cloud.credentials, observer, hosts=hosts, show_progress=cloud.note)
+            build = DRIVER_BUILDERS[host.kind]
+            driver = build(cloud.fleet, cloud.credentials, observer, hosts=hosts, show_progress=cloud.note)
             _switch_over_to_site(driver, host.service, other_site)
     except NoAnswer as error:
         cloud.note(error.what)
@@ -81,7 +86,7 @@ def switch_over_removed_primaries(cloud: DeployedCloud, services: tuple[str, ...
             cloud.note(error.what)
 
 
-def _switch_over_to_site(driver: PatroniDriver, service: str, site: str) -> None:
+def _switch_over_to_site(driver: DatabaseDriver, service: str, site: str) -> None:
     """Plan a switchover to the other active site and run its `switch` step. Raises GateRefused or NoAnswer.
 
     The plan's other steps are not run, because the caller waits for a healthy service before and after the move.

@@ -14,6 +14,7 @@ from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.locks import hold_cloud_lock
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from operations.restore import mysql
 from operations.restore.files import (
     ApplicationData,
     FileAccount,
@@ -23,8 +24,10 @@ from operations.restore.files import (
 )
 from operations.restore.plan import BaseBackup
 from operations.restore.report import RestoreReport, locate_restore_lock, record_restore_run
-from operations.restore.run import RestoreRequest, approve_changes, compare_database, put_back_database
+from operations.restore.request import RestoreRequest
+from operations.restore.run import approve_changes, compare_database
 from operations.restore.service import RestoreService, build_choice_error
+from topology.derived.applications import find_application
 
 BESIDE_PREFIX = "govcloud-restored-"
 
@@ -67,10 +70,10 @@ def list_restore_points(
         data = select_data(service, "")[0]
         accounts, backups = list(data.accounts), dict[str, list[BaseBackup] | Unknown]()
         for name in (names := dict(data.databases)):
-            found = service.select_database(name).list_backups()
+            found = _list_backups(service.select_database(name))
             backups |= {f"{name}: {host}" if len(names) > 1 else host: own for host, own in found.items()}
     else:
-        accounts, backups = list_service_accounts(service.cloud, service.name), service.list_backups()
+        accounts, backups = list_service_accounts(service.cloud, service.name), _list_backups(service)
     tool, histories = FileTool(service), dict[FileAccount, dict[str, Any] | None]()
     for account in accounts:
         try:
@@ -79,6 +82,10 @@ def list_restore_points(
             histories[account] = None
             service.note(Text(error.say("en"), error.say("zh")))
     return backups, histories
+
+
+def _list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:
+    return mysql.list_backups(service) if service.is_mysql else service.list_backups()
 
 
 def restore_application(
@@ -98,7 +105,7 @@ def restore_application(
                 stack.enter_context(hold_cloud_lock(locate_restore_lock(service.home, name), "restore"))
             databases = [
                 compare_database(service.select_database(name), replace(request, database=database), report, stack)
-                for name, database in data.databases
+                for name, database in _group_databases(service, data)
             ]
             if report.changes:
                 parts = [[one.account.name, one.options] for one in files] + [one.digest for one in databases]
@@ -112,10 +119,31 @@ def restore_application(
             confirm()
             began = [_put_back_files(tool, one, report) for one in files]
             for database in databases:
-                put_back_database(database, report)
+                database.put_back()
             for change, until in zip(files, began, strict=True):
                 _remove_new_files(service, tool, change, until, report)
+            if any(one.digest for one in databases):
+                _flush_caches(service)
     return report
+
+
+def _group_databases(service: RestoreService, data: ApplicationData) -> list[tuple[str, str]]:
+    """Return the restores of databases. A MySQL host has one temporary server, so one restore covers all of its own."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    for name, database in data.databases:
+        groups.setdefault((name, "" if service.select_database(name).is_mysql else database), []).append(database)
+    return [(name, ",".join(databases)) for (name, _), databases in groups.items()]
+
+
+def _flush_caches(service: RestoreService) -> None:
+    """Empty the application's caches, which describe the data that has just been replaced."""
+    application = find_application(service.cloud, service.name)
+    for need in application.list_needs("cache") if application else ():
+        for host in service.inventory.registry.of_service(str(need.spec.cache)):
+            try:
+                service.hosts.run(host.name, ("/usr/local/sbin/govcloud-redis", "flush", need.storage_name), 20)
+            except GovcloudError as error:
+                service.note(Text(error.say("en"), error.say("zh")))
 
 
 def _compare(

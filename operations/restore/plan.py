@@ -205,7 +205,7 @@ def _get_columns(tables: TableStats) -> dict[str, Any]:
 
 
 def _estimate_space(tables: TableStats) -> int:
-    return 2 * sum(int(stats["bytes"]) + int(stats.get("object_bytes") or 0) for stats in tables.values())
+    return 2 * sum(int(stats.get("bytes") or 0) + int(stats.get("object_bytes") or 0) for stats in tables.values())
 
 
 def _parse_lsn(lsn: str) -> list[int]:

@@ -10,6 +10,7 @@ from dr_drills.drills.publish import publish_metrics
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
+from operations.restore import mysql
 from operations.restore.files import FileTool, list_service_accounts
 from operations.restore.plan import (
     BaseBackup,
@@ -19,9 +20,9 @@ from operations.restore.plan import (
     plan_rehearsal_load,
 )
 from operations.restore.report import RestoreReport, record_restore_run
+from operations.restore.request import build_no_primary_error
 from operations.restore.run import (
     build_copy_result,
-    build_no_primary_error,
     collect_table_stats,
     compute_checksums,
     describe_database,
@@ -45,21 +46,7 @@ class DatabaseChecksums:
 def rehearse_restore(service: RestoreService) -> RestoreReport:
     """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
     with record_restore_run(service, "rehearsal") as report:
-        if (primary := service.find_primary()) is None:
-            raise build_no_primary_error(service)
-        stanza = service.fleet.get_host(primary).backup.stanza
-        backups = {
-            host: repository_backups
-            for host, repository_backups in service.list_backups().items()
-            if stanza in service.stanzas[host]
-        }
-        if marks := _checksum_databases(service, primary, report):
-            head = flush_wal(service, primary)
-            for host, repository_backups in backups.items():
-                try:
-                    _verify_repository(service, host, repository_backups, marks, head, report)
-                except (OutsideFailed, InputInvalid) as error:
-                    report.record_error(error)
+        (mysql.rehearse_databases if service.is_mysql else _rehearse_databases)(service, report)
         _verify_files(service, report)
         if mismatched := [
             restored.repository for restored in report.copies if any(table.state != "same" for table in restored.tables)
@@ -78,6 +65,20 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
     monitors = (host.name for host in service.inventory.registry.of_kind("monitoring"))
     publish_metrics(service.home, service.hosts, monitors, service.note)
     return report
+
+
+def _rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
+    if (primary := service.find_primary()) is None:
+        raise build_no_primary_error(service)
+    stanza = service.fleet.get_host(primary).backup.stanza
+    backups = {host: own for host, own in service.list_backups().items() if stanza in service.stanzas[host]}
+    if marks := _checksum_databases(service, primary, report):
+        head = flush_wal(service, primary)
+        for host, repository_backups in backups.items():
+            try:
+                _verify_repository(service, host, repository_backups, marks, head, report)
+            except (OutsideFailed, InputInvalid) as error:
+                report.record_error(error)
 
 
 def _verify_files(service: RestoreService, report: RestoreReport) -> None:

@@ -6,7 +6,7 @@ import shlex
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -27,6 +27,7 @@ from dr_drills.evidence.approvals.operator_identity import (
 )
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
+from operations.restore import mysql
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
     DatabaseStats,
@@ -39,38 +40,12 @@ from operations.restore.plan import (
 )
 from operations.restore.progress import show_progress
 from operations.restore.report import RestoredCopy, RestoreReport, record_restore_run
+from operations.restore.request import ComparedDatabase, RestoreRequest, build_no_primary_error
 from operations.restore.scratch import ScratchCopy, open_scratch_copy
 from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
 from operations.restore.transfer import transfer_dump
 
 CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和，已读取：")
-
-
-@dataclass(frozen=True)
-class RestoreRequest:
-    """What to restore, and as of when. If `database` and `table` are empty, the whole cluster is restored.
-
-    `path` selects files of an application, and `beside` copies its earlier files to a new directory.
-    """
-
-    at: datetime
-    database: str = ""
-    table: str = ""
-    put_back: bool = False
-    keep: bool = False
-    approval: Path | None = None
-    path: str = ""
-    beside: bool = False
-
-
-@dataclass(frozen=True)
-class ComparedDatabase:
-    """A restored copy, and the changes that make the live data match it, each with its entry in the report."""
-
-    service: RestoreService
-    scratch: ScratchCopy
-    changes: list[tuple[RestoreChange, dict[str, Any]]]
-    digest: str | None
 
 
 def run_restore(
@@ -89,7 +64,7 @@ def run_restore(
         if request.put_back and report.changes:
             approve_changes(service, request, report)
             confirm()
-            put_back_database(compared, report)
+            compared.put_back()
     return report
 
 
@@ -97,6 +72,8 @@ def compare_database(
     service: RestoreService, request: RestoreRequest, report: RestoreReport, stack: ExitStack
 ) -> ComparedDatabase:
     """Restore into a temporary instance that lasts as long as `stack`, and record the comparison and the plan."""
+    if service.is_mysql:
+        return mysql.compare_database(service, request, report, stack)
     began, primary = time.monotonic(), service.find_primary()
     if primary is None and request.put_back:
         raise build_no_primary_error(service)
@@ -120,7 +97,7 @@ def compare_database(
     ]
     report.changes += entries
     digest = compute_plan_digest(service.name, request.at, todo) if todo else None
-    return ComparedDatabase(service, scratch, list(zip(todo, entries, strict=True)), digest)
+    return ComparedDatabase(digest, partial(_put_back, service, scratch, list(zip(todo, entries, strict=True)), report))
 
 
 def approve_changes(service: RestoreService, request: RestoreRequest, report: RestoreReport) -> None:
@@ -203,11 +180,15 @@ def require_second_person(
     return verified
 
 
-def put_back_database(compared: ComparedDatabase, report: RestoreReport) -> None:
-    service, scratch = compared.service, compared.scratch
+def _put_back(
+    service: RestoreService,
+    scratch: ScratchCopy,
+    changes: list[tuple[RestoreChange, dict[str, Any]]],
+    report: RestoreReport,
+) -> None:
     if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
         raise build_no_primary_error(service)
-    for change, entry in compared.changes:
+    for change, entry in changes:
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
         source = scratch.socket, change.database
         request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
@@ -251,13 +232,3 @@ def build_copy_result(
 ) -> RestoredCopy:
     seconds = round(time.monotonic() - began, 1)
     return RestoredCopy(scratch.host, scratch.backup, at.isoformat(), seconds, compare_tables(restored, live))
-
-
-def build_no_primary_error(service: RestoreService) -> OutsideFailed:
-    fix = Text(
-        f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
-        f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",
-    )
-    return OutsideFailed(
-        Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
-    )

@@ -27,6 +27,7 @@ from operations.restore.plan import BaseBackup
 from playbooks.controller.readiness import ssh_command
 from topology.addressing.ledger import load_address_plan
 from topology.derived.applications import find_application
+from topology.derived.service_kind import list_databases
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
@@ -41,10 +42,10 @@ TOOL_MISSING_PATTERN = re.compile(
 
 @dataclass(frozen=True)
 class RestoreService:
-    """A PostgreSQL service and its backup repositories, or an application, with SSH access to the hosts.
+    """A database service and its backup repositories, or an application, with SSH access to the hosts.
 
     `digest` is the topology's digest. `stanzas` lists the service's pgBackRest stanzas on each repository host, with
-    the DR cluster's first; an application has none. `repository` is the host or site that the user chose, if any.
+    the DR cluster's first; only PostgreSQL has any. `repository` is the host or site that the user chose, if any.
     """
 
     name: str
@@ -60,7 +61,11 @@ class RestoreService:
 
     @property
     def is_application(self) -> bool:
-        return not self.stanzas
+        return not (self.stanzas or self.is_mysql)
+
+    @property
+    def is_mysql(self) -> bool:
+        return self.name in self.cloud.of_kind("mysql")
 
     def select_database(self, name: str) -> RestoreService:
         """Return the same access for a database service. Raises InputInvalid or WrongUsage without a repository."""
@@ -126,7 +131,7 @@ def open_service(path: Path, name: str, repository: str, note: NoteCallback) -> 
     """Yield the named database service (default: the only one). `repository` limits backups to one host or site."""
     reading = read(path)
     cloud = cloud_of(reading)
-    names, hosts = list(cloud.of_kind("postgresql")), build_host_registry(cloud, load_address_plan(cloud, path))
+    names, hosts = list(list_databases(cloud)), build_host_registry(cloud, load_address_plan(cloud, path))
     name = name or (names[0] if len(names) == 1 else "")
     if name not in names:
         raise build_choice_error("--service", names)
@@ -158,6 +163,8 @@ def _connect(path: Path, digest: str, hosts: HostRegistry, note: NoteCallback) -
 
 def _find_stanzas(hosts: HostRegistry, name: str, repository: str) -> dict[str, list[str]]:
     stanzas: dict[str, list[str]] = {}
+    if name in hosts.cloud.of_kind("mysql"):
+        return stanzas
     for host, stanza in sorted(list_wal_archives(hosts, name), key=lambda pair: pair[1] == name):
         stanzas.setdefault(host, []).append(stanza)
     if not stanzas:

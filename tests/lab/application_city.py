@@ -63,7 +63,7 @@ class ApplicationCity:
         self.path, self.environ, self.scratch = path, dict(environ), scratch
         cloud = load_cloud(path)
         layout = resolve_layout(cloud.name, environ)
-        self.sites, self._injector = load_sites(cloud, layout), LabInjector(cloud, layout)
+        self.sites, self.injector = load_sites(cloud, layout), LabInjector(cloud, layout)
         self._state = get_state_directory(cloud.name, environ)
 
     @cached_property
@@ -97,7 +97,7 @@ class ApplicationCity:
 
     def run_on(self, host: str, *argv: str) -> str:
         """Run a command as root on a host and return its output. Raises OutsideFailed."""
-        return self._injector.enter(host, argv, 120.0).strip()
+        return self.injector.enter(host, argv, 120.0).strip()
 
     def query(self, host: str, database: str, statement: str) -> str:
         """Run SQL as the superuser on a database host."""

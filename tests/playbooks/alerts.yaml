@@ -271,3 +271,22 @@ DataFlowBehind:
   govcloud_flow_max_lag_seconds{flow="a"}: 60
   govcloud_flow_current_timestamp_seconds{flow="a",instance="former-primary"}: 1
   govcloud_flow_current_timestamp_seconds{flow="a",instance="primary"}: [0+30, 0]
+MysqlNoPrimary:
+  govcloud_mysql_serving{instance="a"}: [1, 0]
+  govcloud_mysql_serving{instance="b"}: 0
+MysqlMemberOffline:
+  govcloud_mysql_online: [1, 0]
+MysqlMemberBehind:
+  govcloud_mysql_lag_seconds: [30, 31]
+MysqlBackupOld:
+  govcloud_mysql_backup_timestamp_seconds{instance="a"}: [0+30, -7200]
+  govcloud_mysql_backup_timestamp_seconds{instance="b"}: -9000
+MysqlTableUnwritable:
+  govcloud_mysql_unwritable_tables: [0, 1]
+MysqlTransactionsSaved:
+  govcloud_mysql_saved_transactions: [0, 3]
+CacheNoPrimary:
+  govcloud_redis_serving: [1, 0]
+CacheReplicaDown:
+  govcloud_redis_serving: 0
+  govcloud_redis_replicating: [1, 0]

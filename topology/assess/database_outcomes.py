@@ -109,11 +109,14 @@ def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, failure
             state.leader[0],
             connected,
             loss=loss,
-            phases=outage_phases.list_lease_failover_phases(database.lease_s),
+            phases=outage_phases.ELECTION_PHASES
+            if database.group_kind
+            else outage_phases.list_lease_failover_phases(database.lease_s),
         )
     if state.waited:
         waited = (OutagePhase(outage_phases.STANDBY_LOSS, outage_phases.STANDBY_LOSS_S),)
-        return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, phases=waited)
+        phases = outage_phases.MEMBER_LOSS_PHASES if database.group_kind else waited
+        return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, phases=phases)
     return DatabaseOutcome(Survival.UNTOUCHED, state.leader[0], everywhere)
 
 

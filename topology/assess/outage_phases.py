@@ -56,7 +56,18 @@ INSTANCE_LEASE, PROGRAM_START = "instance-lease", "program-start"
 INSTANCE_LEASE_S = 15
 STALL_DETECTION, STALL_HANDOVER = "stall-detection", "stall-handover"
 STALL_PHASES = (OutagePhase(STALL_DETECTION, 6), OutagePhase(STALL_HANDOVER, 4))
+ELECTION_PHASES, MEMBER_LOSS_PHASES = (OutagePhase("election", 10),), (OutagePhase("member-gone", 7),)
 OUTAGE_PHASES: dict[str, PhaseDescription] = {
+    "election": PhaseDescription(
+        Text("the group expels its failed primary and elects another", "组剔除失效的主库并选出新主库"),
+        Text("measured (docs/benchmarks.md, MySQL)", "实测（docs/benchmarks.md，MySQL）"),
+    ),
+    "member-gone": PhaseDescription(
+        Text("commits can wait until the group expels the missing member", "提交可能等待，直至组剔除失联的成员"),
+        Text(
+            "the group's fixed detection time of 5 s, and its change of members", "组固定的 5 秒检测时间，加上成员变更"
+        ),
+    ),
     STALL_DETECTION: PhaseDescription(
         Text("the stall watch waits for a write to complete", "停滞监视等待写入完成"),
         Text("its fixed time limit (docs/failover.md)", "其固定时限（docs/failover.md）"),

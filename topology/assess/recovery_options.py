@@ -34,14 +34,15 @@ def list_recovery_options(
     for site in failures.list_sites_up("database", database.city):
         if site in members:  # A takeover restarts etcd from the surviving site's own member.
             world = _simulate_cluster_state(database, state, failures)
+            # A group acknowledges a write when any two members have it, so only its primary surely has them all.
+            whole = not database.group_kind or site == state.leader[0]
             yield from _try_plan(
-                PlanKind.TAKEOVER, world, PlanContext(tuple(s for s in world.sites if s != site), site), whole=True
+                PlanKind.TAKEOVER, world, PlanContext(tuple(s for s in world.sites if s != site), site), whole=whole
             )
     for site in database.list_promotable_dr_sites(failures):
         world = _simulate_cluster_state(database, state, failures, site)
-        yield from _try_plan(
-            PlanKind.CITY_FAILOVER, world, PlanContext(world.city, site), whole=(site, 0) in state.complete
-        )
+        whole = not database.group_kind and (site, 0) in state.complete
+        yield from _try_plan(PlanKind.CITY_FAILOVER, world, PlanContext(world.city, site), whole=whole)
 
 
 def _try_plan(kind: PlanKind, state: ClusterState, context: PlanContext, *, whole: bool) -> Iterator[RecoveryOption]:
@@ -67,4 +68,5 @@ def _simulate_cluster_state(
         holder=leader if leader in complete or leader not in up else NO_SITE,
         copies=complete,
         quorum=to_tristate(bool(state.etcd_leader)),
+        kind=database.group_kind or ClusterState.kind,
     )

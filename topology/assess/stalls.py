@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from govcloud.text import Text
 from topology.assess.database_outcomes import FailureOutcome, Survival
 from topology.assess.grading import GradedOutcome, grade_worst_outcome
-from topology.assess.outage_phases import STALL_PHASES
+from topology.assess.outage_phases import ELECTION_PHASES, STALL_PHASES
 from topology.assess.reasons import explain_outcome
 from topology.assess.subjects import AssessedSubject
 from topology.failure_model.connectivity import ConnectivityCache
@@ -39,7 +39,8 @@ def _predict_stall(database: DatabaseModel, healthy: FailureState) -> Iterator[F
         for after in predict_states_after_failures(database, [state], stalled):
             if database.sync and after.took_over and not after.stuck:
                 successor = after.leader[0]
-                yield FailureOutcome(Survival.ITSELF, (successor,), successor, phases=STALL_PHASES, quorum=True)
+                phases = (STALL_PHASES[0], *ELECTION_PHASES) if database.group_kind else STALL_PHASES
+                yield FailureOutcome(Survival.ITSELF, (successor,), successor, phases=phases, quorum=True)
             else:
                 yield FailureOutcome(Survival.NOT, quorum=True)
 

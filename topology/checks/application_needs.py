@@ -34,7 +34,8 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "size_gb": ("database", "bucket", "folder"),
     "history_gb": ("bucket", "folder"),
     "extensions": ("database",),
-    "name": ("database", "bucket", "folder", "secret"),
+    "memory_mb": ("cache",),
+    "name": ("database", "bucket", "folder", "cache", "secret"),
 }
 _SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared
 """Directories that cannot hold a replicated folder: a host needs them before the mount, or empties them at boot."""
@@ -151,7 +152,7 @@ def _find_storage_name_conflicts(cloud: Cloud) -> Iterator[Problem]:
     owners = {name.replace("-", "_"): f"services.{name}" for name in cloud.of_kind("app")}
     fix = Text("set another `name` in this `needs` entry", "请为该需求另设 `name`")
     for application in list_described_applications(cloud):
-        for need in application.list_needs("database", "bucket", "folder", "secret"):
+        for need in application.list_needs("database", "bucket", "folder", "cache", "secret"):
             name, own = need.storage_name, (*application.path, "needs", need.key)
             path = (*own, "name") if need.spec.name else own
             if name in RESERVED_STORAGE_NAMES or name.startswith(RESERVED_STORAGE_PREFIXES):

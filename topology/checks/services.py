@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
-from topology.derived.service_kind import ServiceDependency
+from topology.derived.service_kind import ServiceDependency, get_kind_spec
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
-from topology.model import Cloud
+from topology.kind_names import SERVICE_KIND_NAMES
+from topology.model import Cloud, Service
 
 
 def _list_dependencies(cloud: Cloud) -> Iterator[tuple[str, ServiceDependency, tuple[str, ...]]]:
@@ -56,6 +57,29 @@ def _find_self_dependencies(cloud: Cloud) -> Iterator[Problem]:
                 )
 
 
+def _find_misplaced_keys(cloud: Cloud) -> Iterator[Problem]:
+    kinds_by_key: dict[str, list[str]] = {}
+    for kind in SERVICE_KIND_NAMES:
+        for key in get_kind_spec(kind).keys:
+            kinds_by_key.setdefault(key, []).append(kind)
+    for name, service in cloud.declared_services.items():
+        for key, kinds in kinds_by_key.items():
+            if service.kind not in kinds and getattr(service, key) != Service.model_fields[key].default:
+                message = Text(
+                    f"{key} has no effect on a service of kind {service.kind}",
+                    f"{key} 对 {service.kind} 类型的服务无效",
+                )
+                fix = Text(
+                    f"move this key to a service of kind {' or '.join(kinds)}",
+                    f"请移到 {' 或 '.join(kinds)} 类型的服务下",
+                )
+                yield Problem(("services", name, key), message, fix)
+
+
+_MISPLACED_KEY = Text(
+    "A service has only the keys of its kind: a pooler, for example, belongs to postgresql.",
+    "服务只能设置其类型的键，例如连接池仅属于 postgresql。",
+)
 _MISSING_DEPENDENCY = Text(
     "A database needs etcd, and a service of kind app needs a database and a dns service.",
     "数据库需要 etcd；app 类型的服务需要数据库与 dns 服务。",
@@ -69,4 +93,5 @@ SERVICE_CHECKS = (
     TopologyCheck(ValidationRule("T341", _MISSING_DEPENDENCY), _find_missing_dependencies, needs_all=True),
     TopologyCheck(ValidationRule("T342", _AMBIGUOUS_DEPENDENCY), _find_ambiguous_dependencies, needs_all=True),
     TopologyCheck(ValidationRule("T343", _SELF_DEPENDENCY), _find_self_dependencies),
+    TopologyCheck(ValidationRule("T371", _MISPLACED_KEY), _find_misplaced_keys),
 )

@@ -15,9 +15,14 @@ from topology.model import Cloud
 from topology.model.applications import Application, Need
 from topology.model.renames import CurrentNames
 
-NeedKind = Literal["database", "bucket", "folder", "secret", "application"]
-NEED_KINDS: tuple[NeedKind, ...] = ("database", "bucket", "folder", "secret", "application")
-SERVICE_KIND_BY_NEED_KEY = {"database": ANY_DATABASE, "bucket": "object-store", "store": "object-store"}
+NeedKind = Literal["database", "bucket", "folder", "cache", "secret", "application"]
+NEED_KINDS: tuple[NeedKind, ...] = ("database", "bucket", "folder", "cache", "secret", "application")
+SERVICE_KIND_BY_NEED_KEY = {
+    "database": ANY_DATABASE,
+    "bucket": "object-store",
+    "store": "object-store",
+    "cache": "redis",
+}
 RESERVED_NAMES = frozenset(
     {
         *("postgres", "replicator", "rewinder", "public", "none", "template0", "template1"),

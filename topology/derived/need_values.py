@@ -11,6 +11,7 @@ NEED_FIELDS: dict[NeedKind, tuple[str, ...]] = {
     "database": ("host", "port", "name", "user", "password", "sslmode", "sslrootcert", "url", "jdbc_url"),
     "bucket": ("endpoint", "bucket", "access_key", "secret_key", "region", "ca_file"),
     "folder": ("path",),
+    "cache": ("host", "port", "password", "url"),
     "secret": (),
     "application": ("url",),
 }

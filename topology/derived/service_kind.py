@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from topology.failure_model.hosts import HostGroup
     from topology.failure_model.services import FailureModel
     from topology.model import Cloud, Service
+    from topology.model.applications import Artifact
     from topology.review.context import ReviewRule
 
 ANY = "any"
@@ -76,6 +77,9 @@ class ServiceKindSpec:
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
     `replicates_data` means that `shape` models a live copy of its data at other sites. Without that, a kind with
     `keeps_data` meets no GB/T requirement on replication.
+
+    `keys` are the keys of a service that have an effect only for some kinds. `downloads` returns the files that a
+    service's hosts need besides Debian's packages. `name_account` returns the account that owns a database.
     """
 
     needs: tuple[ServiceDependency, ...] = ()
@@ -90,6 +94,9 @@ class ServiceKindSpec:
     down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
     checks: tuple[TopologyCheck, ...] = ()
     reviews: tuple[ReviewRule, ...] = ()
+    keys: tuple[str, ...] = ()
+    downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()
+    name_account: Callable[[str], str] = str
 
 
 def list_ingress_rules(cloud: Cloud, service: str) -> tuple[KindIngressRule, ...]:

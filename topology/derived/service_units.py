@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-DATABASE_UNIT = "patroni.service"
+DATABASE_HOMES = {"patroni.service": "/var/lib/postgresql", "govcloud-mysql.service": "/var/lib/mysql"}
+"""The unit of each database engine, and the directory on its data volume."""
 PROGRAM_SLICE = "govcloud-program.slice"
 """The systemd slice of a managed application's program, which only the application's agent may start."""
 SERVICE_UNITS = (
     "etcd.service",
-    DATABASE_UNIT,
+    *DATABASE_HOMES,
+    "govcloud-sentinel.service",
+    "govcloud-redis-agent.service",
     "pgbouncer.service",
     "govcloud-failover.service",
     "pgbackrest.service",

@@ -14,6 +14,7 @@ from topology.derived.program_files import ProgramFile, read_program_files
 from topology.derived.service_kind import ANY_DATABASE, select_services, suggest_adding_service
 from topology.diagnostics.rules import Path as KeyPath
 from topology.editing.yaml_text import list_block_lines, replace_value, set_value
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.decoding import decode
 from topology.language.positions import Places
 from topology.language.schema_errors import parse_application
@@ -94,7 +95,9 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
 
 def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | None = None) -> str:
     """Return the service of `kind` for a new application: `chosen`, else `named` if it exists, else the only one."""
-    candidates, option = list(select_services(cloud, kind)), OPTION_BY_KIND[kind]
+    candidates, option = list(select_services(cloud, kind)), OPTION_BY_KIND.get(kind, "--from")
+    if named in SERVICE_KIND_NAMES and named not in cloud.services:  # the application needs this engine
+        kind, candidates = named, [name for name in candidates if cloud.services[name].kind == named]
     if chosen and chosen not in candidates:
         what = Text(f"there is no service {chosen} of kind {kind}", f"没有名为 {chosen} 的 {kind} 类型服务")
         raise WrongUsage(what, code="application-service-unknown", where=option, fix=suggest_value(chosen, candidates))

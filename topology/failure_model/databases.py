@@ -18,6 +18,9 @@ class DatabaseModel(NamedTuple):
 
     `sync`: a commit waits for one standby in the city. `strict`: it waits even if no standby is left.
     `lease_s` is the TTL of the primary's leader lease.
+
+    `group_kind` is set instead for a kind whose servers elect the primary among themselves, such as MySQL. `store`
+    then lists those servers, and a state's `complete` those that are still in the group.
     """
 
     city: Placement
@@ -26,6 +29,7 @@ class DatabaseModel(NamedTuple):
     sync: bool
     strict: bool
     lease_s: int
+    group_kind: str = ""
 
     @property
     def nodes(self) -> tuple[DatabaseNode, ...]:
@@ -72,6 +76,9 @@ def count_etcd_voters(servers: int) -> int:
 
 def list_healthy_states(database: DatabaseModel, failures: FailureState) -> frozenset[DatabaseModelState]:
     """Return the possible states without failures: every choice of primary and synchronous standby."""
+    if database.group_kind:
+        members = frozenset((site, 0) for site, _ in database.store.members)
+        return frozenset(DatabaseModelState(node[0], node, complete=members) for node in database.nodes)
     found: set[DatabaseModelState] = set()
     for console in database.store.list_leader_sites(failures):
         connected = database.store.list_connected_sites(failures, console)
@@ -95,9 +102,23 @@ def _predict_next_states(
     if not state.has_primary or state.unmeasured:
         yield state
         return
+    if database.group_kind:
+        yield _elect_in_group(database, state, failures)
+        return
     for console in database.store.list_leader_sites(failures, state.etcd_leader) or ("",):
         connected = database.store.list_connected_sites(failures, console)
         yield from _elect_primary(database, state._replace(etcd_leader=console), connected, failures)
+
+
+def _elect_in_group(database: DatabaseModel, state: DatabaseModelState, failures: FailureState) -> DatabaseModelState:
+    """The primary stays while it reaches a majority of the members. Otherwise a member at an active site may."""
+    up = {node for node in state.complete if is_node_up(node, failures)}
+    for node in (state.leader, *database.nodes):
+        near = frozenset(one for one in up if node in up and failures.connectivity.are_connected(node[0], one[0]))
+        if 2 * len(near) > len(state.complete):
+            took_over, waited = state.took_over or node != state.leader, state.waited or near != state.complete
+            return DatabaseModelState(node[0], node, complete=near, took_over=took_over, waited=waited)
+    return state._replace(etcd_leader="", has_primary=False)
 
 
 def _elect_primary(

@@ -17,13 +17,13 @@ from topology.derived.applications import (
     list_applications,
 )
 from topology.derived.network_flows import list_flow_ingress
-from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec
+from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec, get_kind_spec
 from topology.derived.timings import DNS_CHECK_SECONDS
+from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import Placement, ServerSlot
 from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
 from topology.failure_model.services import ApplicationModel, ApplicationServers, DnsModel, NeededDatabase, NeededStore
 from topology.kinds.object_store import build_replica_model
-from topology.kinds.postgresql import build_database_model
 from topology.model import Cloud, SiteRole
 
 OWN_SERVERS = "server"
@@ -76,7 +76,10 @@ class ApplicationModelBuilder:
 
     def _add_database(self, name: str, hosts: HostGroups) -> NeededDatabase:
         if name not in self._databases:
-            model, groups = build_database_model(self._cloud, name)
+            shape = get_kind_spec(self._cloud.services[name].kind).shape
+            assert shape
+            model, groups = shape(self._cloud, name)
+            assert isinstance(model, DatabaseModel)
             roles = tuple({_build_role(group.service): slot.role for slot, group in groups.items()}.items())
             renamed = {slot._replace(role=_build_role(group.service)): group for slot, group in groups.items()}
             self._databases[name] = NeededDatabase(name, model, roles), renamed

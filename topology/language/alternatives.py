@@ -53,6 +53,8 @@ _ADVICE_BY_KEY: dict[str, tuple[tuple[str, Text], ...]] = {
 _VALUE_BY_KEY: dict[str, dict[str, str]] = {
     "services.kind": {
         "postgresql": "pg|pgsql|db|database|sql|rds|patroni",
+        "mysql": "mariadb|mgr|innodb|percona",
+        "redis": "cache|valkey|sentinel|memcached?",
         "object-store": "s3|oss|obs|cos|minio|ceph|swift|fastdfs|storage|backups?",
         "monitoring": "prometheus|grafana|zabbix|alertmanager|metrics|logs?|logging",
         "dns": "gslb|lb|slb|loadbalancer|haproxy|nginx|proxy|bind|powerdns",

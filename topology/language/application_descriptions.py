@@ -96,9 +96,14 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     },
     "Need": {
         "database": Text(
-            "The `postgresql` service in which the application gets its own database and role.",
-            "在该 `postgresql` 服务中独享的数据库与账户。",
+            "The `postgresql` or `mysql` service in which the application gets its own database and account.",
+            "在该 `postgresql` 或 `mysql` 服务中独享的数据库与账户。",
         ),
+        "cache": Text(
+            "The `redis` service in which a managed application gets its own server. It is not protected data.",
+            "托管应用在该 `redis` 服务中独享的实例；其中的数据不受保护。",
+        ),
+        "memory_mb": Text("The memory limit of a cache, in MiB.", "缓存的内存上限（MiB）。"),
         "bucket": Text(
             "The `object-store` service in which the application gets its own S3 account and bucket.",
             "在该 `object-store` 服务中独享的 S3 账户与存储桶。",

@@ -12,6 +12,7 @@ from topology.language.billing_descriptions import (
 )
 from topology.language.data_flow_descriptions import DATA_FLOW_KEY_DESCRIPTIONS, DATA_FLOW_OBJECT_DESCRIPTIONS
 from topology.language.flow_descriptions import FLOW_KEY_DESCRIPTIONS, FLOW_OBJECT_DESCRIPTIONS
+from topology.language.mysql_descriptions import MYSQL_KEY_DESCRIPTIONS, MYSQL_OBJECT_DESCRIPTIONS
 from topology.language.rehearsal_descriptions import (
     CONSENT_KEY_DESCRIPTION,
     REHEARSAL_KEY_DESCRIPTIONS,
@@ -59,6 +60,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Supervisor": Text("An organisation that supervises the cloud.", "承担监督职责的单位。"),
     "Duties": Text("The organisations that supervise, operate and use the cloud.", "管、运、用三方职责。"),
     **FLOW_OBJECT_DESCRIPTIONS,
+    **MYSQL_OBJECT_DESCRIPTIONS,
     **DATA_FLOW_OBJECT_DESCRIPTIONS,
     "Rules": Text("Safety rules that every plan is checked against.", "每个计划都须遵守的安全规则。"),
     "Drill": Text("A failure drill.", "一次故障演练。"),
@@ -225,6 +227,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The pool mode of a PgBouncer in front of the primary, served on a separate proxy port.",
             "主库前 PgBouncer 的连接池模式，使用单独的代理端口。",
         ),
+        "mysql": Text("The settings of a mysql service.", "mysql 服务的设置。"),
         "ttl": Text("How long clients may cache a DNS answer.", "客户端可缓存 DNS 应答的时间。"),
         "zone": Text("The network zone of its servers, one of `zones`.", "服务器所在的网络区，取自 `zones`。"),
         "flavor": _FLAVOR,
@@ -298,6 +301,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "use": Text("Organisations that use the cloud.", "用：提出需求并使用。"),
     },
     **FLOW_KEY_DESCRIPTIONS,
+    **MYSQL_KEY_DESCRIPTIONS,
     **DATA_FLOW_KEY_DESCRIPTIONS,
     "Rules": {
         "min_active_sites": Text("How many active sites must always remain.", "始终须保有的生产中心数。"),

@@ -12,7 +12,6 @@ from topology.model import Cloud, Service
 RESERVED_CONNECTIONS = 10
 """Connections allowed in addition to a service's `connections`, for Patroni, pg_rewind, backups and monitoring."""
 MIN_POOLER_CLIENTS = 2000
-DATABASE_KEYS = ("connections", "parameters", "pooler")
 CLUSTER_WIDE = {"max_locks_per_transaction": 32, "max_prepared_transactions": 0, "max_worker_processes": 2}
 """Parameters that Patroni reads only from the cluster-wide configuration, with the minimum that it accepts."""
 # An allowlist, because each PostgreSQL release adds parameters that could weaken durability or run code.
@@ -73,18 +72,6 @@ def _list_parameters(cloud: Cloud) -> Iterator[tuple[tuple[str, ...], str, str]]
             yield ("services", service, "parameters", name), name, value
 
 
-def _find_misplaced_keys(cloud: Cloud) -> Iterator[Problem]:
-    for name, service in cloud.services.items():
-        for key in DATABASE_KEYS:
-            if service.kind != "postgresql" and getattr(service, key) != Service.model_fields[key].default:
-                message = Text(
-                    f"{key} has no effect on a service of kind {service.kind}",
-                    f"{key} 对 {service.kind} 类型的服务无效",
-                )
-                fix = Text("move this key to a service of kind postgresql", "请移到 postgresql 类型的服务下")
-                yield Problem(("services", name, key), message, fix)
-
-
 def _find_unsafe_parameters(cloud: Cloud) -> Iterator[Problem]:
     for path, name, _ in _list_parameters(cloud):
         if not TUNABLE.fullmatch(name):
@@ -107,16 +94,6 @@ def _find_unsafe_values(cloud: Cloud) -> Iterator[Problem]:
 
 
 PARAMETER_CHECKS = (
-    TopologyCheck(
-        ValidationRule(
-            "T371",
-            Text(
-                "Only a postgresql service has connections, parameters and a pooler.",
-                "只有 postgresql 服务可设置连接数、参数与连接池。",
-            ),
-        ),
-        _find_misplaced_keys,
-    ),
     TopologyCheck(
         ValidationRule(
             "T372",

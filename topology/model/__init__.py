@@ -21,6 +21,7 @@ from topology.model.applications import Application, sort_by_dependencies
 from topology.model.billing import Billing, DemandRequest, Owner
 from topology.model.data_flows import DataFlow, Wave
 from topology.model.flows import ExternalSystem, NetworkFlow
+from topology.model.mysql import MysqlSettings
 from topology.model.oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.model.rehearsals import DrillConsent, Rehearsals
 from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Platform, Suite
@@ -176,6 +177,7 @@ class Service(Strict):
     connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190
     parameters: Mapping[ParameterName, ParameterValue] = {}
     pooler: Literal["none", "transaction", "session"] = "none"
+    mysql: MysqlSettings | None = None
     drills: DrillConsent | None = None
     title: Titles = Titles()
 
@@ -308,7 +310,7 @@ class Cloud(Strict):
 
     def _derive_service(self, department: str, application: Application) -> Service:
         template = self.templates[application.template]
-        holders = (need.service for need in application.needs.values())
+        holders = (need.service or need.cache for need in application.needs.values())
         counts = {site: self.count_instances(application, site) for site in self.sites_of(department)}
         return Service.model_construct(
             kind=MANAGED_APPLICATION,

@@ -39,20 +39,22 @@ ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
 class Need(Strict):
     """A resource that the cloud provides to an application: one entry under the application's `needs`.
 
-    Exactly one of `database`, `bucket`, `folder`, `secret` and `application` is set. `database`, `bucket` and `store`
-    name the service that holds the data. `name` replaces the derived name of the database or S3 account, so that a
-    renamed entry keeps its data.
+    Exactly one of `database`, `bucket`, `folder`, `cache`, `secret` and `application` is set. `database`, `bucket` and
+    `store` name the service that holds the data. `name` replaces the derived name of the database or S3 account, so
+    that a renamed entry keeps its data.
     """
 
     database: Name | None = None
     bucket: Name | None = None
     folder: AbsolutePath | None = None
+    cache: Name | None = None
     secret: Literal["generated", "given"] | None = None
     application: ApplicationName | None = None
     store: Name | None = None
     connections: Annotated[int, Field(ge=1, le=10_000, strict=True)] = 20
     size_gb: Positive | None = None
     history_gb: Annotated[int, Field(ge=0, le=10_000_000, strict=True)] | None = None
+    memory_mb: Annotated[int, Field(ge=16, le=1_000_000, strict=True)] = 256
     extensions: Annotated[tuple[Extension, ...], Field(max_length=20)] = ()
     name: StorageName | None = None
 

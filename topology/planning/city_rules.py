@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from govcloud.text import Text
+from topology.planning import group_rules as group
 from topology.planning import predicates
 from topology.planning.cluster_state import ClusterSide, ClusterState, EtcdMemberState, Tristate
 from topology.planning.shared_rules import (
@@ -89,6 +90,7 @@ AWAIT_LEASE = StepRule(
 STOP_NEWEST = replace(
     PROVE_OFF,
     id="stop-newest",
+    kinds=StepRule.kinds,
     guard=predicates.only_outdated_standby_runs,
     done=predicates.any_of(predicates.is_off, predicates.holds_lease),
     reason=Text(
@@ -161,6 +163,7 @@ TAKE_LEASE = replace(
 STOP_LOST = replace(
     PROVE_OFF,
     id="stop-lost",
+    kinds=StepRule.kinds,
     guard=predicates.etcd_was_forced,
     done=predicates.any_of(predicates.is_off, predicates.is_etcd_member),
     consent=RequiredApproval.START,
@@ -290,11 +293,14 @@ START_STOPPED = replace(
         "为接管而停止，但接管并未发生：由持有租约或拥有全部写入的一方重新成为主库",
     ),
 )
-SWITCHOVER = (build_preparation(predicates.holds_lease), SWITCH, VERIFY_WRITE, AWAIT_SYNC_STANDBY)
-FAILOVER = (FENCE, RELEASE_LEASE, VERIFY_WRITE)
-FAILOVER_BY_LEASE = (AWAIT_LEASE, VERIFY_WRITE)
-FORCED_FAILOVER = (STOP_NEWEST, FORCE_PROMOTION, VERIFY_WRITE)
-REPROTECT = (UNFENCE, AWAIT_SYNC_STANDBY)
-TAKEOVER = (PROVE_OFF, FENCE, FORCE_ETCD, TAKE_LEASE, VERIFY_WRITE)
-RESTART = (UNFENCE_WITHOUT_TAKEOVER, START_STOPPED)
-TAKE_BACK = (STOP_LOST, WIPE_MEMBER, SAVE_LOST, UNFENCE_WIPED, ADD_MEMBER, START, AWAIT_SYNC_STANDBY)
+SWITCHOVER = (build_preparation(predicates.holds_lease), SWITCH, group.SWITCH, VERIFY_WRITE, AWAIT_SYNC_STANDBY)
+FAILOVER = (FENCE, RELEASE_LEASE, group.AWAIT_ELECTION, VERIFY_WRITE)
+FAILOVER_BY_LEASE = (group.AWAIT_ELECTION, AWAIT_LEASE, VERIFY_WRITE)
+FORCED_FAILOVER = (STOP_NEWEST, FORCE_PROMOTION, group.AWAIT_ELECTION, VERIFY_WRITE)
+REPROTECT = (UNFENCE, group.UNFENCE_MEMBER, AWAIT_SYNC_STANDBY)
+TAKEOVER = (PROVE_OFF, FENCE, FORCE_ETCD, TAKE_LEASE, group.TAKE_OVER, VERIFY_WRITE)
+RESTART = (UNFENCE_WITHOUT_TAKEOVER, group.UNFENCE_UNCHANGED, START_STOPPED, group.RELEASE)
+TAKE_BACK = (
+    *(STOP_LOST, WIPE_MEMBER, SAVE_LOST, UNFENCE_WIPED, group.UNFENCE_MEMBER),
+    *(ADD_MEMBER, START, group.REJOIN, AWAIT_SYNC_STANDBY),
+)

@@ -33,6 +33,8 @@ CONDITION_TEXTS: dict[Condition, Text] = {
         "the active sites' leader lease determines the primary", "由同城集群的租约决定主库"
     ),
     predicates.city_has_primary: Text("the active sites have a primary", "同城集群有主库"),
+    predicates.has_primary: Text("the database has a primary", "数据库有主库"),
+    predicates.is_streaming: Text("{target} is a member of the group", "{target} 是组成员"),
     predicates.city_is_stopped: Text("the databases at the active sites are stopped", "同城数据库均已停止"),
     predicates.city_follows: Text(
         "the active sites' cluster is a standby of the DR site", "同城集群是灾备中心的备用集群"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from govcloud.text import Text
+from topology.planning import group_rules as group
 from topology.planning import predicates
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.shared_rules import (
@@ -50,6 +51,7 @@ PROMOTE_DR = StepRule(
 STOP_CITY = replace(
     PROVE_OFF,
     id="stop-city",
+    kinds=StepRule.kinds,
     targets=target_city_sites,
     guard=predicates.dr_has_primary,
     done=predicates.any_of(predicates.is_stopped, FAILBACK_UNDER_WAY),
@@ -256,25 +258,29 @@ DR_TAKES_OVER = replace(
         "灾备中心已有同城最后一条 WAL 记录，且同城集群已转为备用集群",
     ),
 )
-CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, build_route_rule(ClusterSide.DR), VERIFY_WRITE)
+CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, build_route_rule(ClusterSide.DR), group.TAKE_OVER_AT_DR, VERIFY_WRITE)
 CITY_SWITCHOVER = (
     build_preparation(predicates.city_follows),
     CITY_STEPS_DOWN,
     DR_TAKES_OVER,
     build_route_rule(ClusterSide.DR),
+    group.SWITCH_TO_DR,
     VERIFY_WRITE,
 )
 FAILBACK = (
     STOP_CITY,
     UNFENCE_STOPPED,
+    group.UNFENCE_MEMBER,
     COMPARE_FORKS,
     SAVE_DIVERGED,
     REBUILD_CITY,
     ATTACH_CITY,
+    group.REJOIN,
     build_preparation(predicates.dr_follows),
     DEMOTE_DR,
     PROMOTE_CITY,
     build_route_rule(ClusterSide.CITY),
+    group.SWITCH_BACK,
     VERIFY_WRITE,
     AWAIT_SYNC_STANDBY,
 )

@@ -145,6 +145,14 @@ def dr_has_primary(state: ClusterState, _context: PlanContext, _target: str) -> 
     return tristate_all((written, tristate_not(state.following(ClusterSide.DR))))
 
 
+def has_primary(state: ClusterState, context: PlanContext, target: str) -> Tristate:
+    return any_of(city_has_primary, dr_has_primary)(state, context, target)
+
+
+def is_streaming(state: ClusterState, _context: PlanContext, target: str) -> Tristate:
+    return state.nodes[target].streaming
+
+
 def dr_follows(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
     return state.following(ClusterSide.DR)
 

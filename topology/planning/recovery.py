@@ -374,7 +374,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         "majority-lost",
         lambda _: True,
         Text(
-            "there is no primary, and etcd has lost its quorum; {sites} cannot be reached",
+            "there is no primary, and no quorum to elect one; {sites} cannot be reached",
             "没有主库，且失去仲裁多数派；无法连接 {sites}",
         ),
         _INTERRUPTED,

@@ -9,6 +9,10 @@ from topology.planning import predicates
 from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.steps import Condition, PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
+GROUP_KINDS = frozenset({"mysql"})
+"""The kinds of database that take the steps of `group_rules`."""
+ALL_KINDS = StepRule.kinds | GROUP_KINDS
+
 
 def target_lost_sites(_state: ClusterState, context: PlanContext) -> tuple[str, ...]:
     return context.lost
@@ -111,6 +115,7 @@ FENCE = StepRule(
         "before any promotion, the hosts of all other sites must block the lost site's traffic and confirm it",
         "提升新主库之前，其余各中心的主机须先阻断来自失效中心的流量，并回读确认",
     ),
+    kinds=ALL_KINDS,
 )
 PROVE_OFF = StepRule(
     id="prove-off",
@@ -130,6 +135,7 @@ PROVE_OFF = StepRule(
         "two lost sites may still form a quorum and accept writes; fencing cannot stop that, so they must be off",
         "两个失效中心之间仍可能构成多数派：仅在本侧隔离并不能阻止它们写入，必须证明其已停止",
     ),
+    kinds=ALL_KINDS,
 )
 VERIFY_WRITE = StepRule(
     id="verify-write",
@@ -146,6 +152,7 @@ VERIFY_WRITE = StepRule(
         "only an acknowledged client write shows that the service has recovered",
         "只有客户端得到确认的写入才能证明服务已恢复",
     ),
+    kinds=ALL_KINDS,
 )
 UNFENCE = StepRule(
     id="unfence",
@@ -180,4 +187,5 @@ AWAIT_SYNC_STANDBY = StepRule(
         "a synchronous standby is needed again so that the next failure loses no data",
         "只有重新具备同步备库，下一次故障才不会丢失数据",
     ),
+    kinds=ALL_KINDS,
 )

@@ -6,6 +6,7 @@ import time
 from collections.abc import Mapping
 
 from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.hosts.interfaces import SiteFencer
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from topology.planning.cluster_state import ClusterState
@@ -16,18 +17,22 @@ IN_FLIGHT_SECONDS = 0.1
 
 
 def fence_site(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Fence the target site and verify the fence by reading the rules back. Raises OutsideFailed."""
     del state, context
     assert tools.fencer is not None
-    _require_fence_state(step.target, tools.fencer.fence(step.target), wanted=True)
-    time.sleep(IN_FLIGHT_SECONDS)
+    set_fence(tools.fencer, step.target, is_wanted=True)
 
 
 def unfence_site(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Lift the fence around the target site. Raises OutsideFailed if any other site still blocks it."""
     del state, context
     assert tools.fencer is not None
-    _require_fence_state(step.target, tools.fencer.unfence(step.target), wanted=False)
+    set_fence(tools.fencer, step.target, is_wanted=False)
+
+
+def set_fence(fencer: SiteFencer, site: str, *, is_wanted: bool) -> None:
+    """Fence a site or lift its fence, and verify that by reading the rules back. Raises OutsideFailed."""
+    _require_fence_state(site, fencer.fence(site) if is_wanted else fencer.unfence(site), wanted=is_wanted)
+    if is_wanted:
+        time.sleep(IN_FLIGHT_SECONDS)
 
 
 def _require_fence_state(site: str, blocking: Mapping[str, bool | None], *, wanted: bool) -> None:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import Protocol
 
 from dr_drills.failover.actions.tools import ActionTools
+from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
@@ -66,36 +68,49 @@ class _StopFailure:
     error: OutsideFailed
 
 
+class HostAccess(Protocol):
+    """The ways in which a database can be shown to be off."""
+
+    @property
+    def hosts(self) -> CommandRunner | None: ...
+
+    @property
+    def power(self) -> PowerControl | None: ...
+
+    @property
+    def attestations(self) -> Mapping[str, OffProof]: ...
+
+
 def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    """Make sure a site's databases are down: stop them over SSH, else power them off, else accept an attestation.
+    del state, context
+    proof = prove_off(tools, tools.database.list_hosts_at(step.target), step, ("sh", "-c", STOP_SCRIPT), STOPPED_TEXT)
+    tools.record_evidence(tools.service_evidence.with_off_proof(step.target, proof))
+
+
+def prove_off(tools: HostAccess, hosts: Sequence[Host], step: PlanStep, stop: Sequence[str], stopped: Text) -> OffProof:
+    """Make sure a site's databases are down: run `stop` over SSH, else power them off, else accept an attestation.
 
     Servers are powered off only in steps approved by a second person. Raises OutcomeUnknown if none of the three
     confirms it, and OutsideFailed if a reachable host fails to stop its database.
     """
-    del state, context
     may_power_off = step.rule.consent is RequiredApproval.SECOND_PERSON
-    if not tools.database.list_hosts_at(step.target):
+    if not hosts:
         raise OutcomeUnknown(
             Text("the site has no database server to stop", "该中心没有可停止的数据库服务器"),
             code="site-without-database",
             where=step.target,
         )
     results = call_parallel(
-        {
-            host: partial(_stop_or_power_off, tools, host, may_power_off=may_power_off)
-            for host in tools.database.list_hosts_at(step.target)
-        },
+        {host: partial(_stop_or_power_off, tools, host, stop, stopped, may_power_off=may_power_off) for host in hosts},
         CONFIRM_OFF_TIMEOUT_S,
     )
     if failure := next((result for result in results.values() if isinstance(result, _StopFailure)), None):
         raise failure.error
     proofs = [result for result in results.values() if isinstance(result, OffProof)]
     if len(proofs) == len(results):
-        tools.record_evidence(tools.service_evidence.with_off_proof(step.target, proofs[0]))
-        return
+        return proofs[0]
     if step.target in tools.attestations:
-        tools.record_evidence(tools.service_evidence.with_off_proof(step.target, tools.attestations[step.target]))
-        return
+        return tools.attestations[step.target]
     reasons = [result.reason for result in results.values() if isinstance(result, Unknown)]
     raise OutcomeUnknown(
         reasons[0] if reasons else NOTHING,
@@ -108,13 +123,17 @@ def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanC
     )
 
 
-def _stop_or_power_off(tools: ActionTools, host: Host, *, may_power_off: bool) -> OffProof | _StopFailure:
+def _stop_or_power_off(
+    tools: HostAccess, host: Host, stop: Sequence[str], stopped: Text, *, may_power_off: bool
+) -> OffProof | _StopFailure:
     """Stop a host's database over SSH, or use the server's power state if SSH fails; return proof that it is down.
 
     If the host is reachable but the stop command fails, returns that failure, which no other proof can override.
     """
     try:
-        return _stop_over_ssh(tools, host)
+        if tools.hosts is None:
+            raise NoAnswer(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")  # noqa: TRY301 - the power state decides then
+        tools.hosts.run(host.name, stop, STOP_SECONDS)
     except NoAnswer:
         power = tools.power
         if power is None or not (power.shut_off if may_power_off else power.off)(host.name):
@@ -122,13 +141,7 @@ def _stop_or_power_off(tools: ActionTools, host: Host, *, may_power_off: bool) -
         return OffProof(OffProofKind.POWER, host.site, POWERED_OFF_TEXT)
     except OutsideFailed as error:
         return _StopFailure(error)
-
-
-def _stop_over_ssh(tools: ActionTools, host: Host) -> OffProof:
-    if tools.hosts is None:
-        raise NoAnswer(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
-    tools.hosts.run(host.name, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS)
-    return OffProof(OffProofKind.HOST, host.name, STOPPED_TEXT)
+    return OffProof(OffProofKind.HOST, host.name, stopped)
 
 
 def start_site_databases(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:

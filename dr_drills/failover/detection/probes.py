@@ -13,7 +13,7 @@ from dr_drills.failover.hosts.interfaces import CommandRunner
 from health.probes import etcd, patroni
 from health.probes.http_client import ProbeClient
 from health.probes.proxy import read_proxy
-from inventories.components import Component
+from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.connections import is_forwarded, resolve_endpoint
 from inventories.fleet import Fleet, Host
 
@@ -52,7 +52,7 @@ def list_probe_targets(fleet: Fleet) -> dict[str, tuple[str, ...]]:
     for host in fleet.running(Component.ETCD):
         address = host.etcd.address
         targets.setdefault(host.site, []).extend((f"{address}:{PEER_PORT}", f"{address}:{etcd.PORT}"))
-    for host in fleet.running(Component.PATRONI):
+    for host in fleet.running(*DATABASE_COMPONENTS):  # a MySQL member's agent has Patroni's port
         targets.setdefault(host.site, []).append(f"{host.address}:{patroni.PORT}")
     return {site: tuple(endpoints) for site, endpoints in targets.items()}
 
@@ -110,7 +110,7 @@ def _build_proxy_probe(fleet: Fleet, client: ProbeClient, proxy: Host, lost: Seq
 
 def _choose_probe_host(fleet: Fleet, site: str) -> Host | None:
     """Return the host that probes other sites from `site`: an etcd or database host, as those may reach other sites."""
-    candidates = (*fleet.running(Component.ETCD), *fleet.running(Component.PATRONI))
+    candidates = (*fleet.running(Component.ETCD), *fleet.running(*DATABASE_COMPONENTS))
     return next((host for host in candidates if host.site == site), None)
 
 

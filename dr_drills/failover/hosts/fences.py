@@ -15,14 +15,14 @@ from dr_drills.failover.hosts.interfaces import CommandRunner, FenceStatus, Fenc
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from inventories.components import Component
+from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.fences import FENCE_TABLE_PREFIX, SiteNetworks, fence_table_name, render_fence_rules
 from inventories.fleet import Fleet, Host
 
 BlockedNetworks = dict[str, set[IPv4Network]]
 """The networks that a host blocks, by the nftables table of each fence."""
 RulesByHost = Mapping[Host, BlockedNetworks | Unknown]
-CRITICAL_COMPONENTS = (Component.PATRONI, Component.ETCD)
+CRITICAL_COMPONENTS = (*DATABASE_COMPONENTS, Component.ETCD)
 """The components that elect the primary or acknowledge writes. A fence must cover every host that runs one."""
 FENCING_COMPONENTS = (*CRITICAL_COMPONENTS, Component.PROXY, Component.APP)
 """The components whose hosts get fence rules and must confirm them: all that a lost site can connect to."""

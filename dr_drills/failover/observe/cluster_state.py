@@ -109,13 +109,13 @@ def _build_site_view(
     fleet: Fleet, database: DatabaseTopology, site: str, snapshot: PollSnapshot, evidence: StepEvidence
 ) -> ObservedSite:
     return ObservedSite(
-        _is_reachable(fleet, site, snapshot.readings),
-        _is_fenced(site, snapshot.fences),
+        is_site_reachable(fleet, site, snapshot.readings),
+        is_site_fenced(site, snapshot.fences),
         _is_proven_off(database, site, snapshot, evidence),
     )
 
 
-def _is_reachable(fleet: Fleet, site: str, readings: Readings) -> Tristate:
+def is_site_reachable(fleet: Fleet, site: str, readings: Readings) -> Tristate:
     """Return whether any host of a site responds. A refused connection is inconclusive: a firewall may send it."""
     hosts = [server.name for server in fleet.hosts if server.site == site]
     results = [part[host] for part in readings.responses.values() for host in hosts if host in part]
@@ -126,7 +126,7 @@ def _is_reachable(fleet: Fleet, site: str, readings: Readings) -> Tristate:
     )
 
 
-def _is_fenced(site: str, fences: FenceStatusBySite | None) -> Tristate:
+def is_site_fenced(site: str, fences: FenceStatusBySite | None) -> Tristate:
     blocking = {} if fences is None else fences.get(site, {})
     answers = set(blocking.values())
     return to_tristate(answers.pop() if len(answers) == 1 else None)

@@ -11,6 +11,7 @@ from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
 from dr_drills.failover.hosts.interfaces import SiteFencer
 from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
 from dr_drills.failover.observe.evidence import StepEvidence
+from dr_drills.failover.observe.groups import build_group_states
 from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members
 from dr_drills.failover.observe.nodes import WalPositions, collect_wal_positions
 from dr_drills.failover.observe.services import PatroniCluster, find_databases
@@ -20,16 +21,17 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import read_etcd
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
+from health.probes.mysql import read_member
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
 from health.readings import Readings, probe_fleet
-from inventories.components import Component
+from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.fleet import Fleet
 from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 
-POLLED_COMPONENTS = (Component.PATRONI, Component.ETCD, Component.PROXY)
+POLLED_COMPONENTS = (*DATABASE_COMPONENTS, Component.ETCD, Component.PROXY)
 """Only these components affect a database's state, so only their hosts are polled."""
-READERS = (read_patroni, read_etcd, read_proxy, read_host)
+READERS = (read_patroni, read_member, read_etcd, read_proxy, read_host)
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the database hosts. Only the first poll waits this long for an unreachable site."""
 EXTENDED_POLL_TIMEOUT_S, EXTEND_AFTER_S = 6.0, 3.0
@@ -179,9 +181,8 @@ class ClusterObserver:
         )
         fences = results["fences"] if self.fencer else build_unfenced_status(self.fleet)
         fences = None if isinstance(fences, Unknown) else fences
-        states = build_cluster_states(
-            self.fleet, PollSnapshot(readings, keys, fences, dict(self.evidence), self._before, records)
-        )
+        snapshot = PollSnapshot(readings, keys, fences, dict(self.evidence), self._before, records)
+        states = build_cluster_states(self.fleet, snapshot) | build_group_states(self.fleet, snapshot)
         self._before = {
             name: collect_wal_positions(database, readings.of(read_patroni))
             for name, database in self.databases.items()

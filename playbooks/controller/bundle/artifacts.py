@@ -11,6 +11,7 @@ from pathlib import Path, PurePosixPath
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
 from topology.model.applications import Artifact
 
@@ -48,8 +49,13 @@ class BundleArtifact:
 
 
 def list_artifacts(cloud: Cloud, folder: Path) -> tuple[BundleArtifact, ...]:
-    """Return the artifacts of all managed applications. No file is read, because a copied bundle needs no sources."""
-    return tuple(
+    """Return the artifacts of all applications and services. No file is read, as a copied bundle needs no sources."""
+    of_services = tuple(
+        BundleArtifact(name, f"services.{name}", artifact, folder)
+        for name, service in cloud.declared_services.items()
+        for artifact in get_kind_spec(service.kind).downloads(cloud, name)
+    )
+    return of_services + tuple(
         BundleArtifact(one.name, ".".join((*one.path, "program", f"artifacts[{index}]")), artifact, folder)
         for one in list_applications(cloud)
         for index, artifact in enumerate(one.spec.program.artifacts if one.spec.program else ())

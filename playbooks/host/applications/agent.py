@@ -15,6 +15,7 @@ from pathlib import Path
 
 from playbooks.host.applications.checks import BackgroundCheck, DatabaseWatch, find_missing_need, find_readiness_problem
 from playbooks.host.applications.coordinator import Coordinator, LeaseView
+from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.fence import take_agent_lock
 from playbooks.host.applications.health import Health, HealthServer
 from playbooks.host.applications.jobs import JobTimer
@@ -22,7 +23,6 @@ from playbooks.host.applications.kill_timer import KillTimer, read_boot_clock
 from playbooks.host.applications.lease import LeasePolicy
 from playbooks.host.applications.program_units import ProgramUnits
 from playbooks.host.applications.proxy import ProxyControl
-from playbooks.host.applications.records import PostgresRecords, build_conninfo
 from playbooks.host.applications.settings import HostPaths, Settings
 from playbooks.host.applications.supervisor import Hold, Phase, SupervisedHost, Supervisor
 from playbooks.host.applications.unit_files import job_timer_name
@@ -84,7 +84,7 @@ def _create_coordinator(settings: Settings) -> Coordinator | None:
         return None
     instance, boot_id = settings.instance, BOOT_ID.read_text().strip()
     policy = LeasePolicy(instance.host, boot_id, is_dr=instance.is_dr, dr_databases=settings.dr_databases)
-    store = PostgresRecords(build_conninfo(settings))
+    store = open_records(settings)
     return Coordinator(store, policy if settings.is_single_instance else None, read_boot_clock)
 
 

@@ -12,8 +12,9 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 
+from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.proxy import ProxyControl, backend_name
-from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable, PostgresRecords, build_conninfo
+from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable
 from playbooks.host.applications.settings import LOOPBACK, Instance, Need, Settings
 
 HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
@@ -61,13 +62,15 @@ def _create_unverified_context() -> ssl.SSLContext:
     return context
 
 
-def is_database_reachable(port: int) -> bool:
-    """Return whether PostgreSQL responds behind a local port.
+def is_database_reachable(port: int, engine: str = Need.engine) -> bool:
+    """Return whether a database server responds behind a local port.
 
     The check does not log in, so it sends no secret and works when the application has used up its connections.
     """
     answer = b""
     with suppress(OSError), socket.create_connection((LOOPBACK, port), TIMEOUT_S) as connection:
+        if engine == "mysql":  # it speaks first
+            return bool(connection.recv(1024))
         connection.sendall(SSL_REQUEST)
         if (answer := connection.recv(1)) == b"S":
             # PostgreSQL would log a handshake that is abandoned.
@@ -83,25 +86,25 @@ class DatabaseWatch:
     """
 
     def __init__(self, needs: Sequence[Need], clock: Callable[[], float] = time.monotonic) -> None:
-        self._names, self._clock = {need.port: need.name for need in needs}, clock
+        self._needs, self._clock = {need.port: need for need in needs}, clock
         self._due_at, self._failing_since = 0.0, math.inf
 
     def find_problem(self) -> str:
         """Return a message if a database has been unreachable for DATABASE_GRACE_S, else ""."""
         if (now := self._clock()) < self._due_at:
             return ""
-        for port, name in self._names.items():
-            if not is_database_reachable(port):
+        for port, need in self._needs.items():
+            if not is_database_reachable(port, need.engine):
                 self._failing_since = min(self._failing_since, now)
                 is_lost = self._clock() - self._failing_since >= DATABASE_GRACE_S
-                return f"this host cannot reach the database {name}" if is_lost else ""
+                return f"this host cannot reach the database {need.name}" if is_lost else ""
         self._due_at, self._failing_since = now + DATABASE_INTERVAL_S, math.inf
         return ""
 
 
 def find_database_error(settings: Settings, need: Need) -> str:
     """Log in to the primary of one of the application's databases; return the error message, or "" on success."""
-    with closing(PostgresRecords(build_conninfo(settings, need))) as database:
+    with closing(open_records(settings, need=need)) as database:
         try:
             database.require_primary()
         except DatabaseUnavailable as error:
@@ -113,8 +116,8 @@ def find_missing_need(settings: Settings, proxy: ProxyControl) -> str:
     """Return a message naming a required database or application that is unavailable, or "" if all are available."""
     reachable = proxy.list_reachable_backends()
     for upstream in settings.upstreams:
-        if upstream.kind == "application" and backend_name(upstream) not in reachable:
-            return f"waiting for the application {upstream.name}"
+        if upstream.kind in {"application", "cache"} and backend_name(upstream) not in reachable:
+            return f"waiting for the {upstream.kind} {upstream.name}"
     # The lease shows whether the first database answers.
     for need in settings.list_needs("database")[settings.is_single_instance :]:
         if find_database_error(settings, need):

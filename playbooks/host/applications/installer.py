@@ -11,6 +11,7 @@ from hashlib import sha256
 from playbooks.host.applications import folders
 from playbooks.host.applications.artifacts import ArtifactInstaller, flush_file_system
 from playbooks.host.applications.checks import find_database_error
+from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.files import (
     InstallRecord,
     RenderedFile,
@@ -23,7 +24,7 @@ from playbooks.host.applications.migration import DR_DELAY_S, Migration, is_migr
 from playbooks.host.applications.packages import ensure_user, install_packages
 from playbooks.host.applications.processes import run_confined, run_tool, stop_scope
 from playbooks.host.applications.proxy import apply_proxy
-from playbooks.host.applications.records import MIGRATIONS_TABLE, DatabaseUnavailable, PostgresRecords, build_conninfo
+from playbooks.host.applications.records import MIGRATIONS_TABLE, DatabaseUnavailable
 from playbooks.host.applications.reporting import (
     InstallFailed,
     redact_secrets,
@@ -127,7 +128,7 @@ class Installer:
         """Return whether the database lacks this version's migration, as after a restore to an earlier time."""
         if "migrate" not in self.settings.program.hooks:
             return False
-        with closing(PostgresRecords(build_conninfo(self.settings), MIGRATIONS_TABLE)) as store:
+        with closing(open_records(self.settings, MIGRATIONS_TABLE)) as store:
             try:
                 return not is_migrated(store.read(), self.settings.version)
             except DatabaseUnavailable:
@@ -197,7 +198,7 @@ class Installer:
         for need in self.settings.list_needs("database"):
             if error := wait_with_progress(partial(find_database_error, self.settings, need), DATABASE_TIMEOUT_S, 1):
                 raise InstallFailed("needs", f"The database {need.name} does not accept a login: {error}")
-        with closing(PostgresRecords(build_conninfo(self.settings), MIGRATIONS_TABLE)) as store:
+        with closing(open_records(self.settings, MIGRATIONS_TABLE)) as store:
             host, version = self.settings.instance.host, self.settings.version
             delay = DR_DELAY_S if self.settings.instance.is_dr else 0
             migration = Migration(store, version, host, self._deployment, hook.timeout, DATABASE_TIMEOUT_S, delay)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from playbooks.host.applications.files import InstallRecord, has_content, write_file
 from playbooks.host.applications.processes import run_tool
-from playbooks.host.applications.settings import LOOPBACK, HostPaths, Settings, Upstream, compute_digest
+from playbooks.host.applications.settings import CA_FILE, LOOPBACK, HostPaths, Settings, Upstream, compute_digest
 from playbooks.host.paths import TLS
 
 FRONTEND = "clients"
@@ -70,6 +70,7 @@ backend program
 """
 # A lost site fails three connection checks in about 2 s. The kernel answers them, so a busy server does not.
 SERVER_CHECK = "check inter 500ms fastinter 100ms downinter 500ms fall 3 rise 2 on-marked-down shutdown-sessions"
+CACHE_CHECK = "check port 8009 inter 1s fastinter 200ms downinter 500ms fall 3 rise 1 on-marked-down shutdown-sessions"
 # Servers at other sites get connections only while this site has none, so their checks need not cross the WAN as often.
 SPARE_CHECK, SPARE_STATUS_CHECK = " inter 3s downinter 3s", " inter 12s downinter 3s"
 
@@ -92,6 +93,9 @@ def backend_name(upstream: Upstream) -> str:
 
 
 def _render_upstream(upstream: Upstream, site: str) -> Iterator[str]:
+    if upstream.kind == "cache":
+        yield from _render_cache(upstream)
+        return
     name, remote = backend_name(upstream), [server for server in upstream.servers if server["site"] != site]
     spare = remote if len(remote) < len(upstream.servers) else []
     if upstream.kind == "store":
@@ -107,6 +111,15 @@ def _render_upstream(upstream: Upstream, site: str) -> Iterator[str]:
     for server in upstream.servers:
         options = SPARE_CHECK * (server in spare) + " backup" * (server in remote)
         yield f"  server {server['name']} {server['address']}:{server['port']}{options}"
+
+
+def _render_cache(upstream: Upstream) -> Iterator[str]:
+    """Each host's agent says whether the Sentinels have elected it. The proxy adds the TLS that many programs lack."""
+    yield from ("", f"listen {backend_name(upstream)}", f"  bind {LOOPBACK}:{upstream.port}", "  option tcp-check")
+    yield from (f"  tcp-check send {upstream.name}\\n", "  tcp-check expect string primary")
+    yield f"  default-server ssl verify required ca-file {CA_FILE} {CACHE_CHECK}"
+    for server in upstream.servers:
+        yield f"  server {server['name']} {server['address']}:{server['port']} verifyhost {server['name']}"
 
 
 def write_certificates(settings: Settings, paths: HostPaths) -> dict[Path, str]:

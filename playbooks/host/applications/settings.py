@@ -106,6 +106,8 @@ class Need:
     name: str = ""
     path: str = ""
     tls: bool = True
+    engine: str = "postgresql"
+    user: str = ""
 
 
 @dataclass(frozen=True)

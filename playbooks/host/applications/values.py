@@ -36,6 +36,14 @@ def build_template_values(settings: Settings) -> dict[str, Any]:
 
 def _describe_need(need: Need, secret: str) -> Any:
     endpoint = f"{LOOPBACK}:{need.port}"
+    if need.engine == "mysql":
+        login = {"host": LOOPBACK, "port": need.port, "name": need.name, "user": need.user, "password": secret}
+        return login | {
+            "sslmode": "VERIFY_IDENTITY",
+            "sslrootcert": CA_FILE,
+            "url": f"mysql://{need.user}:{quote(secret, safe='')}@{endpoint}/{need.name}",
+            "jdbc_url": f"jdbc:mysql://{endpoint}/{need.name}?sslMode=REQUIRED",
+        }
     if need.kind == "database":
         location = f"{endpoint}/{need.name}?sslmode={SSL_MODE}&sslrootcert={CA_FILE}"
         return {
@@ -58,8 +66,9 @@ def _describe_need(need: Need, secret: str) -> Any:
             "region": REGION,
             "ca_file": CA_FILE,
         }
-    if need.kind == "folder":
-        return {"path": need.path}
-    if need.kind == "application":
-        return {"url": f"{'https' if need.tls else 'http'}://{endpoint}"}
-    return secret
+    others: dict[str, Any] = {
+        "folder": {"path": need.path},
+        "cache": {"host": LOOPBACK, "port": need.port, "password": secret, "url": f"redis://:{secret}@{endpoint}"},
+        "application": {"url": f"{'https' if need.tls else 'http'}://{endpoint}"},
+    }
+    return others.get(need.kind, secret)

@@ -141,6 +141,17 @@
     sites.north: *north
     services.quorum.placement.north: 1
     links: [*first, *second, {<<: *first, between: [changle, north], latency_ms: 500}]
+- rule: T585
+  fails:
+    services.content: &mysql
+      kind: mysql
+      tier: short
+      department: data-bureau
+      placement: {donghai: 1, anxi: 1, changle: 1}
+      sync: city
+      flavor: {vcpus: 1, ram_gb: 2, disk_gb: 10}
+    tiers.short: {rto: 29s, rpo: 0s, gbt20988: 5}
+  passes: {services.content: *mysql, tiers.short: {rto: 30s, rpo: 0s, gbt20988: 5}}
 - rule: T575
   fails: {departments.finance.applications.treasury.data: ~}
   passes: {departments.finance.applications.treasury.data: ~, departments.finance.applications.treasury.template: small-app}

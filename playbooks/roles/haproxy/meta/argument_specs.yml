@@ -18,10 +18,13 @@ argument_specs:
           pool_port: {type: int, description: Port to the connection pooler of the primary}
           pool_clients: {type: int, description: Clients that the pooler accepts}
           health_path: {type: str, description: Path on the status port that answers 200 while writes are routed}
-          city_scope: {type: str, required: true, description: Cluster of the active sites}
-          city: {type: list, elements: dict, required: true, description: "Its nodes: name, address, site"}
-          city_etcd: {type: list, elements: dict, required: true, description: "Its etcd: name and address of each member"}
-          dr: {type: list, elements: dict, required: true, description: "Standby clusters: scope, name, address, site, etcd"}
+          city_scope: {type: str, description: Cluster of the active sites}
+          city: {type: list, elements: dict, description: "Its nodes: name, address, site"}
+          city_etcd: {type: list, elements: dict, description: "Its etcd: name and address of each member"}
+          dr: {type: list, elements: dict, description: "Standby clusters: scope, name, address, site, etcd"}
+          members: {type: list, elements: dict, description: "Instead of the clusters, the members of a group: name and address"}
+          port: {type: int, description: Port of those members}
+          check_port: {type: int, description: Port on which a member's agent says whether it serves}
       haproxy_stats_port: {type: int, description: Port of the status page}
       haproxy_management: {type: list, elements: str, description: Networks that may see the status page}
       haproxy_agent_port: {type: int, description: Loopback port of the lease agent}

@@ -164,6 +164,63 @@ groups:
         annotations:
           summary: "The connection pooler on {{ $labels.instance }} accepts no connections"
           summary_zh: "{{ $labels.instance }} 上的连接池不接受连接"
+  - name: mysql-and-redis
+    rules:
+      - alert: MysqlNoPrimary
+        expr: sum by (service) (govcloud_mysql_serving) != 1
+        for: 45s
+        labels: {rule: S42, severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} does not have exactly one member that serves clients"
+          summary_zh: "{{ $labels.service }} 提供服务的成员不是恰好一个"
+      - alert: MysqlMemberOffline
+        expr: govcloud_mysql_online == 0 or time() - govcloud_mysql_agent_timestamp_seconds > 120
+        for: 1m
+        labels: {rule: S43, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is not online in its group"
+          summary_zh: "{{ $labels.instance }} 未在组内在线"
+      - alert: MysqlMemberBehind
+        expr: govcloud_mysql_lag_seconds > 30
+        for: 1m
+        labels: {rule: S44, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than 30 s behind"
+          summary_zh: "{{ $labels.instance }} 落后超过 30 秒"
+      - alert: MysqlBackupOld
+        expr: time() - max by (service) (govcloud_mysql_backup_timestamp_seconds) > 3600
+        for: 1m
+        labels: {rule: S45, severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} has had no backup for an hour"
+          summary_zh: "{{ $labels.service }} 已一小时没有备份"
+      - alert: MysqlTableUnwritable
+        expr: govcloud_mysql_unwritable_tables > 0
+        for: 1m
+        labels: {rule: S46, severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} has tables that accept no writes. govcloud status names them"
+          summary_zh: "{{ $labels.service }} 有无法写入的表。govcloud status 会列出这些表"
+      - alert: MysqlTransactionsSaved
+        expr: govcloud_mysql_saved_transactions > 0
+        labels: {rule: S47, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has saved transactions that its group lacks. govcloud status names the file"
+          summary_zh: "{{ $labels.instance }} 保存了组内缺少的事务。govcloud status 会指出该文件"
+      - alert: CacheNoPrimary
+        expr: sum by (service, cache) (govcloud_redis_serving) != 1
+        for: 45s
+        labels: {rule: S48, severity: critical}
+        annotations:
+          summary: "The cache {{ $labels.cache }} does not have exactly one primary"
+          summary_zh: "缓存 {{ $labels.cache }} 的主节点不是恰好一个"
+      - alert: CacheReplicaDown
+        expr: govcloud_redis_serving + govcloud_redis_replicating == 0
+        for: 1m
+        labels: {rule: S49, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} neither serves nor replicates the cache {{ $labels.cache }}"
+          summary_zh: "{{ $labels.instance }} 既未提供也未复制缓存 {{ $labels.cache }}"
   - name: watches
     rules:
       - alert: DatabaseWritesStalled
@@ -360,7 +417,8 @@ groups:
       - alert: ApplicationDatabaseDown
         expr: >-
           group by (service, database_service) (up{job=~"application|application-agent", database_service!=""})
-          unless on (database_service) label_replace(patroni_primary == 1, "database_service", "$1", "service", "(.+)")
+          unless on (database_service) label_replace(
+            patroni_primary == 1 or govcloud_mysql_serving == 1, "database_service", "$1", "service", "(.+)")
         for: 30s
         labels: {rule: S35, severity: critical}
         annotations:

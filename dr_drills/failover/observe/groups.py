@@ -1,0 +1,87 @@
+"""Builds the ClusterState of a MySQL service from its members' statuses. What cannot be determined is UNKNOWN."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from dr_drills.failover.observe.cluster_state import PollSnapshot, is_site_fenced, is_site_reachable
+from dr_drills.failover.observe.evidence import StepEvidence
+from health.probes.mysql import read_member
+from inventories.fleet import Fleet, Host
+from playbooks.host.mysql.group import ALONE, AT_DR, ONLINE, MemberStatus
+from playbooks.host.mysql.gtids import find_epoch
+from topology.planning.cluster_state import (
+    NO_SITE,
+    ClusterSide,
+    ClusterState,
+    NodeRole,
+    ObservedNode,
+    ObservedSite,
+    Tristate,
+    to_tristate,
+)
+
+
+def build_group_states(fleet: Fleet, snapshot: PollSnapshot) -> dict[str, ClusterState]:
+    return {name: _build_state(fleet, hosts, snapshot) for name, hosts in fleet.mysql_groups().items()}
+
+
+def _build_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapshot) -> ClusterState:
+    evidence, readings = snapshot.evidence.get(hosts[0].service, StepEvidence()), snapshot.readings.of(read_member)
+    members = {host.site: one for host in hosts if isinstance(one := readings.get(host.name), MemberStatus)}
+    city, dr = tuple(host.site for host in hosts if host.active), next(host.site for host in hosts if not host.active)
+    serving = next((site for site, one in members.items() if one.is_serving), NO_SITE)
+    online = {site for site, one in members.items() if serving and members[serving].members.get(one.name) == ONLINE}
+    # A proof from the power state or from a person no longer counts once the member answers.
+    off = dict.fromkeys(evidence.off, True) | {
+        site: one.is_held and not one.is_in_group for site, one in members.items()
+    }
+    has_wrote = evidence.wrote and serving == evidence.wrote.site
+    return ClusterState(
+        sites={
+            site: ObservedSite(
+                is_site_reachable(fleet, site, snapshot.readings),
+                is_site_fenced(site, snapshot.fences),
+                to_tristate(off.get(site)),
+            )
+            for site in fleet.sites
+        },
+        nodes={site: _build_node(members.get(site), site in online, off.get(site, False)) for site in fleet.sites},
+        city=city,
+        dr=dr,
+        holder=serving if serving in city else NO_SITE,
+        copies=frozenset(online - {serving}) if serving else _list_newest_sites(members, city),
+        quorum=to_tristate(any(one.has_majority and len(one.members) > 1 for one in members.values())),
+        forced=next((site for site, one in members.items() if site in city and ALONE in one.permits), NO_SITE),
+        # A member that does not answer may have taken over, unless a group runs without it.
+        one_store=to_tristate(True if serving or len(members) == len(hosts) else None),
+        follows={
+            ClusterSide.CITY: to_tristate(serving == dr and online > {dr}),
+            ClusterSide.DR: to_tristate(AT_DR not in members[dr].permits if dr in members else serving in city or None),
+        },
+        route=ClusterSide.DR if serving == dr else ClusterSide.CITY,
+        writes=to_tristate(
+            True
+            if has_wrote and evidence.wrote and evidence.wrote.timeline == find_epoch(members[serving].group)
+            else None
+        ),
+        holder_host=members[serving].name if serving in city else "",
+        kind=hosts[0].kind,
+    )
+
+
+def _build_node(member: MemberStatus | None, is_online: bool, is_off: bool) -> ObservedNode:  # noqa: FBT001 - both are observations
+    if is_off:
+        return ObservedNode(NodeRole.STOPPED, Tristate.NO, Tristate.UNKNOWN)
+    if member is None:
+        return ObservedNode(NodeRole.UNKNOWN, Tristate.UNKNOWN, Tristate.UNKNOWN)
+    replica = NodeRole.STANDBY_LEADER if member.is_dr and is_online else NodeRole.STANDBY
+    is_streaming = to_tristate(is_online and member.state == ONLINE)
+    return ObservedNode(NodeRole.PRIMARY if member.is_serving else replica, is_streaming, is_streaming)
+
+
+def _list_newest_sites(members: Mapping[str, MemberStatus], city: Sequence[str]) -> frozenset[str]:
+    """Return the active sites that the group can elect or, without a group, those with the newest data."""
+    electable = frozenset(site for site in city if site in members and members[site].has_majority)
+    newest = max((members[site].recency for site in city if site in members), default=None)
+    return electable or frozenset(site for site in city if site in members and members[site].recency == newest)

@@ -1,0 +1,178 @@
+"""Health rules and smoke tests for MySQL groups: the primary, the members, their lag and the backups."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict, dataclass
+from functools import partial
+from typing import Any
+
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from health.findings import HealthFinding, failed, probe_failure, unknown, warning
+from health.probes.database import DatabaseLogin
+from health.probes.mysql import make_test_write, read_member
+from health.probes.step_sql import list_proxy_logins
+from health.readings import Readings
+from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_running
+from health.smoke_tests.context import SmokeTestContext
+from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
+from inventories.components import Component
+from inventories.fleet import Fleet, Host
+from playbooks.host.mysql.group import ONLINE, MemberStatus
+from playbooks.host.mysql.gtids import subtract_gtids
+from topology.derived.timings import MAX_LAG_SECONDS
+
+MAX_BACKUP_AGE_S = 3600
+REPLICATION_TIMEOUT_S = 10.0
+
+
+@dataclass(frozen=True)
+class GroupView:
+    """The status of one MySQL service: what each member's agent reports, by host name."""
+
+    name: str
+    readings: Mapping[str, MemberStatus | Unknown]
+    has_backups: bool
+    kind: str = "mysql"
+
+    @property
+    def members(self) -> list[MemberStatus]:
+        return [one for one in self.readings.values() if isinstance(one, MemberStatus)]
+
+    @property
+    def primaries(self) -> list[MemberStatus]:
+        return [one for one in self.members if one.is_serving]
+
+    @property
+    def has_primary(self) -> bool | None:
+        """None if a member that did not answer may be the primary."""
+        is_unsure = any(isinstance(one, Unknown) and not one.is_refused for one in self.readings.values())
+        return True if self.primaries else None if is_unsure else False
+
+    @property
+    def may_lose(self) -> int | None:
+        return (len(self.primaries[0].list_members(ONLINE)) - 1) // 2 if self.primaries else None
+
+    @property
+    def versions(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(f"MySQL {one.version}" for one in self.members if one.version))
+
+    def summary(self) -> Text:
+        primary, total = ", ".join(one.name for one in self.primaries) or "?", len(self.readings)
+        online = sum(one.state == ONLINE for one in self.members)
+        return Text(
+            f"primary {primary}; {online} of {total} members online",
+            f"主库 {primary}；{total} 个成员中 {online} 个在线",
+        )
+
+    def document(self) -> dict[str, Any]:
+        servers = {
+            host: {"unknown": one.reason.en} if isinstance(one, Unknown) else {**asdict(one), "unknown": None}
+            for host, one in self.readings.items()
+        }
+        return {"primary": [one.name for one in self.primaries], "servers": servers}
+
+
+def list_group_views(fleet: Fleet, readings: Readings) -> Iterator[GroupView]:
+    for name, hosts in fleet.mysql_groups().items():
+        found = {host.name: readings.of(read_member)[host.name] for host in hosts}
+        yield GroupView(name, found, hosts[0].mysql.has_backups)
+
+
+def _check_primary(view: GroupView) -> Iterator[HealthFinding]:
+    if len(view.primaries) > 1:
+        names = ", ".join(one.name for one in view.primaries)
+        yield failed("", f"more than one primary: {names}", f"主库不止一个：{names}")
+    elif view.has_primary is None:
+        yield unknown("", Text("none of the responding members serves clients", "已应答的成员均未提供服务"))
+    elif not view.has_primary:
+        yield failed("", "no member serves clients", "没有成员提供服务")
+
+
+def _check_members(view: GroupView) -> Iterator[HealthFinding]:
+    for host, one in view.readings.items():
+        if isinstance(one, Unknown):
+            yield probe_failure(host, one)
+        elif one.stall:
+            yield failed(host, "its volume completes no writes", "其数据卷无法完成写入")
+        elif one.state != ONLINE or any(primary.members.get(host) != ONLINE for primary in view.primaries):
+            why = one.activity or one.state
+            yield failed(host, f"the member is not online in the group: {why}", f"该成员未在组内在线：{why}")
+
+
+def _check_lag(view: GroupView) -> Iterator[HealthFinding]:
+    for one in view.members:
+        if one.lag_s > MAX_LAG_SECONDS:
+            yield failed(one.name, f"the member is {one.lag_s:.0f} s behind", f"该成员落后 {one.lag_s:.0f} 秒")
+
+
+def _check_backups(view: GroupView) -> Iterator[HealthFinding]:
+    newest = max((one.backup.get("until", 0) for one in view.members), default=0)
+    if view.has_backups and view.primaries and time.time() - newest > MAX_BACKUP_AGE_S:
+        yield failed(
+            view.primaries[0].name,
+            "no backup has succeeded in the last hour; see journalctl -u govcloud-mysql-backup",
+            "最近一小时内没有成功的备份；请查看 journalctl -u govcloud-mysql-backup",
+        )
+
+
+def _check_tables(view: GroupView) -> Iterator[HealthFinding]:
+    if tables := ", ".join(table for one in view.primaries for table in one.unwritable):
+        yield warning(
+            "",
+            f"these tables accept no writes until they use InnoDB and have a primary key: {tables}",
+            f"以下表须使用 InnoDB 且有主键才能写入：{tables}",
+        )
+
+
+def _check_saved(view: GroupView) -> Iterator[HealthFinding]:
+    for one in view.members:
+        for saved in one.saved:
+            count, path = saved["transactions"], saved["path"]
+            yield warning(
+                one.name,
+                f"{count} transaction(s) that the group lacks are saved in {path}; review and delete that file",
+                f"组内缺少的 {count} 个事务已保存在 {path}；请核对后删除该文件",
+            )
+
+
+def _list_write_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for name, hosts in tools.fleet.mysql_groups().items():
+        assert hosts[0].probe_database
+        for login in list_proxy_logins(hosts[0].probe_database, ""):
+            yield SmokeTest("V14", name, f"{login.address}:{login.port}", partial(_verify_write, tools, login, hosts))
+
+
+def _verify_write(tools: SmokeTestContext, login: DatabaseLogin, hosts: tuple[Host, ...]) -> Text:
+    assert tools.web.keys
+    gtids, until = make_test_write(login, tools.web.keys, tools.seconds)[1], time.monotonic() + REPLICATION_TIMEOUT_S
+    for host in hosts:
+        while subtract_gtids(gtids, read_member(tools.web, host.address).executed):
+            if time.monotonic() > until:
+                raise SmokeTestFailed(f"the write has not reached {host.name}", f"写入未到达 {host.name}")
+            time.sleep(0.2)
+    return Text("a write through the proxy reached every member", "经代理的写入已到达每个成员")
+
+
+RULES = (
+    HealthRule("S42", Text("One MySQL member serves clients.", "有且仅有一个 MySQL 成员提供服务。"), _check_primary),
+    HealthRule("S43", Text("Every MySQL member is online.", "每个 MySQL 成员均在线。"), _check_members),
+    HealthRule("S44", Text("No MySQL member lags.", "没有 MySQL 成员落后。"), _check_lag),
+    HealthRule("S45", Text("MySQL has a recent backup.", "MySQL 有近期的备份。"), _check_backups),
+    HealthRule("S46", Text("Every MySQL table can be written.", "每张 MySQL 表均可写入。"), _check_tables),
+    HealthRule(
+        "S47", Text("No saved MySQL transaction awaits review.", "没有待核对的已保存 MySQL 事务。"), _check_saved
+    ),
+)
+SMOKE_TESTS = (
+    HealthRule(
+        "V14",
+        Text("A write through each proxy reaches every MySQL member.", "经每个代理的写入均到达每个 MySQL 成员。"),
+        _list_write_tests,
+    ),
+)
+KIND = ServiceChecks(
+    (RuleGroup(list_group_views, RULES),), SMOKE_TESTS, probe_hosts_running(read_member, Component.MYSQL)
+)

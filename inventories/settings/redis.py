@@ -1,0 +1,37 @@
+"""Ansible variables for the hosts of a Redis service, and the passwords of its caches."""
+
+from __future__ import annotations
+
+import hmac
+from collections.abc import Mapping
+from typing import Any
+
+from inventories.hosts import HostRegistry, PlannedHost
+from topology.derived.service_kind import list_databases
+from topology.kinds.redis import compute_port, list_caches
+from topology.model import Cloud, SiteRole
+
+ROLES = ("redis",)
+
+
+def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
+    caches = list_caches(registry.cloud, host.service)
+    used = {need.service for application, _ in caches for need in application.list_needs("database")}
+    databases = [name for name in list_databases(registry.cloud) if name in used] or list_databases(registry.cloud)
+    members = (one for role in (SiteRole.ACTIVE, SiteRole.DR) for one in registry.of_site_role(host.service, role))
+    return {
+        "redis_members": [member.address for member in members],
+        "redis_caches": [
+            {"name": need.storage_name, "port": compute_port(need), "memory_mb": need.spec.memory_mb}
+            for _, need in caches
+        ],
+        "redis_databases": [one.address for name in databases for one in registry.of_service(name, host.site)],
+    }
+
+
+def derive_passwords(cloud: Cloud, service: str, passwords: Mapping[str, str], seed: str) -> dict[str, str]:
+    """Return each cache's password, and that of the account `govcloud`, which Sentinel stores and cannot rotate."""
+    own = hmac.new(seed.encode(), f"redis/{service}".encode(), "sha256").hexdigest()
+    return {need.storage_name: passwords[need.secret_name] for _, need in list_caches(cloud, service)} | {
+        "govcloud": own
+    }

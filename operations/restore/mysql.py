@@ -1,0 +1,163 @@
+"""Restores of a MySQL service, and the loading of a dump. The primary's host does the work in a temporary server."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import time
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack, suppress
+from datetime import UTC, datetime
+from functools import partial
+from threading import Thread
+from typing import Any
+
+from dr_drills.failover.mysql import COMMAND
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, WrongUsage
+from govcloud.parallel import Unknown, call_parallel
+from govcloud.text import Text, make_printable
+from operations.restore.files import read_answer
+from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
+from operations.restore.progress import describe_progress
+from operations.restore.report import RestoredCopy, RestoreReport
+from operations.restore.request import ComparedDatabase, RestoreRequest, build_no_primary_error
+from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
+from operations.restore.transfer import start_process
+from topology.derived.applications import list_needs_of_service
+
+SCRATCH_CLIENT = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/var/lib/mysql/work/scratch/mysql.sock")
+
+
+def run_action(service: RestoreService, host: str, action: str, content: Iterable[bytes] = (), **options: Any) -> Any:
+    """Run an action of the host's command with `content` as its input, and return its result. Raises GovcloudError."""
+    failures: list[Exception] = []
+    with start_process(service.build_ssh_command(host, COMMAND, action, json.dumps(options))) as process:
+
+        def write() -> None:
+            assert process.stdin
+            try:
+                with suppress(BrokenPipeError, ValueError):  # the command has ended, and its answer says why
+                    process.stdin.writelines(content)
+                    process.stdin.close()
+            except GovcloudError as error:
+                failures.append(error)
+                process.kill()
+
+        Thread(target=write, daemon=True).start()
+        answer = read_answer(process, partial(describe_progress, host, Text("MySQL", "MySQL")), service.note)
+    if failures:
+        raise failures[0]
+    if "error" in answer:
+        raise _build_error(service, host, answer["error"], make_printable(answer["detail"]))
+    return answer["result"]
+
+
+def _build_error(service: RestoreService, host: str, code: str, detail: str) -> GovcloudError:
+    if code == "time":
+        what = Text("no backup covers that time", "没有备份覆盖该时刻")
+        fix = Text("omit --at to list the restorable times", "去掉 --at 可列出可恢复的时间")
+        return InputInvalid(what, code="restore-time-not-covered", where=service.name, fix=fix)
+    if code == "dump":
+        what = Text(f"the dump cannot be loaded: {detail}", f"无法载入转储文件：{detail}")
+        fix = Text(
+            "nothing was changed; use mysqldump --default-character-set=utf8mb4 --result-file=FILE DATABASE",
+            "未做任何修改；请用 mysqldump --default-character-set=utf8mb4 --result-file=文件 数据库 重新导出",
+        )
+        return InputInvalid(what, code="dump-invalid", where=service.name, fix=fix)
+    if code == "space":
+        what = Text(f"the volume has too little room: {detail}", f"数据卷空间不足：{detail}")
+        fix = Text("raise the service's volume_gb and deploy", "请调大该服务的 volume_gb 后重新部署")
+        return GateRefused(what, code="mysql-volume-too-small", where=host, fix=fix)
+    what = Text(f"the work on the MySQL host failed: {detail}", f"MySQL 主机上的操作失败：{detail}")
+    return OutsideFailed(
+        what, code="mysql-tool-failed", where=host, fix=Text("fix the cause and repeat", "请排除原因后重试")
+    )
+
+
+def find_primary(service: RestoreService) -> str:
+    """Return the member that serves clients. Raises OutsideFailed if there is none."""
+    hosts = [host.name for host in service.inventory.registry.of_service(service.name)]
+    calls = {host: partial(service.run_json_command, host, (COMMAND, "status"), QUERY_TIMEOUT_S) for host in hosts}
+    for host, answer in call_parallel(calls, QUERY_TIMEOUT_S).items():
+        if not isinstance(answer, Unknown) and answer["result"].get(host, {}).get("is_serving"):
+            return host
+    raise build_no_primary_error(service)
+
+
+def list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:
+    """Return the copies in the object store, as the primary lists them."""
+    host = find_primary(service)
+    found = run_action(service, host, "backups")
+    return {host: [BaseBackup(service.name, one["id"][:8], int(one["at"]), one["size"], 0, "") for one in found]}
+
+
+def _list_databases(service: RestoreService) -> list[str]:
+    return [need.storage_name for need in list_needs_of_service(service.cloud, service.name)]
+
+
+def compare_database(
+    service: RestoreService, request: RestoreRequest, report: RestoreReport, stack: ExitStack
+) -> ComparedDatabase:
+    """Restore into a temporary server that lasts as long as `stack`, and record the comparison and the plan."""
+    if request.table:
+        fix = Text(
+            "restore the database, or copy the table's rows after --keep",
+            "请恢复整个数据库，或用 --keep 后自行复制该表",
+        )
+        what = Text("a single table of MySQL cannot be restored", "MySQL 不支持恢复单张表")
+        raise WrongUsage(what, code="restore-unsupported", where="--table", fix=fix)
+    began, host = time.monotonic(), find_primary(service)
+    service.note(Text(f"{host}: restoring into a temporary server", f"{host}：正在恢复到临时实例"))
+    databases = request.database.split(",") if request.database else _list_databases(service)
+    result = run_action(service, host, "compare", at=request.at.timestamp(), databases=databases)
+    if request.keep:
+        ssh, *rest = service.build_ssh_command(host, *SCRATCH_CLIENT)
+        report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
+    else:
+        stack.callback(remove_scratch, service, host)
+    select_requested(result["restored"], request.database, "")
+    report.copies.append(_describe_copy(host, result, request.at, began))
+    return plan_replacement(service, host, result, request.at, report)
+
+
+def plan_replacement(
+    service: RestoreService, host: str, result: Mapping[str, Any], at: datetime, report: RestoreReport
+) -> ComparedDatabase:
+    """Record the changes that make the live databases match those of the temporary server."""
+    live = {name: tables for name, tables in result["live"].items() if tables}
+    changes = plan_changes({name: own for name, own in result["restored"].items() if own or name in live}, live, "")
+    entries: list[dict[str, Any]] = [
+        {"action": one.action, "database": one.database, "table": None}
+        | {"second_person": one.overwrites, "state": "not-done", "kept": []}
+        for one in changes
+    ]
+    report.changes += entries
+    digest = compute_plan_digest(service.name, at, changes) if changes else None
+    return ComparedDatabase(digest, partial(_put_back, service, host, entries, report))
+
+
+def _put_back(service: RestoreService, host: str, entries: list[dict[str, Any]], report: RestoreReport) -> None:
+    for entry in entries:
+        service.note(Text(f"{host}: loading into {entry['database']}", f"{host}：正在载入 {entry['database']}"))
+        entry["state"] = "unknown"
+        report.save()
+        entry["kept"] = run_action(service, host, "put-back", database=entry["database"])
+        entry["state"] = "done"
+
+
+def remove_scratch(service: RestoreService, host: str) -> None:
+    with suppress(GovcloudError):  # the host removes it by itself after four hours
+        run_action(service, host, "remove-scratch")
+
+
+def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
+    """Checksum the live databases, restore that very state from the object store, and record the comparison."""
+    began, host = time.monotonic(), find_primary(service)
+    result = run_action(service, host, "rehearse", databases=_list_databases(service))
+    if any(result["live"].values()):
+        report.copies.append(_describe_copy(host, result, datetime.fromtimestamp(result["at"], UTC), began))
+
+
+def _describe_copy(host: str, result: Mapping[str, Any], at: datetime, began: float) -> RestoredCopy:
+    tables = compare_tables({name: {} for name in result["live"]} | result["restored"], result["live"])
+    return RestoredCopy(host, result["backup"], at.isoformat(), round(time.monotonic() - began, 1), tables)

@@ -1,0 +1,100 @@
+"""Creates the applications' databases and accounts on the primary, and enforces their limits."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from hashlib import sha256
+from typing import NamedTuple
+
+import pymysql
+
+from playbooks.host.mysql.server import Server, quote
+from playbooks.host.mysql.settings import Database, Settings
+
+GROWING = "INSERT, CREATE, INDEX"
+"""The privileges that an account loses while its database is over its size limit."""
+# EVENT is left out, because an event would silently stop at the first failover.
+PRIVILEGES = (
+    f"{GROWING}, SELECT, UPDATE, DELETE, DROP, ALTER, REFERENCES, CREATE TEMPORARY TABLES, LOCK TABLES, EXECUTE, "
+    "CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, TRIGGER"
+)
+READ_ACCOUNTS = """SELECT user, attribute->>'$.govcloud', account_locked = 'Y'
+    FROM information_schema.user_attributes JOIN mysql.user USING (user, host) WHERE attribute->>'$.govcloud' <> ''"""
+READ_SIZES = """SELECT SUBSTRING_INDEX(name, '/', 1), SUM(file_size) FROM information_schema.innodb_tablespaces
+    GROUP BY 1"""
+READ_UNWRITABLE = """SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
+    WHERE table_type = 'BASE TABLE' AND table_schema NOT IN ('mysql', 'sys', 'performance_schema')
+    AND (engine <> 'InnoDB' OR (table_schema, table_name) NOT IN
+        (SELECT table_schema, table_name FROM information_schema.columns WHERE column_key = 'PRI'))
+    ORDER BY 1 LIMIT 20"""
+
+
+class DatabaseSize(NamedTuple):
+    used_bytes: int
+    limit_bytes: int | None
+    is_over_limit: bool
+
+
+def apply_accounts(server: Server, settings: Settings) -> bool:
+    """Bring the databases and accounts to their settings, and return whether anything changed.
+
+    The account of a database that is no longer declared is locked. Its data is never deleted.
+    """
+    found = {user: (digest, is_locked) for user, digest, is_locked in server.run(READ_ACCOUNTS)}
+    schemas, is_changed = {name for (name,) in server.run("SHOW DATABASES")}, False
+    for database in settings.databases:
+        password = settings.passwords[database.name]
+        digest = sha256(json.dumps([database.name, database.connections, password, PRIVILEGES]).encode()).hexdigest()
+        if found.pop(database.user, None) == (digest, False) and database.name in schemas:
+            continue
+        is_changed = True
+        server.run(f"CREATE DATABASE IF NOT EXISTS {quote(database.name)}")
+        server.run("CREATE USER IF NOT EXISTS %s ACCOUNT LOCK", database.user)
+        server.run(f"GRANT {PRIVILEGES} ON {quote(database.name)}.* TO %s", database.user)
+        server.run(
+            "ALTER USER %s IDENTIFIED BY %s REQUIRE SSL WITH MAX_USER_CONNECTIONS %s ACCOUNT UNLOCK ATTRIBUTE %s",
+            *(database.user, password, database.connections, json.dumps({"govcloud": digest})),
+        )
+    for user in (user for user, (_, is_locked) in found.items() if not is_locked):
+        is_changed = True
+        lock_account(server, user)
+    return is_changed
+
+
+def lock_account(server: Server, user: str) -> None:
+    server.run("ALTER USER %s ACCOUNT LOCK", user)
+    end_sessions(server, user)
+
+
+def end_sessions(server: Server, user: str) -> None:
+    for (session,) in server.run("SELECT id FROM performance_schema.processlist WHERE user = %s", user):
+        with suppress(pymysql.Error):  # it may have ended by itself
+            server.run("KILL %s", session)
+
+
+def read_sizes(server: Server) -> dict[str, int]:
+    """Return the bytes that each database's tables take on the disk."""
+    return {name: int(size or 0) for name, size in server.run(READ_SIZES)}
+
+
+def enforce_size_limits(server: Server, settings: Settings) -> dict[str, DatabaseSize]:
+    """Stop the databases that are over their limit from growing, and release the others. Return their sizes."""
+    used, sizes = read_sizes(server), {}
+    may_grow = dict(server.run("SELECT user, insert_priv = 'Y' FROM mysql.db"))
+    for database in (one for one in settings.databases if one.user in may_grow):
+        size, limit = used.get(database.name, 0), database.size_mb and database.size_mb << 20
+        sizes[database.name] = DatabaseSize(size, limit, bool(limit and size > limit))
+        if sizes[database.name].is_over_limit == bool(may_grow[database.user]):
+            _set_growth(server, database, is_allowed=not may_grow[database.user])
+    return sizes
+
+
+def _set_growth(server: Server, database: Database, *, is_allowed: bool) -> None:
+    verb, preposition = ("GRANT", "TO") if is_allowed else ("REVOKE", "FROM")
+    server.run(f"{verb} {GROWING} ON {quote(database.name)}.* {preposition} %s", database.user)
+    end_sessions(server, database.user)  # a session keeps the privileges with which it entered its database
+
+
+def list_unwritable_tables(server: Server) -> list[str]:
+    return [name for (name,) in server.run(READ_UNWRITABLE)]

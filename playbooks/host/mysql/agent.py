@@ -1,0 +1,263 @@
+"""The agent of a MySQL member. It admits clients only to the primary, and brings the member back into its group."""
+
+from __future__ import annotations
+
+import json
+import socket
+import socketserver
+import subprocess
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import asdict, replace
+from functools import partial
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from ssl import PROTOCOL_TLS_SERVER, SSLContext
+from typing import Any
+
+import pymysql
+
+from playbooks.host.mysql import accounts, group, member
+from playbooks.host.mysql.backup import BACKUP_RECORD
+from playbooks.host.mysql.group import Action, Decision, MemberStatus
+from playbooks.host.mysql.metrics import write_metrics
+from playbooks.host.mysql.server import Server
+from playbooks.host.mysql.settings import (
+    CHECK_PORT,
+    HOME,
+    STATUS_PORT,
+    UNIT,
+    Settings,
+    ToolFailed,
+    load_settings,
+    read_record,
+    write_record,
+)
+from playbooks.host.paths import TLS
+from playbooks.host.stall import SAMPLE_SECONDS, Volume
+from playbooks.host.systemd import notify_ready, notify_watchdog, systemctl
+
+QUIET_INTERVAL_S, BUSY_INTERVAL_S, UPKEEP_INTERVAL_S = 0.5, 0.1, 15.0
+LINK_TIMEOUT_S = 0.5
+STALE_S = 4.0
+"""A server that has not answered for this long gets no clients. The others elect its successor after 5 s."""
+ERRORS = (pymysql.Error, OSError, ToolFailed, subprocess.SubprocessError)
+
+
+class Agent:
+    """Each `run_*` method is one round of a thread, so that a slow action delays neither the status nor the clients."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._others = {name: address for name, address in settings.members.items() if name != settings.name}
+        self._status, self._read_at = MemberStatus(settings.name, settings.is_dr), 0.0
+        self._notes: dict[str, Any] = {}
+        self._reader, self._actor, self._keeper = Server(timeout=STALE_S), Server(), Server(timeout=60)
+        self._heard_at = dict.fromkeys(self._others, time.monotonic())
+        self._settled: object = None
+        self.volume = Volume(HOME).create_probe()
+
+    @property
+    def status(self) -> MemberStatus:
+        silent_s = {name: round(time.monotonic() - at, 2) for name, at in self._heard_at.items()}
+        status = replace(self._status, **self._notes, silent_s=silent_s)
+        if time.monotonic() - self._read_at > STALE_S:
+            return replace(status, state=group.STOPPED, members={}, primary="", is_serving=False)
+        return status
+
+    def run_reading(self) -> float:
+        """Read the server's state, and open or close it to clients."""
+        began, was_serving = time.monotonic(), self.status.is_serving
+        own = replace(MemberStatus(self._settings.name, self._settings.is_dr), **_read_records())
+        try:
+            fields, is_open = member.read_server(self._reader, self._settings)
+            own = replace(own, **fields)
+            _record_view(own)
+            is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
+            if is_serving != is_open:
+                self._reader.run("SET GLOBAL offline_mode = %s", int(not is_serving))
+                print("serving clients" if is_serving else "closed to clients", flush=True)
+            own = replace(own, is_serving=is_serving)
+        except pymysql.Error:
+            own = replace(own, state=group.STOPPED, members={}, primary="")
+        self._status, self._read_at = own, began
+        is_changing = own.is_in_group and (
+            own.list_members(group.UNREACHABLE) or group.may_serve(own) != own.is_serving
+        )
+        return BUSY_INTERVAL_S if is_changing or (own.primary == own.name and not own.is_writable) else QUIET_INTERVAL_S
+
+    def _is_confirmed(self, own: MemberStatus) -> bool:
+        online = {name: address for name, address in self._others.items() if own.members.get(name) == group.ONLINE}
+        return group.is_confirmed(own, member.ask_agents(online))
+
+    def run_link_check(self, name: str) -> float:
+        """Connect to another member's host. Its kernel answers, so a busy or stopped server is no cut link."""
+        began = time.monotonic()
+        with suppress(OSError):
+            with suppress(ConnectionRefusedError):
+                socket.create_connection((self._others[name], CHECK_PORT), LINK_TIMEOUT_S).close()
+            self._heard_at[name] = began
+        return max(0.0, began + LINK_TIMEOUT_S - time.monotonic())
+
+    def run_action(self) -> float:
+        """Take the member's next action."""
+        own = self.status
+        situation = (own.members, own.primary, own.is_serving, own.permits, own.is_held, own.list_silent())
+        if situation == self._settled:
+            return BUSY_INTERVAL_S * 2
+        with member.lock_membership():
+            own = self.status
+            if own.state != group.STOPPED:  # the command may have changed things since the last reading
+                own = replace(own, **_read_records(), **member.read_server(self._actor, self._settings)[0])
+            missing = own.list_silent()
+            asked = {name: one for name, one in self._others.items() if name not in missing}
+            peers = member.ask_agents(asked) if missing or own.state == group.OFFLINE else {}
+            decision = group.decide(own, peers, list(self._settings.members))
+            self._note_activity(decision)
+            if (permits := group.list_current_permits(own)) != own.permits:
+                write_record(member.PERMITS, permits)
+            self._act(decision, own, peers)
+        is_calm = own.state == group.ONLINE and not missing and decision.action is Action.WAIT
+        self._settled = situation if is_calm and own.is_serving == group.may_serve(own) else None
+        return BUSY_INTERVAL_S if missing else QUIET_INTERVAL_S if own.is_in_group else 1.0
+
+    def _act(self, decision: Decision, own: MemberStatus, peers: group.Peers) -> None:
+        server = self._actor
+        match decision.action:
+            case Action.START_GROUP:
+                member.start_group(server, own)
+            case Action.OPEN_EPOCH:
+                member.open_epoch(server, self._settings)
+            case Action.JOIN:
+                member.join_group(server, peers[decision.subject])
+            case Action.COPY:
+                member.copy_from(server, self._settings, own, peers[decision.subject])
+            case Action.LEAVE:
+                server.run("STOP GROUP_REPLICATION")
+            case Action.KILL:
+                systemctl("kill", "--signal=KILL", UNIT)
+            case Action.HAND_OVER:
+                member.hand_over(server, self._settings.members[decision.subject])
+
+    def _note_activity(self, decision: Decision) -> None:
+        text = decision.subject if decision.action is Action.WAIT else " ".join(decision).strip()
+        if text and text != self._notes.get("activity"):
+            print(text, flush=True)
+        self._notes = self._notes | {"activity": text}
+
+    def run_upkeep(self) -> float:
+        """Enforce the size limits, and publish the metrics."""
+        own, sizes = self.status, {}
+        try:
+            if own.is_serving:
+                sizes = accounts.enforce_size_limits(self._keeper, self._settings)
+            unwritable = accounts.list_unwritable_tables(self._keeper) if own.is_serving else []
+            copied = self._keeper.read_value("SELECT SUM(data) FROM performance_schema.clone_progress")
+            saved = [one for one in read_record(member.SAVED, []) if Path(one["path"]).exists()]
+            self._notes = self._notes | {"unwritable": unwritable, "copied": int(copied or 0), "saved": saved}
+        finally:
+            write_metrics(self.status, self._settings, sizes)
+        return UPKEEP_INTERVAL_S if own.state == group.ONLINE else 2.0
+
+    def watch_volume(self) -> None:
+        """Kill a server whose volume has stalled. It would stay in the group, and no successor would be elected."""
+        self.volume.sample(time.monotonic())
+        stall, own = self.volume.stall, self._status
+        self._notes = self._notes | {"stall": stall.cause if stall else ""}
+        if stall and len(own.last_view) == len(self._settings.members) and not own.list_members(group.UNREACHABLE):
+            with suppress(subprocess.SubprocessError):
+                systemctl("kill", "--signal=KILL", UNIT)
+
+
+def _read_records() -> dict[str, Any]:
+    return {
+        "last_view": read_record(member.LAST_VIEW, []),
+        "permits": read_record(member.PERMITS, []),
+        "is_held": member.HOLD.exists(),
+        "was_running": member.WAS_RUNNING.exists(),
+        "backup": read_record(BACKUP_RECORD, {}),
+    }
+
+
+def _record_view(own: MemberStatus) -> None:
+    if own.has_majority and not own.is_held:
+        if sorted(own.members) != own.last_view:
+            write_record(member.LAST_VIEW, sorted(own.members))
+        if not own.was_running:
+            member.WAS_RUNNING.touch()
+
+
+def _repeat(round_: Callable[[], float]) -> None:
+    last = ""
+    while True:
+        try:
+            pause, last = round_(), ""
+        except ERRORS as error:
+            if str(error) != last:
+                print(error, flush=True)
+            pause, last = 1.0, str(error)
+        time.sleep(pause)
+
+
+def _create_servers(agent: Agent, address: str) -> list[socketserver.BaseServer]:
+    class StatusHandler(BaseHTTPRequestHandler):
+        timeout = 10
+
+        def do_GET(self) -> None:
+            status = agent.status
+            body = json.dumps(asdict(status)).encode()
+            self.send_response(503 if self.path == "/primary" and not status.is_serving else 200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_: object) -> None:
+            """Log nothing, because the status is polled."""
+
+    class StatusServer(ThreadingHTTPServer):
+        request_queue_size = 64
+
+        def finish_request(self, request: Any, client_address: Any) -> None:
+            context = SSLContext(PROTOCOL_TLS_SERVER)  # the certificate may have been renewed
+            request.settimeout(StatusHandler.timeout)
+            with suppress(OSError):
+                context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
+                with context.wrap_socket(request, server_side=True) as secured:
+                    super().finish_request(secured, client_address)
+
+    class CheckHandler(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            with suppress(OSError):
+                self.request.sendall(b"primary\n" if agent.status.is_serving else b"closed\n")
+
+    class CheckServer(socketserver.TCPServer):
+        allow_reuse_address, request_queue_size = True, 64
+
+    return [StatusServer((address, STATUS_PORT), StatusHandler), CheckServer((address, CHECK_PORT), CheckHandler)]
+
+
+def main() -> None:
+    """Run until a thread dies; systemd then starts the agent again."""
+    settings = load_settings()
+    agent = Agent(settings)
+    member.WAS_RUNNING.parent.mkdir(exist_ok=True)
+    agent.run_reading()  # a restarted agent must not tell the proxies that its primary is closed
+    links = (partial(agent.run_link_check, name) for name in settings.members if name != settings.name)
+    rounds = (agent.run_reading, agent.run_action, agent.run_upkeep, *links)
+    threads = [agent.volume.thread, *(threading.Thread(target=_repeat, args=(one,), daemon=True) for one in rounds)]
+    servers = _create_servers(agent, settings.members[settings.name])
+    threads += [threading.Thread(target=server.serve_forever, daemon=True) for server in servers]
+    for thread in threads:
+        thread.start()
+    notify_ready()
+    while all(thread.is_alive() for thread in threads):
+        notify_watchdog()
+        agent.watch_volume()
+        time.sleep(SAMPLE_SECONDS)
+    raise SystemExit(1)
+
+
+if __name__ == "__main__":
+    main()

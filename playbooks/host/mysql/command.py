@@ -1,0 +1,163 @@
+"""`govcloud-mysql ACTION [JSON]`: what Ansible, the controller and operators run on a MySQL host.
+
+Each action prints one line of JSON with a `result` or an `error`, after `progress` lines if it takes long.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import pymysql
+
+from playbooks.host.mysql import accounts, group, install, member, restore
+from playbooks.host.mysql.group import MemberStatus
+from playbooks.host.mysql.server import Server
+from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, read_record, write_record
+from playbooks.host.systemd import systemctl
+
+IDLE_TIMEOUT_S = 180
+"""How long a wait for the group may go without any member receiving or copying data."""
+PROGRESS_INTERVAL_S = 3
+
+
+def _wait_for(settings: Settings, find_obstacle: Callable[[dict[str, MemberStatus]], str]) -> dict[str, MemberStatus]:
+    seen, since = None, time.monotonic()
+    while obstacle := find_obstacle(statuses := member.ask_agents(settings.members)):
+        joining = [(one.executed, one.copied) for one in statuses.values() if one.state != group.ONLINE]
+        if joining != seen:
+            seen, since = joining, time.monotonic()
+        if time.monotonic() - since > IDLE_TIMEOUT_S:
+            raise ToolFailed("group", obstacle)
+        time.sleep(0.5)
+    return statuses
+
+
+def _describe_absent(statuses: dict[str, MemberStatus], names: list[str]) -> str:
+    for name in names:
+        if name not in statuses:
+            return f"the agent of {name} does not answer"
+        if statuses[name].state != group.ONLINE:
+            return f"{name} is not in the group: {statuses[name].activity or statuses[name].state}"
+    return "" if any(one.is_serving for one in statuses.values()) else "no member serves clients"
+
+
+def show_status(settings: Settings) -> dict[str, Any]:
+    return {name: asdict(status) for name, status in member.ask_agents(settings.members).items()}
+
+
+def apply_accounts(settings: Settings) -> bool:
+    """Wait until this member is in a group that serves. The primary then applies the databases and accounts."""
+    if not _wait_for(settings, lambda found: _describe_absent(found, [settings.name]))[settings.name].is_serving:
+        return False
+    with Server() as server:
+        return accounts.apply_accounts(server, settings)
+
+
+def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
+    """Restart the server if its settings have changed, while the other two members serve."""
+    if not install.needs_restart():
+        return False
+    own = _wait_for(settings, lambda found: _describe_absent(found, list(settings.members)))[settings.name]
+    if own.is_primary:
+        if not may_be_primary:
+            return False
+        successor = next(name for name in settings.members if name != settings.name)
+        with member.lock_membership(), Server() as server:
+            member.hand_over(server, settings.members[successor])
+    systemctl("restart", UNIT)
+    time.sleep(1)  # until the agent has seen the restarted server
+    _wait_for(settings, lambda found: _describe_absent(found, list(settings.members)))
+    return True
+
+
+def become_primary(settings: Settings) -> None:
+    """Move the primary to this member without losing a write."""
+    with member.lock_membership(), Server() as server:
+        if settings.is_dr:
+            write_record(member.PERMITS, [group.AT_DR])
+        member.hand_over(server, settings.members[settings.name])
+
+
+def hold(_settings: Settings) -> None:
+    """Keep this member out of every group until it is released. A server that restarts is outside the group."""
+    if not member.HOLD.exists() or member.WAS_RUNNING.exists():
+        write_record(member.HOLD, value=True)
+        write_record(member.PERMITS, [])
+        with suppress(subprocess.CalledProcessError):  # it has no process
+            systemctl("kill", "--signal=KILL", UNIT)
+        member.WAS_RUNNING.unlink(missing_ok=True)
+
+
+def release(_settings: Settings) -> None:
+    member.HOLD.unlink(missing_ok=True)
+
+
+def take_over(settings: Settings) -> None:
+    """Let this member form a group of its own. The other two must be off, and writes that only they have are lost."""
+    with member.lock_membership(), Server() as server:
+        if group.ALONE in read_record(member.PERMITS, []) and read_record(member.LAST_VIEW, []) == [settings.name]:
+            return
+        server.run("STOP GROUP_REPLICATION")
+        time.sleep(1)  # the agent must not record the old view afterwards
+        write_record(member.LAST_VIEW, [settings.name])
+        write_record(member.PERMITS, [group.ALONE, *([group.AT_DR] if settings.is_dr else [])])
+        member.HOLD.unlink(missing_ok=True)
+
+
+ACTIONS: dict[str, Callable[..., Any]] = {
+    "status": show_status,
+    "install": install.install_program,
+    "check-configuration": lambda settings, path: install.check_configuration(settings, Path(path)),
+    "prepare-start": install.prepare_start,
+    "accounts": apply_accounts,
+    "restart": restart_if_changed,
+    "become-primary": become_primary,
+    "hold": hold,
+    "release": release,
+    "take-over": take_over,
+    **restore.ACTIONS,
+}
+
+
+def _report_progress(action: str, done: threading.Event) -> None:
+    """Print progress lines. If nobody reads them, the controller has gone, and the action is interrupted."""
+    while not done.wait(PROGRESS_INTERVAL_S):
+        try:
+            os.write(sys.stdout.fileno(), f"{json.dumps({'progress': restore.describe_progress(action)})}\n".encode())
+        except OSError:
+            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
+            return
+
+
+def main(argv: list[str]) -> int:
+    if not 0 < len(argv) < 3 or argv[0] not in ACTIONS:
+        sys.exit(f"usage: govcloud-mysql {'|'.join(ACTIONS)} [JSON]")
+    done, answer = threading.Event(), dict[str, Any]()
+    if argv[0] in restore.ACTIONS:
+        threading.Thread(target=_report_progress, args=(argv[0], done), daemon=True).start()
+    try:
+        answer["result"] = ACTIONS[argv[0]](load_settings(), **json.loads(argv[1]) if argv[1:] else {})
+    except ToolFailed as error:
+        answer = {"error": error.code, "detail": error.detail}
+    except (pymysql.Error, OSError) as error:
+        answer = {"error": "server", "detail": str(error)[:600]}
+    done.set()
+    print(json.dumps(answer), flush=True)
+    if "error" in answer:
+        print(answer["detail"], file=sys.stderr)
+    return int("error" in answer)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,208 @@
+"""Decides from the members' statuses whether a member may serve clients, and what it must do next. It has no I/O.
+
+MySQL elects the primary. docs/mysql.md explains why these decisions lose no acknowledged write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+from playbooks.host.mysql.gtids import count_gtids, find_epoch, parse_gtids, subtract_gtids
+
+ONLINE, RECOVERING, UNREACHABLE, OFFLINE, ERROR = "ONLINE", "RECOVERING", "UNREACHABLE", "OFFLINE", "ERROR"
+STOPPED = "STOPPED"
+"""The state of a member whose server does not answer its agent."""
+ALONE, AT_DR = "alone", "dr"
+"""The permits that a plan gives a member: to serve without a second member, or to be the primary at the DR site."""
+LINK_CUT_S, LINK_UP_S = 2.5, 1.0
+"""A link is cut if a host has not answered for the first time, although another member heard it within the second."""
+
+
+@dataclass(frozen=True)
+class MemberStatus:
+    """What an agent knows about its own server.
+
+    Attributes:
+        members: The state of each member of its group, as this member sees it.
+        transactions: The GTIDs that it has applied or still has to apply. `executed` has only the former.
+        last_view: The members of the last group in which it had a majority. It survives a restart.
+        was_running: Whether it has been in a group since its host booted and since a plan last held it.
+        is_held: Whether a plan keeps it out of every group.
+        silent_s: How long each other member's host has not answered this one.
+        activity: What its agent is doing, or why it waits. `copied` counts the bytes of a running copy.
+        saved: The files with transactions that the group lacked when this member rejoined it.
+        unwritable: The tables to which Group Replication refuses every write.
+    """
+
+    name: str
+    is_dr: bool = False
+    state: str = STOPPED
+    group: str = ""
+    primary: str = ""
+    members: Mapping[str, str] = field(default_factory=dict)
+    is_writable: bool = False
+    is_serving: bool = False
+    executed: str = ""
+    transactions: str = ""
+    purged: str = ""
+    last_view: list[str] = field(default_factory=list)
+    was_running: bool = False
+    permits: list[str] = field(default_factory=list)
+    is_held: bool = False
+    silent_s: Mapping[str, float] = field(default_factory=dict)
+    version: str = ""
+    lag_s: float = 0.0
+    activity: str = ""
+    copied: int = 0
+    stall: str = ""
+    saved: list[dict[str, Any]] = field(default_factory=list)
+    backup: Mapping[str, Any] = field(default_factory=dict)
+    unwritable: list[str] = field(default_factory=list)
+
+    @classmethod
+    def from_document(cls, document: Mapping[str, Any]) -> MemberStatus:
+        """Build a status from JSON values. Keys of a later release are ignored."""
+        return cls(**{key: value for key, value in document.items() if key in cls.__dataclass_fields__})
+
+    def list_members(self, state: str) -> list[str]:
+        return [name for name, found in self.members.items() if found == state]
+
+    def list_silent(self) -> list[str]:
+        return [name for name in self.members if self.silent_s.get(name, 0) > LINK_CUT_S]
+
+    @property
+    def is_in_group(self) -> bool:
+        return self.state in {ONLINE, RECOVERING}
+
+    @property
+    def has_majority(self) -> bool:
+        return self.is_in_group and 2 * len(self.list_members(UNREACHABLE)) < len(self.members)
+
+    @property
+    def is_primary(self) -> bool:
+        return self.has_majority and self.primary == self.name and self.is_writable
+
+    @property
+    def has_opened_epoch(self) -> bool:
+        """Whether its group has written a transaction, by which a member can tell that the group is newer."""
+        return self.group in parse_gtids(self.executed)
+
+    @property
+    def recency(self) -> tuple[int, int]:
+        """A key that is highest for the member with the newest data."""
+        return find_epoch(self.transactions), count_gtids(self.transactions)
+
+
+Peers = Mapping[str, MemberStatus]
+"""The other members whose agents answered, by name."""
+
+
+class Action(StrEnum):
+    WAIT = "wait"
+    START_GROUP = "start-group"
+    OPEN_EPOCH = "open-epoch"
+    JOIN = "join"
+    COPY = "copy"
+    LEAVE = "leave"
+    KILL = "kill"
+    HAND_OVER = "hand-over"
+
+
+class Decision(NamedTuple):
+    """An action, with the member that it concerns or, for WAIT, the reason."""
+
+    action: Action
+    subject: str = ""
+
+
+def may_serve(own: MemberStatus) -> bool:
+    """Return whether clients may use a member: it is the primary, and a write would survive the loss of its site."""
+    if not (own.is_primary and own.has_opened_epoch) or own.is_held:
+        return False
+    return (len(own.list_members(ONLINE)) > 1 or ALONE in own.permits) and (not own.is_dr or AT_DR in own.permits)
+
+
+def is_confirmed(own: MemberStatus, peers: Peers) -> bool:
+    """Return whether another member calls this one the primary. A server that was frozen believes it for a moment."""
+    agreeing = (peer for peer in peers.values() if peer.has_majority and peer.group == own.group)
+    return len(own.members) == 1 or any(peer.primary == own.name for peer in agreeing)
+
+
+def list_current_permits(own: MemberStatus) -> list[str]:
+    """Return a member's permits without those whose reason has ended."""
+    if own.is_in_group and own.primary not in {"", own.name}:
+        return []
+    return [one for one in own.permits if one != ALONE or len(own.list_members(ONLINE)) < 2]
+
+
+def decide(own: MemberStatus, peers: Peers, names: list[str]) -> Decision:
+    """Return a member's next action. `names` are all members, those at active sites first."""
+    if own.state == STOPPED:
+        return Decision(Action.WAIT, "MySQL does not answer")
+    if own.state == ERROR or (own.is_held and own.is_in_group):
+        return Decision(Action.LEAVE)
+    if own.is_held:
+        return Decision(Action.WAIT, "a recovery plan keeps it out of the group")
+    if own.is_in_group:
+        return _decide_as_primary(own, names) if own.is_primary else _decide_as_replica(own, peers)
+    if primary := max((peer for peer in peers.values() if peer.is_primary), key=lambda one: one.recency, default=None):
+        return _decide_joining(own, peers, primary)
+    return _decide_restart(own, peers, names)
+
+
+def _decide_as_primary(own: MemberStatus, names: list[str]) -> Decision:
+    if not own.has_opened_epoch:
+        return Decision(Action.OPEN_EPOCH)
+    others = [name for name in names if name != own.name and own.members.get(name) == ONLINE]
+    if own.is_dr and AT_DR not in own.permits and others:
+        return Decision(Action.HAND_OVER, others[0])
+    return Decision(Action.WAIT)
+
+
+def _decide_as_replica(own: MemberStatus, peers: Peers) -> Decision:
+    """Kill a replica that has lost only its link to another member, before MySQL notices that after 5 s.
+
+    The two ends of the link would expel each other, and even a clean exit can get the primary expelled.
+    """
+    silent = own.list_silent()
+    for witness in (peers[name] for name in own.members if name in peers and name not in silent):
+        for name in silent:
+            is_alive = witness.silent_s.get(name, LINK_UP_S) < LINK_UP_S and witness.members.get(name) == ONLINE
+            if is_alive and witness.state == ONLINE and (own.is_dr or name == own.primary):
+                return Decision(Action.KILL)
+    return Decision(Action.WAIT)
+
+
+def _decide_joining(own: MemberStatus, peers: Peers, primary: MemberStatus) -> Decision:
+    if own.name in primary.members:
+        return Decision(Action.WAIT, "the group has not yet noticed that it left")
+    if away := [name for name, state in primary.members.items() if name not in peers or state == UNREACHABLE]:
+        return Decision(Action.WAIT, f"it cannot join while {', '.join(away)} is out of reach")
+    if not primary.has_opened_epoch:
+        return Decision(Action.WAIT, "the group is starting")
+    extra = subtract_gtids(own.transactions, primary.transactions)
+    if find_epoch(extra) >= find_epoch(primary.group):
+        return Decision(Action.WAIT, f"it has newer transactions than the primary {primary.name}")
+    needs_copy = extra or subtract_gtids(primary.purged, own.executed)
+    return Decision(Action.COPY if needs_copy else Action.JOIN, primary.name)
+
+
+def _decide_restart(own: MemberStatus, peers: Peers, names: list[str]) -> Decision:
+    if any(peer.is_in_group or peer.state == ERROR for peer in peers.values()):
+        return Decision(Action.WAIT, "the group has no primary")
+    if ALONE in own.permits and own.last_view == [own.name]:
+        return Decision(Action.START_GROUP)
+    present = {name: one for name, one in {**peers, own.name: own}.items() if one.state == OFFLINE and not one.is_held}
+    if absent := [name for name in names if name not in present]:
+        # A member that was outside the last group has no newer writes, unless it took over while these were off.
+        is_whole_group = all(one.last_view and set(one.last_view) <= present.keys() for one in present.values())
+        if len(present) < 2 or not is_whole_group or not any(one.was_running for one in present.values()):
+            return Decision(Action.WAIT, f"the group cannot restart without {', '.join(absent)}")
+    newest = max((present[name] for name in names if name in present), key=lambda one: one.recency)
+    emptied = [one.name for one in present.values() if not one.transactions and not one.is_dr]
+    if emptied and len(newest.last_view) > 1:
+        return Decision(Action.WAIT, f"{emptied[0]} has lost its data, and may have had the newest writes")
+    return Decision(Action.START_GROUP) if newest is own else Decision(Action.WAIT, f"{newest.name} restarts the group")

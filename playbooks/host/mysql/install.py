@@ -1,0 +1,103 @@
+"""Installs MySQL from the cloud's package repository, and prepares its data directory."""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+import zipfile
+from hashlib import sha256
+from pathlib import Path
+
+from playbooks.host.applications.artifacts import download_artifact
+from playbooks.host.applications.reporting import InstallFailed
+from playbooks.host.applications.settings import Artifact
+from playbooks.host.mysql.server import build_command, run_program
+from playbooks.host.mysql.settings import (
+    CONFIGURATION,
+    DATA,
+    HOME,
+    PROGRAM,
+    RUNTIME,
+    Settings,
+    ToolFailed,
+    read_record,
+    write_record,
+)
+from playbooks.host.paths import TLS
+from playbooks.host.setup.desired_state import hash_inputs
+
+STARTED_WITH, INITIALIZED_WITH = RUNTIME / "started-with.json", HOME / "initialized-with.json"
+
+
+def install_program(settings: Settings) -> bool:
+    """Unpack the declared packages beside the installed ones, and return whether they are new.
+
+    A running server keeps its files, and takes the new ones at its next start.
+    """
+    target = PROGRAM.with_name(f"mysql-{sha256(' '.join(settings.packages).encode()).hexdigest()[:12]}")
+    if PROGRAM.resolve() == target:
+        return False
+    shutil.rmtree(target, ignore_errors=True)
+    target.mkdir(parents=True)
+    with tempfile.TemporaryDirectory(dir=target.parent) as folder:
+        for checksum in settings.packages:
+            download = Path(folder, checksum)
+            try:
+                download_artifact(
+                    Artifact(checksum, "MySQL", unpack=True), settings.repositories, download, TLS / "ca.crt"
+                )
+            except InstallFailed as error:
+                raise ToolFailed("install", str(error)) from error
+            unpack_package(download, target)
+    version = run_program([str(target / "bin/mysqld"), "--version"], "install").decode()
+    if " Ver 8.4." not in version:
+        raise ToolFailed("install", f"the archive is not MySQL 8.4: {version.strip()}")
+    run_program(["sync", "--file-system", str(target)], "install")
+    (link := PROGRAM.with_suffix(".new")).unlink(missing_ok=True)
+    link.symlink_to(target)
+    link.replace(PROGRAM)
+    return True
+
+
+def unpack_package(file: Path, target: Path) -> None:
+    """Unpack a conda package, which is a zip file around a tar archive, or the vendor's tar archive."""
+    extract = ["tar", "--extract", "--no-same-owner", f"--directory={target}"]
+    if not zipfile.is_zipfile(file):
+        run_program([*extract, "--strip-components=1", f"--file={file}"], "install")
+        return
+    with zipfile.ZipFile(file) as package:
+        content = package.read(next(name for name in package.namelist() if name.startswith("pkg-")))
+    run_program([*extract, "--zstd", "--exclude=include/*", "--exclude=*.a"], "install", input=content)
+
+
+def check_configuration(settings: Settings, path: Path) -> None:
+    """Raise ToolFailed if the server would not start with a configuration file."""
+    if (first := read_record(INITIALIZED_WITH, settings.lower_case_table_names)) != settings.lower_case_table_names:
+        raise ToolFailed(
+            "setting", f"lower_case_table_names must stay {first}, the value with which the data was created"
+        )
+    run_program([str(PROGRAM / "bin/mysqld"), f"--defaults-file={path}", "--validate-config"], "setting")
+
+
+def prepare_start(settings: Settings) -> None:
+    """Create an empty data directory if there is none, and record what the server starts with."""
+    if not DATA.exists():
+        initialize_directory(draft := DATA.with_suffix(".new"), settings)
+        write_record(INITIALIZED_WITH, settings.lower_case_table_names)
+        draft.rename(DATA)
+    write_record(STARTED_WITH, _hash_start_inputs())
+
+
+def initialize_directory(path: Path, settings: Settings) -> None:
+    shutil.rmtree(path, ignore_errors=True)
+    options = (f"--datadir={path}", f"--lower-case-table-names={settings.lower_case_table_names}", "--user=mysql")
+    run_program(build_command("mysqld", "--initialize-insecure", f"--basedir={PROGRAM}", *options), "install")
+
+
+def needs_restart() -> bool:
+    """Return whether the program, its settings or its certificate have changed since the server started."""
+    return bool(read_record(STARTED_WITH, "") != _hash_start_inputs())
+
+
+def _hash_start_inputs() -> str:
+    return f"{PROGRAM.resolve()} {hash_inputs([str(CONFIGURATION), str(TLS)])}"

@@ -1,0 +1,162 @@
+"""Reads and changes this server's membership of its group, and asks the agents for their members' statuses."""
+
+from __future__ import annotations
+
+import fcntl
+import http.client
+import json
+import shutil
+import time
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from typing import Any
+
+import pymysql
+
+from playbooks.host.mysql.group import OFFLINE, MemberStatus
+from playbooks.host.mysql.gtids import count_gtids, create_group_name, subtract_gtids
+from playbooks.host.mysql.server import Server, build_command, run_program
+from playbooks.host.mysql.settings import (
+    DATA,
+    DIVERGED,
+    PORT,
+    RUNTIME,
+    STATE,
+    STATUS_PORT,
+    Settings,
+    read_record,
+    write_record,
+)
+from playbooks.host.tls import create_tls_context
+
+LAST_VIEW, PERMITS, HOLD, SAVED = (STATE / f"{name}.json" for name in ("last-view", "permits", "hold", "saved"))
+WAS_RUNNING = RUNTIME / "was-running"
+RECOVERY_USER = "govcloud_recovery"
+PEER_TIMEOUT_S = 1.5
+HANDOVER_WAIT_S = 5
+"""How long a switchover waits for open transactions before it ends their sessions."""
+RESTART_FAILED, CONNECTION_LOST = 3707, 2013
+READ_MEMBERS = "SELECT member_host, member_state, member_role FROM performance_schema.replication_group_members"
+READ_SERVER = """SELECT @@super_read_only, @@offline_mode, @@gtid_executed, @@gtid_purged, @@version, group_name,
+    received_transaction_set,
+    (SELECT MAX(TIMESTAMPDIFF(SECOND, applying_transaction_original_commit_timestamp, NOW(6)))
+        FROM performance_schema.replication_applier_status_by_worker WHERE applying_transaction <> '')
+    FROM (SELECT 1) AS one LEFT JOIN performance_schema.replication_connection_status
+    ON channel_name = 'group_replication_applier'"""
+
+
+def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], bool]:
+    """Return the fields of MemberStatus that MySQL reports, and whether it admits clients."""
+    names = {address: name for name, address in settings.members.items()}
+    rows = [(names.get(host, host), state, role) for host, state, role in server.run(READ_MEMBERS)]
+    is_read_only, is_closed, executed, purged, version, group, received, lag = server.run(READ_SERVER)[0]
+    members = {name: state for name, state, _ in rows if name}
+    return {
+        "state": members.get(settings.name, OFFLINE),
+        "members": members,
+        "primary": next((name for name, _, role in rows if role == "PRIMARY"), ""),
+        "group": group or "",
+        "is_writable": not is_read_only,
+        "executed": subtract_gtids(executed, ""),
+        "transactions": subtract_gtids(f"{executed},{received or ''}", ""),
+        "purged": subtract_gtids(purged, ""),
+        "version": version,
+        "lag_s": max(0, lag or 0),
+    }, not is_closed
+
+
+def ask_agents(addresses: Mapping[str, str]) -> dict[str, MemberStatus]:
+    """Return the status of each of these members whose agent answers."""
+    context = create_tls_context()
+
+    def ask(address: str) -> MemberStatus | None:
+        connection = http.client.HTTPSConnection(address, STATUS_PORT, timeout=PEER_TIMEOUT_S, context=context)
+        with closing(connection), suppress(OSError, http.client.HTTPException, ValueError):
+            connection.request("GET", "/status")
+            return MemberStatus.from_document(json.load(connection.getresponse()))
+        return None
+
+    with ThreadPoolExecutor() as pool:
+        return {status.name: status for status in pool.map(ask, addresses.values()) if status}
+
+
+@contextmanager
+def lock_membership() -> Iterator[None]:
+    """Keep the agent and the command from changing the membership at the same time."""
+    RUNTIME.mkdir(exist_ok=True)
+    with (RUNTIME / "membership.lock").open("a") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+def start_group(server: Server, own: MemberStatus) -> None:
+    server.run("SET GLOBAL group_replication_bootstrap_group = ON")
+    try:
+        _start_replication(server, create_group_name(own.transactions))
+    finally:
+        server.run("SET GLOBAL group_replication_bootstrap_group = OFF")
+
+
+def join_group(server: Server, primary: MemberStatus) -> None:
+    server.run("SET GLOBAL group_replication_bootstrap_group = OFF")  # an agent that was killed may have left it on
+    _start_replication(server, primary.group)
+
+
+def _start_replication(server: Server, group: str) -> None:
+    server.run("SET GLOBAL group_replication_group_name = %s", group)
+    server.run("START GROUP_REPLICATION USER = %s", RECOVERY_USER)
+
+
+def open_epoch(server: Server, settings: Settings) -> None:
+    """Write a new group's first transactions: the accounts with which the other members fetch its data.
+
+    They have no password, because each needs a member's address and a client certificate of the cloud.
+    """
+    accounts = ", ".join(f"'{RECOVERY_USER}'@'{address}'" for address in settings.members.values())
+    server.run(f"CREATE USER IF NOT EXISTS {accounts} REQUIRE X509")
+    server.run(f"GRANT REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN ON *.* TO {accounts}")
+
+
+def hand_over(server: Server, address: str) -> None:
+    member = server.read_value(
+        "SELECT member_id FROM performance_schema.replication_group_members WHERE member_host = %s", address
+    )
+    server.run("SELECT group_replication_set_as_primary(%s, %s)", member, HANDOVER_WAIT_S)
+
+
+def copy_from(server: Server, settings: Settings, own: MemberStatus, primary: MemberStatus) -> None:
+    """Save the transactions that the primary lacks, and replace this server's data with a copy. The server restarts."""
+    server.run("SET GLOBAL offline_mode = ON")
+    if extra := subtract_gtids(own.transactions, primary.transactions):
+        _save_transactions(server, own, extra)
+    address = settings.members[primary.name]
+    server.run("SET GLOBAL clone_valid_donor_list = %s", f"{address}:{PORT}")
+    server.run("SET GLOBAL super_read_only = OFF")
+    try:
+        server.run("CLONE INSTANCE FROM %s@%s:%s IDENTIFIED BY '' REQUIRE SSL", RECOVERY_USER, address, PORT)
+    except pymysql.Error as error:
+        if error.args[0] not in {RESTART_FAILED, CONNECTION_LOST}:
+            server.run("SET GLOBAL super_read_only = ON")
+            raise
+
+
+def _save_transactions(server: Server, own: MemberStatus, extra: str) -> None:
+    saved = read_record(SAVED, [])
+    if any(one["gtids"] == extra for one in saved):
+        return
+    DIVERGED.mkdir(mode=0o700, exist_ok=True)
+    shutil.chown(DIVERGED, "mysql")
+    path, unapplied = (
+        DIVERGED / f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.sql",
+        subtract_gtids(extra, own.executed),
+    )
+    with path.open("wb") as file:
+        for pattern, gtids in (("binlog", subtract_gtids(extra, unapplied)), ("relay-*_applier", unapplied)):
+            if gtids and (logs := sorted(map(str, DATA.glob(f"{pattern}.[0-9]*")))):
+                argv = build_command("mysqlbinlog", "--verbose", "--force-if-open", f"--include-gtids={gtids}", *logs)
+                run_program(argv, "save", file)
+    if subtract_gtids(extra, own.purged) != extra:  # the logs no longer have them all
+        server.run("CLONE LOCAL DATA DIRECTORY = %s", str(path.with_suffix(".data")))
+    run_program(["sync", "--file-system", str(path)], "save")
+    write_record(SAVED, [*saved, {"path": str(path), "gtids": extra, "transactions": count_gtids(extra)}])

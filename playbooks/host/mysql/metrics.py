@@ -1,0 +1,34 @@
+"""Writes a MySQL member's metrics for the node exporter."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping
+
+from playbooks.host.mysql.accounts import DatabaseSize
+from playbooks.host.mysql.group import ONLINE, MemberStatus
+from playbooks.host.mysql.settings import Settings
+from playbooks.host.paths import METRICS_FOLDER
+
+
+def write_metrics(own: MemberStatus, settings: Settings, sizes: Mapping[str, DatabaseSize]) -> None:
+    path = METRICS_FOLDER / "govcloud_mysql.prom"
+    path.with_suffix(".new").write_text("".join(_list_lines(own, settings, sizes)), encoding="utf-8")
+    path.with_suffix(".new").replace(path)
+
+
+def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, DatabaseSize]) -> Iterator[str]:
+    values = {
+        "agent_timestamp_seconds": time.time(),
+        "online": own.state == ONLINE,
+        "serving": own.is_serving,
+        "lag_seconds": own.lag_s,
+        "unwritable_tables": len(own.unwritable),
+        "saved_transactions": sum(one["transactions"] for one in own.saved),
+        **({"backup_timestamp_seconds": own.backup.get("until", 0)} if settings.backup else {}),
+    }
+    yield from (f"govcloud_mysql_{name} {float(value):.0f}\n" for name, value in values.items())
+    for index, name in enumerate(("size_bytes", "limit_bytes", "over_limit")):
+        for database, size in sizes.items():
+            if (value := size[index]) is not None:
+                yield f'govcloud_database_{name}{{database="{database}"}} {int(value)}\n'

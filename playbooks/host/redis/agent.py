@@ -1,0 +1,189 @@
+"""The agent of a Redis host. It tells the applications' proxies whether this host has a cache's primary.
+
+Sentinel elects the primary. Only when the other two hosts are gone, and a database serves at this site, does the agent
+promote its own servers: the applications then run here, and cannot work without a cache.
+"""
+
+from __future__ import annotations
+
+import http.client
+import json
+import shutil
+import socketserver
+import subprocess
+import threading
+import time
+from contextlib import closing, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+
+import redis
+
+from playbooks.host.paths import METRICS_FOLDER
+from playbooks.host.redis.caches import (
+    CHECK_PORT,
+    HOME,
+    PLATFORM_USER,
+    STATUS_PORT,
+    Settings,
+    find_elected,
+    load_settings,
+    read_opinion,
+)
+from playbooks.host.systemd import notify_ready, notify_watchdog, systemctl
+from playbooks.host.tls import create_tls_context
+
+INTERVAL_S, STALE_S, ALONE_S, METRICS_S = 0.4, 3.0, 10.0, 15.0
+SENTINEL_OPTIONS = {"down-after-milliseconds": 3000, "failover-timeout": 5000, "auth-user": PLATFORM_USER}
+
+
+class Agent:
+    """Keeps the Sentinels' latest opinions, and the state of each local server."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._sentinels = {member: settings.connect(member) for member in settings.members}
+        self._servers = {cache: settings.connect(settings.address, cache) for cache in settings.ports}
+        self._opinions: dict[str, tuple[float, dict[str, str]]] = dict.fromkeys(
+            settings.members, (time.monotonic(), {})
+        )
+        self._states: dict[str, tuple[float, dict[str, Any]]] = {}
+        self._wrong_since: dict[str, float] = {}
+
+    def follow_sentinel(self, member: str) -> None:
+        while True:
+            if (opinion := read_opinion(self._sentinels[member])) is not None:
+                self._opinions[member] = time.monotonic(), opinion
+            time.sleep(INTERVAL_S)
+
+    def read_states(self) -> dict[str, dict[str, Any]]:
+        """Return the state of each local server that has answered lately."""
+        return {cache: state for cache, (at, state) in list(self._states.items()) if time.monotonic() - at < STALE_S}
+
+    def run_round(self) -> None:
+        now, own = time.monotonic(), self._settings.address
+        opinions = [opinion for at, opinion in self._opinions.values() if now - at < STALE_S]
+        is_cut_off = all(now - at > ALONE_S for member, (at, _) in self._opinions.items() if member != own)
+        may_take_over = is_cut_off and any(map(_is_database_serving, self._settings.databases))
+        for cache, server in self._servers.items():
+            with suppress(redis.RedisError, OSError):
+                self._watch(cache, opinions)
+            with suppress(redis.RedisError, OSError):
+                elected, info = find_elected(opinions, cache), server.info("replication")
+                is_alone = self._follow_takeover(cache, elected, may_take_over=may_take_over)
+                self._correct_role(cache, is_wrong=(is_alone or elected == own) and info["role"] != "master")
+                self._states[cache] = (
+                    now,
+                    {
+                        "is_serving": info["role"] == "master" and (is_alone or elected == own),
+                        "is_replicating": info.get("master_link_status") == "up",
+                    },
+                )
+
+    def _watch(self, cache: str, opinions: list[dict[str, str]]) -> None:
+        """Make this host's Sentinel watch a cache, starting from the primary that another Sentinel names."""
+        sentinel = self._sentinels[self._settings.address]
+        if cache not in self._opinions[self._settings.address][1] and cache not in sentinel.sentinel_masters():
+            primary = next((one[cache] for one in opinions if cache in one), self._settings.members[0])
+            sentinel.sentinel_monitor(cache, primary, self._settings.ports[cache], 2)
+            for option, value in {**SENTINEL_OPTIONS, "auth-pass": self._settings.password}.items():
+                sentinel.sentinel_set(cache, option, value)
+
+    def _follow_takeover(self, cache: str, elected: str, *, may_take_over: bool) -> bool:
+        """Return whether this host serves a cache alone. It is emptied before and after: its keys are of another time."""
+        mark = HOME / cache / "alone"
+        if may_take_over and not mark.exists():
+            self._servers[cache].execute_command("REPLICAOF", "NO", "ONE")
+            self._servers[cache].flushall()
+            mark.touch()
+        elif elected and mark.exists():
+            self._settings.connect(elected, cache).flushall()
+            mark.unlink()
+        return mark.exists()
+
+    def _correct_role(self, cache: str, *, is_wrong: bool) -> None:
+        """Promote a server that started as a replica because no Sentinels answered, although they name it."""
+        if not is_wrong:
+            self._wrong_since.pop(cache, None)
+        elif time.monotonic() - self._wrong_since.setdefault(cache, time.monotonic()) > STALE_S:
+            self._servers[cache].execute_command("REPLICAOF", "NO", "ONE")
+
+    def remove_undeclared(self) -> None:
+        for folder in HOME.iterdir():
+            if (folder / "redis.conf").exists() and folder.name not in self._settings.ports:
+                with suppress(redis.RedisError):
+                    self._sentinels[self._settings.address].sentinel_remove(folder.name)
+                with suppress(subprocess.SubprocessError):
+                    systemctl("disable", "--now", f"govcloud-redis@{folder.name}")
+                    shutil.rmtree(folder)
+
+    def write_metrics(self) -> None:
+        states, path = self.read_states(), METRICS_FOLDER / "govcloud_redis.prom"
+        lines = (
+            f'govcloud_redis_{name}{{cache="{cache}"}} {int(states.get(cache, {}).get(f"is_{name}", 0))}\n'
+            for name in ("serving", "replicating")
+            for cache in self._settings.ports
+        )
+        with suppress(OSError):
+            path.with_suffix(".new").write_text("".join(lines), encoding="utf-8")
+            path.with_suffix(".new").replace(path)
+
+
+def _is_database_serving(address: str) -> bool:
+    connection = http.client.HTTPSConnection(address, STATUS_PORT, timeout=1, context=create_tls_context())
+    with closing(connection), suppress(OSError, http.client.HTTPException):
+        connection.request("GET", "/primary")
+        return connection.getresponse().status == http.client.OK
+    return False
+
+
+def _create_servers(agent: Agent, settings: Settings) -> list[socketserver.BaseServer]:
+    class StatusHandler(BaseHTTPRequestHandler):
+        timeout = 10
+
+        def do_GET(self) -> None:
+            body = json.dumps(dict.fromkeys(settings.ports) | agent.read_states()).encode()
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_: object) -> None:
+            """Log nothing, because the status is polled."""
+
+    class CheckHandler(socketserver.StreamRequestHandler):
+        timeout = 2
+
+        def handle(self) -> None:
+            with suppress(OSError):
+                state = agent.read_states().get(self.rfile.readline(100).decode(errors="replace").strip(), {})
+                self.wfile.write(b"primary\n" if state.get("is_serving") else b"closed\n")
+
+    class CheckServer(socketserver.ThreadingTCPServer):
+        allow_reuse_address, daemon_threads, request_queue_size = True, True, 256
+
+    status = ThreadingHTTPServer((settings.address, STATUS_PORT), StatusHandler)
+    return [status, CheckServer((settings.address, CHECK_PORT), CheckHandler)]
+
+
+def main() -> None:
+    settings = load_settings()
+    agent, written_at = Agent(settings), 0.0
+    threads = [threading.Thread(target=agent.follow_sentinel, args=(one,), daemon=True) for one in settings.members]
+    threads += [threading.Thread(target=one.serve_forever, daemon=True) for one in _create_servers(agent, settings)]
+    for thread in threads:
+        thread.start()
+    notify_ready()
+    agent.remove_undeclared()
+    while all(thread.is_alive() for thread in threads):
+        notify_watchdog()
+        time.sleep(INTERVAL_S)
+        agent.run_round()
+        if time.monotonic() - written_at > METRICS_S:
+            written_at = time.monotonic()
+            agent.write_metrics()
+    raise SystemExit(1)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,5 @@
+---
+- name: MySQL
+  hosts: runs_mysql
+  become: true
+  roles: [mysql]

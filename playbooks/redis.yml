@@ -1,0 +1,5 @@
+---
+- name: Redis
+  hosts: runs_redis
+  become: true
+  roles: [redis]

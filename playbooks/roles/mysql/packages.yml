@@ -1,0 +1,3 @@
+---
+only_with: mysql
+debian: [python3-pymysql, restic, xz-utils, zstd]

@@ -1,0 +1,3 @@
+---
+only_with: redis
+debian: [python3-redis, redis-tools]

@@ -1,0 +1,16 @@
+---
+# redis-tools has the server's program, without the service that the package redis-server would start.
+- name: Install Redis and its settings
+  govcloud_host:
+    host_package: true
+    packages: [python3-redis, redis-tools]
+    files: "{{ redis_files + redis_cache_files }}"
+    exact: [/etc/govcloud/redis/caches]
+- name: Start or restart Sentinel, the agent and the caches, one host at a time
+  govcloud_host:
+    folders: [{path: /var/lib/redis, owner: redis, group: redis, mode: "0700", whole: true}]
+    files:
+      # Sentinel keeps its state in this file.
+      - {path: /var/lib/redis/sentinel.conf, owner: redis, group: redis, mode: "0600", once: true, content: "{{ redis_sentinel }}"}
+    serve: "{{ redis_units }}"
+  throttle: 1

@@ -1,0 +1,165 @@
+"""A lab city with MySQL and WordPress, and a client that checks acknowledged writes with none of govcloud's code."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import secrets
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from threading import Event, Thread
+from typing import Any
+
+import pymysql
+
+from govcloud.errors import GovcloudError
+from govcloud.polling import wait_until
+from tests.lab.application_city import ApplicationCity
+
+TOPOLOGY = Path(__file__).parent / "mysql_city.yaml"
+SERVICE, WORDPRESS, WIKI, ARCHIVE = "content", "petitions-site", "petitions-wiki", "petitions-archive"
+SITES = ("north", "south", "away")
+
+
+def name_member(site: str) -> str:
+    return f"{SERVICE}-{site}-1"
+
+
+def read_members(city: ApplicationCity) -> dict[str, dict[str, Any]]:
+    """Return the status of each member whose host runs, by site."""
+    found = {}
+    for site in SITES:
+        with suppress(GovcloudError, KeyError):
+            answer = json.loads(city.run_on(name_member(site), "/usr/local/sbin/govcloud-mysql", "status"))
+            found[site] = answer["result"][name_member(site)]
+    return found
+
+
+def wait_for_group(city: ApplicationCity, seconds: float = 240) -> str:
+    """Wait until all three members are online, and return the primary's site."""
+
+    def find_primary() -> str:
+        members = read_members(city)
+        is_whole = [one["state"] for one in members.values()] == ["ONLINE"] * 3
+        return next((site for site, one in members.items() if is_whole and one["is_serving"]), "")
+
+    site = wait_until(find_primary, seconds, 1.0)
+    assert site, read_members(city)
+    return site
+
+
+def connect(city: ApplicationCity, values: dict[str, Any], address: str, seconds: float = 60) -> Any:
+    return pymysql.connect(
+        host=address,
+        port=values["port"],
+        user=values["user"],
+        password=values["password"],
+        database=values["name"],
+        ssl={"ca": str(city.ca_file), "check_hostname": False},
+        autocommit=True,
+        connect_timeout=min(seconds, 0.5),
+        read_timeout=seconds,
+    )
+
+
+def query(city: ApplicationCity, application: str, *statements: str, site: int = 0) -> list[tuple[Any, ...]]:
+    """Run statements with an application's own account, and return the rows of the last."""
+    values = city.read_values(application)[0]["db"]
+    with closing(connect(city, values, values["addresses"][site])) as connection, connection.cursor() as cursor:
+        for statement in statements:
+            cursor.execute(statement)
+        return list(cursor.fetchall())
+
+
+@dataclass
+class Ledger:
+    """The time and the server of each acknowledged write, by its key."""
+
+    writes: dict[str, tuple[float, str]] = field(default_factory=dict)
+
+    def find_longest_gap(self, since: float) -> float:
+        times = sorted((since, time.monotonic(), *(at for at, _ in list(self.writes.values()) if at > since)))
+        return max(later - earlier for earlier, later in itertools.pairwise(times))
+
+    def wait_for_write(self, seconds: float) -> None:
+        count = len(self.writes)
+        assert wait_until(lambda: len(self.writes) > count + 20, seconds, 0.2), "no write was acknowledged"
+
+    def list_lost(self, city: ApplicationCity, site: int = 0) -> list[str]:
+        acknowledged = list(self.writes)
+        present = {key for (key,) in query(city, ARCHIVE, "SELECT id FROM ledger", site=site)}
+        return [key for key in acknowledged if key not in present]
+
+
+@contextmanager
+def keep_writing(city: ApplicationCity) -> Iterator[Ledger]:
+    """Write up to 20 rows a second through each site's proxy."""
+    query(city, ARCHIVE, "CREATE TABLE IF NOT EXISTS ledger (id char(16) PRIMARY KEY)")
+    values, ledger, stop = city.read_values(ARCHIVE)[0]["db"], Ledger(), Event()
+
+    def write(address: str) -> None:
+        while not stop.wait(0.1):
+            with suppress(pymysql.Error, OSError), closing(connect(city, values, address, 2)) as connection:
+                cursor = connection.cursor()
+                cursor.execute("SELECT @@report_host")
+                (server,) = cursor.fetchone()
+                while not stop.wait(0.05):
+                    cursor.execute("INSERT INTO ledger VALUES (%s)", [key := secrets.token_hex(8)])
+                    ledger.writes[key] = time.monotonic(), server
+
+    threads = [Thread(target=write, args=(address,)) for address in values["addresses"]]
+    for thread in threads:
+        thread.start()
+    try:
+        ledger.wait_for_write(30)
+        yield ledger
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+def build_sysbench(city: ApplicationCity, *argv: str) -> list[str]:
+    """Return sysbench's command line, to be run in `city.scratch`. It connects through the DR site's proxy."""
+    values = city.read_values(ARCHIVE)[0]["db"]
+    # With TLS, sysbench insists on these three files.
+    for name, file in {"cacert": "ca.crt", "client-cert": "host.crt", "client-key": "host.key"}.items():
+        (city.scratch / f"{name}.pem").write_text(city.run_on("entrance-away-1", "cat", f"/etc/govcloud/tls/{file}"))
+    options = {"host": values["addresses"][-1], "db": values["name"], "ssl": "on"}
+    options |= {key: values[key] for key in ("port", "user", "password")}
+    (city.scratch / "sysbench.cnf").write_text("".join(f"mysql-{key}={value}\n" for key, value in options.items()))
+    return [
+        "sysbench",
+        "oltp_write_only",
+        "--config-file=sysbench.cnf",
+        "--db-ps-mode=disable",
+        "--table-size=20000",
+        *argv,
+    ]
+
+
+@contextmanager
+def run_sysbench(city: ApplicationCity) -> Iterator[None]:
+    """Keep sysbench at 40 transactions a second. sysbench exits when it loses its server, so it is started again."""
+    if not query(city, ARCHIVE, "SHOW TABLES LIKE 'sbtest1'"):
+        subprocess.run(build_sysbench(city, "prepare"), cwd=city.scratch, check=True, timeout=300)
+    argv, stop, ends = build_sysbench(city, "--threads=4", "--rate=40", "--time=5", "run"), Event(), list[int]()
+
+    def repeat() -> None:
+        while not stop.wait(0.2):
+            with suppress(subprocess.TimeoutExpired):
+                ends.append(
+                    subprocess.run(argv, cwd=city.scratch, capture_output=True, timeout=15, check=False).returncode
+                )
+
+    (thread := Thread(target=repeat)).start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+    assert 0 in ends, "sysbench never completed a run"

@@ -1,0 +1,134 @@
+"""What a member's agent decides: whether clients are admitted, and how the member gets back into a group."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from playbooks.host.mysql.group import (
+    ALONE,
+    AT_DR,
+    Action,
+    MemberStatus,
+    decide,
+    is_confirmed,
+    list_current_permits,
+    may_serve,
+)
+
+NAMES = ["north", "south", "away"]
+OLD, NEW = "00000001-0000-4000-8000-000000000000", "00000002-0000-4000-8000-000000000000"
+
+
+def build_offline(name, gtids=f"{OLD}:1-10", view=NAMES, **fields):
+    return MemberStatus(name, name == "away", "OFFLINE", executed=gtids, transactions=gtids, last_view=view, **fields)
+
+
+def build_online(name, primary="north", view=NAMES, gtids=f"{OLD}:1-10", group=OLD, **fields):
+    own = build_offline(name, gtids, view, members=dict.fromkeys(view, "ONLINE"), primary=primary, **fields)
+    return replace(own, state="ONLINE", group=group, is_writable=name == primary)
+
+
+def decide_all(*members):
+    return {
+        own.name: decide(own, {one.name: one for one in members if one is not own}, NAMES).action for own in members
+    }
+
+
+def list_starters(*members):
+    return [name for name, action in decide_all(*members).items() if action is Action.START_GROUP]
+
+
+@pytest.mark.parametrize(
+    ("name", "view", "permits", "serves"),
+    [
+        ("north", NAMES, [], True),
+        ("north", ["north", "away"], [], True),
+        ("north", ["north"], [], False),
+        ("north", ["north"], [ALONE], True),
+        ("away", NAMES, [], False),
+        ("away", NAMES, [AT_DR], True),
+        ("away", ["away"], [], False),
+        ("away", ["away"], [AT_DR], False),
+        ("away", ["away"], [ALONE, AT_DR], True),
+    ],
+)
+def test_a_primary_serves_alone_or_at_the_dr_site_only_with_a_permit(name, view, permits, serves) -> None:
+    """MySQL itself would accept writes in all of these cases."""
+    assert may_serve(build_online(name, name, view, permits=permits)) is serves
+
+
+def test_a_primary_that_was_frozen_is_not_confirmed() -> None:
+    """It still believes in its old group, but the others have elected its successor."""
+    stale, successor = build_online("north"), build_online("south", "south", ["south", "away"])
+    assert not is_confirmed(stale, {"south": successor})
+    assert is_confirmed(stale, {"south": build_online("south")})
+
+
+def test_permits_end_with_their_reason() -> None:
+    """A permit that stayed would let the DR member serve after some later failure, without an approval."""
+    permits = [ALONE, AT_DR]
+    assert list_current_permits(build_offline("away", permits=permits)) == permits
+    assert list_current_permits(build_online("away", "away", permits=permits)) == [AT_DR]
+    assert list_current_permits(build_online("away", "north", permits=permits)) == []
+
+
+@pytest.mark.parametrize(("ends", "killed"), [("north south", "south"), ("north away", "away"), ("south away", "away")])
+def test_one_replica_is_killed_when_one_link_is_cut(ends, killed) -> None:
+    """The primary is at north, and is never the one."""
+    cut = set(ends.split())
+    members = [
+        build_online(name, silent_s={other: 3.0 if {name, other} == cut else 0.2 for other in NAMES}) for name in NAMES
+    ]
+    assert [name for name, action in decide_all(*members).items() if action is Action.KILL] == [killed]
+
+
+def test_no_replica_is_killed_when_the_primary_itself_is_gone() -> None:
+    """Both are needed to elect its successor, even if one noticed the failure a little later."""
+    members = (build_online("south", silent_s={"north": 2.6}), build_online("away", silent_s={"north": 1.5}))
+    assert set(decide_all(*members).values()) == {Action.WAIT}
+
+
+def test_the_member_with_the_newest_data_restarts_the_group() -> None:
+    """A newer group counts for more than a longer history, which a takeover has given up."""
+    longer, newer = f"{OLD}:1-50", f"{OLD}:1-10,{NEW}:1-2"
+    assert list_starters(build_offline("north"), build_offline("south", longer), build_offline("away")) == ["south"]
+    assert list_starters(build_offline("north", longer), build_offline("south"), build_offline("away", newer)) == ["away"]
+    assert list_starters(*(build_offline(name, "", []) for name in NAMES)) == ["north"]
+
+
+@pytest.mark.parametrize(
+    ("view", "was_running", "starters"), [(NAMES, True, []), (NAMES[:2], False, []), (NAMES[:2], True, ["north"])]
+)
+def test_two_members_restart_only_if_the_third_can_have_nothing_newer(view, was_running, starters) -> None:
+    """It may have been in their group, or have taken over while their hosts were off."""
+    assert list_starters(*(build_offline(name, view=view, was_running=was_running) for name in NAMES[:2])) == starters
+
+
+def test_a_held_or_emptied_member_blocks_the_restart() -> None:
+    """Either may have had the only copy of the last writes."""
+    others = build_offline("south"), build_offline("away")
+    assert list_starters(build_offline("north", is_held=True), *others) == []
+    assert list_starters(build_offline("north", "", []), *others) == []
+
+
+def test_a_survivor_restarts_alone_only_until_another_member_has_joined_it() -> None:
+    """Afterwards that member may have gone on with the third."""
+    assert list_starters(build_offline("away", view=["away"], permits=[ALONE, AT_DR])) == ["away"]
+    assert list_starters(build_offline("away", view=["away", "north"], permits=[ALONE, AT_DR])) == []
+
+
+@pytest.mark.parametrize(
+    ("own", "purged", "action"),
+    [
+        (f"{OLD}:1-8", "", Action.JOIN),
+        (f"{OLD}:1-8", f"{OLD}:1-9", Action.COPY),
+        (f"{OLD}:1-12", "", Action.COPY),
+        (f"{OLD}:1-10,{NEW}:1-9", "", Action.WAIT),
+    ],
+)
+def test_a_member_joins_or_copies_but_never_gives_up_newer_data(own, purged, action) -> None:
+    """It copies if it has diverged, or if the primary no longer has the logs that it needs."""
+    primary = build_online("away", "away", ["away"], f"{OLD}:1-10,{NEW}:1-5", NEW, purged=purged)
+    assert decide(build_offline("north", own), {"away": primary}, NAMES).action is action

@@ -1,0 +1,194 @@
+"""The `mysql` service kind: single-primary Group Replication, with one member at each of three sites."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from hashlib import sha256
+
+from govcloud.text import Text
+from topology.derived import application_traffic as traffic
+from topology.derived.applications import list_applications
+from topology.derived.data_flows import list_data_flows
+from topology.derived.service_kind import MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
+from topology.failure_model.databases import DatabaseModel
+from topology.failure_model.failure_state import EtcdModel, ServerSlot
+from topology.failure_model.hosts import HostGroup, get_placement, group_hosts
+from topology.model import Cloud, SiteRole
+from topology.model.applications import Artifact
+from topology.model.mysql import MysqlSettings
+from topology.model.mysql_packages import CHANNEL, PACKAGES
+from topology.review.context import ReviewContext, error_rule
+
+NAME = "mysql"
+PORT, GROUP_PORT, STATUS_PORT, CHECK_PORT = 3306, 33061, 8008, 8009
+MAX_ACCOUNT_LENGTH, MIN_RAM_GB, MIN_RTO = 32, 2, 30
+SYSTEM_DATABASES = frozenset({"mysql", "sys", "information_schema", "performance_schema", "root"})
+
+
+def get_settings(cloud: Cloud, name: str) -> MysqlSettings:
+    return cloud.services[name].mysql or MysqlSettings()
+
+
+def name_account(database: str) -> str:
+    if len(database) <= MAX_ACCOUNT_LENGTH:
+        return database
+    return f"{database[: MAX_ACCOUNT_LENGTH - 9]}_{sha256(database.encode()).hexdigest()[:8]}"
+
+
+def list_downloads(cloud: Cloud, name: str) -> list[Artifact]:
+    if archive := get_settings(cloud, name).archive:
+        return [Artifact(**archive.model_dump(), to="/opt/mysql")]
+    return [Artifact(url=f"{CHANNEL}/{one}.conda", sha256=sum_, to="/opt/mysql") for one, sum_ in PACKAGES.items()]
+
+
+def _find_wrong_shape(cloud: Cloud) -> Iterator[Problem]:
+    for name, service in cloud.of_kind(NAME).items():
+        placed = {site: count for site, count in service.placement.items() if count and site in cloud.sites}
+        active = [cloud.sites[site].city for site in placed if cloud.sites[site].role is SiteRole.ACTIVE]
+        if list(placed.values()) != [1, 1, 1] or len(active) != 2 or active[0] != active[1]:
+            message = Text(
+                "a MySQL group has one server at each of two active sites in one city, and one at a DR site",
+                "MySQL 组须在同城两个生产中心和一个灾备中心各有一台服务器",
+            )
+            yield Problem(("services", name, "placement"), message, Text("place it like that", "请按此部署"))
+        if service.sync != "city":
+            message = Text("a MySQL commit always waits for a second site", "MySQL 的提交总是等待第二个中心")
+            yield Problem(("services", name), message, Text("add sync: city", "请添加 sync: city"))
+        if service.flavor.ram_gb < MIN_RAM_GB:
+            message = Text(
+                f"a MySQL server needs {MIN_RAM_GB} GiB of memory", f"MySQL 服务器需要 {MIN_RAM_GB} GiB 内存"
+            )
+            fix = Text(
+                "add flavor: {vcpus: 2, ram_gb: 4, disk_gb: 10}", "请添加 flavor: {vcpus: 2, ram_gb: 4, disk_gb: 10}"
+            )
+            yield Problem(("services", name), message, fix)
+
+
+def _find_missing_build(cloud: Cloud) -> Iterator[Problem]:
+    for name in cloud.of_kind(NAME):
+        archive = get_settings(cloud, name).archive
+        if (archive and bool(archive.url) == bool(archive.file)) or (not archive and cloud.architecture != "amd64"):
+            message = Text(
+                "the archive needs one source; the default build exists only for amd64",
+                "压缩包须有且仅有一个来源；默认构建仅支持 amd64",
+            )
+            fix = Text(
+                "write mysql: {archive: {file: PATH, sha256: SUM}}",
+                "请写 mysql: {archive: {file: 路径, sha256: 校验和}}",
+            )
+            yield Problem(("services", name), message, fix)
+
+
+def _find_unsupported_uses(cloud: Cloud) -> Iterator[Problem]:
+    if not (services := cloud.of_kind(NAME)):
+        return
+    fix = Text("use a service of kind postgresql", "请改用 postgresql 类型的服务")
+    for flow in list_data_flows(cloud):
+        if any(end.service in services for end in flow.ends):
+            message = Text("data flows and waves work only with PostgreSQL", "数据流与迁移批次仅支持 PostgreSQL")
+            yield Problem(("waves", flow.wave) if flow.wave else ("data_flows", flow.name), message, fix)
+    for application in list_applications(cloud):
+        for need in (one for one in application.list_needs("database") if one.service in services):
+            path = (*application.path, "needs", need.key)
+            if need.spec.extensions:
+                yield Problem((*path, "extensions"), Text("MySQL has no extensions", "MySQL 没有扩展"), fix)
+            if need.storage_name in SYSTEM_DATABASES:
+                message = Text(
+                    f"MySQL reserves the name {need.storage_name}", f"{need.storage_name} 是 MySQL 的保留名称"
+                )
+                yield Problem((*path, "name"), message, Text("choose another name", "请另取名称"))
+
+
+def _find_short_rto(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.of_kind(NAME).items():
+        if (tier := context.tier(service.tier)) and tier.rto < MIN_RTO:
+            message = Text(f"a failover of {name} can take {MIN_RTO}s", f"{name} 的切换可能需要 {MIN_RTO}s")
+            fix = Text(f"set an rto of at least {MIN_RTO}s", f"请将 rto 设为不低于 {MIN_RTO}s")
+            yield Problem(("tiers", service.tier or "", "rto"), message, fix)
+
+
+def _build_failure_model(cloud: Cloud, name: str) -> tuple[DatabaseModel, Mapping[ServerSlot, HostGroup]]:
+    city, dr = (get_placement(cloud, cloud.services[name], role) for role in (SiteRole.ACTIVE, SiteRole.DR))
+    model = DatabaseModel(city, dr, EtcdModel((*city, *dr)), sync=True, strict=True, lease_s=0, group_kind=NAME)
+    return model, group_hosts("database", name, (*city, *dr))
+
+
+def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
+    yield KindIngressRule("tcp", GROUP_PORT, SERVICE + name, "the other members of the group")
+    proxies = traffic.list_naming_services(cloud, name)
+    yield from traffic.admit_other_zones(cloud, name, proxies, (PORT, CHECK_PORT), "the proxies of its applications")
+    stores = (store for store in cloud.of_kind("object-store") if name in traffic.list_store_databases(cloud, store))
+    yield from traffic.admit_other_zones(cloud, name, stores, (STATUS_PORT,), "object stores watch for a DR takeover")
+
+
+def _list_backup_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRule]:
+    if cloud.services[service].kind == "object-store":
+        yield from traffic.admit_other_zones(cloud, service, cloud.of_kind(NAME), (8080,), "backups of MySQL")
+
+
+KIND = ServiceKindSpec(
+    needs=(
+        ServiceDependency(
+            "dns", Text("clients reach the primary through its proxies", "客户端经其代理访问主库"), many=True
+        ),
+        ServiceDependency(
+            "object-store", Text("backups go to an object store", "备份存放于 object-store"), optional=True
+        ),
+    ),
+    ingress=(
+        KindIngressRule("tcp", PORT, ZONE, "the proxies, and members that fetch data"),
+        KindIngressRule("tcp", STATUS_PORT, ZONE, "the agents ask each other", last_port=CHECK_PORT),
+        KindIngressRule("tcp", STATUS_PORT, MANAGEMENT, "status, and plans"),
+    ),
+    ingress_of=_list_ingress,
+    ingress_at=_list_backup_ingress,
+    keys=("connections", "mysql"),
+    downloads=list_downloads,
+    name_account=name_account,
+    keeps_data=True,
+    replicates_data=True,
+    is_database=True,
+    drilled=True,
+    shape=_build_failure_model,
+    down=Text("none of its members is left", "没有剩余的成员"),
+    checks=(
+        TopologyCheck(
+            ValidationRule(
+                "T374",
+                Text(
+                    "A mysql service has three servers with 2 GiB or more: two in one city, and one at a DR site.",
+                    "mysql 服务有三台内存不少于 2 GiB 的服务器：同城两台，灾备中心一台。",
+                ),
+            ),
+            _find_wrong_shape,
+            needs_all=True,
+        ),
+        TopologyCheck(
+            ValidationRule(
+                "T375", Text("A mysql service has a build for its hosts.", "mysql 服务须有适用于其主机的构建。")
+            ),
+            _find_missing_build,
+            needs_all=True,
+        ),
+        TopologyCheck(
+            ValidationRule(
+                "T376",
+                Text(
+                    "A MySQL database has no data flows, waves or extensions, and no reserved name.",
+                    "MySQL 数据库不支持数据流、迁移批次与扩展，也不得使用保留名称。",
+                ),
+            ),
+            _find_unsupported_uses,
+            needs_all=True,
+        ),
+    ),
+    reviews=(
+        error_rule(
+            "T585",
+            "The RTO of a mysql service is at least 30 s: MySQL needs 5 s to notice a failure, and then elects.",
+            "mysql 服务的 RTO 不得低于 30 秒：MySQL 需 5 秒发现故障，随后才进行选举。",
+            _find_short_rto,
+        ),
+    ),
+)
