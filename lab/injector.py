@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 
 from govcloud.errors import WrongUsage
 from govcloud.text import Text
@@ -278,11 +278,15 @@ class LabInjector:
         run_in_namespace(machine.edge, "nft", "-f", "-", stdin=build_one_way_rules(machine, match, drop=False))
 
     def _skew_clock(self, kind: str, name: str) -> None:
-        clock.skew_clock(self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem)
+        clock.skew_clock(
+            self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem
+        )
         self._crash_database(kind, name)
 
     def _restore_clock(self, kind: str, name: str) -> None:
-        clock.restore_clock(self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem)
+        clock.restore_clock(
+            self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem
+        )
         self._crash_database(kind, name)
         self._start_database(kind, name)
 

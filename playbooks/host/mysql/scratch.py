@@ -4,36 +4,40 @@ from __future__ import annotations
 
 import shutil
 import struct
-import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
+from uuid import UUID
 
 import pymysql
 
 from playbooks.host.mysql.backup import Repository, Snapshot, require_room
-from playbooks.host.mysql.gtids import subtract_gtids
-from playbooks.host.mysql.server import Server, build_command, feed_client, run_program, stream_output
+from playbooks.host.mysql.gtids import parse_gtids
+from playbooks.host.mysql.server import Server, build_command, run_program
 from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, SOCKET, WORK, Settings, ToolFailed
-from playbooks.host.systemd import systemctl
 
 UNIT = "govcloud-mysql-scratch.service"
 FOLDER = WORK / "scratch"
 SCRATCH_DATA, SCRATCH_SOCKET = FOLDER / "data", FOLDER / "mysql.sock"
+RELAY_LOG = FOLDER / "logs/replay"
 KEEP_S = 4 * 3600
 OPTIONS = (
     "--skip-networking", "--loose-mysqlx=OFF", "--skip-log-bin", "--skip-replica-start", "--event-scheduler=OFF",
-    "--gtid-mode=ON", "--enforce-gtid-consistency", "--partial-revokes=ON", "--performance-schema=OFF",
+    "--gtid-mode=ON", "--enforce-gtid-consistency", "--partial-revokes=ON", "--server-id=99",
     "--secure-file-priv=NULL", "--innodb-flush-log-at-trx-commit=0", "--skip-innodb-doublewrite",
+    "--replica-parallel-workers=0", "--performance-schema-digests-size=0", "--performance-schema-error-size=0",
     "--max-allowed-packet=1G", "--character-set-server=utf8mb4", "--collation-server=utf8mb4_0900_ai_ci",
 )  # fmt: skip
-EVENT_HEADER, GTID_EVENT, TIMESTAMPS_OFFSET, HAS_ORIGINAL = struct.Struct("<IBIIIH"), 33, 42, 1 << 55
+EVENT_HEADER, GTID_BODY = struct.Struct("<IBIIIH"), struct.Struct("<x16sq17x7s7s")
+GTID_EVENT, HAS_ORIGINAL = 33, 0x80
+READ_REPLAY = """SELECT service_state, last_error_message FROM performance_schema.replication_applier_status_by_worker
+    WHERE channel_name = ''"""
 
 
 def remove_scratch() -> None:
-    with suppress(subprocess.CalledProcessError):  # it is not running
-        systemctl("stop", "--quiet", UNIT)
+    with suppress(ToolFailed):  # it is not running
+        run_program(["systemctl", "stop", UNIT], "scratch")
     shutil.rmtree(FOLDER, ignore_errors=True)
 
 
@@ -43,7 +47,7 @@ def create_folder() -> None:
     shutil.chown(FOLDER, "mysql", "mysql")
 
 
-def start_scratch(settings: Settings) -> None:
+def start_scratch(settings: Settings, *options: str) -> None:
     """Start the server on SCRATCH_DATA. It cannot see the live server's files, and its data goes when it stops."""
     properties = (
         *("User=mysql", "Nice=10", "OOMScoreAdjust=500", "NoNewPrivileges=yes", "PrivateTmp=yes", "KillSignal=SIGKILL"),
@@ -51,7 +55,9 @@ def start_scratch(settings: Settings) -> None:
         f"ExecStopPost=/bin/rm -rf {FOLDER}",
     )
     own = (f"--basedir={PROGRAM}", f"--datadir={SCRATCH_DATA}", f"--socket={SCRATCH_SOCKET}", f"--tmpdir={FOLDER}")
-    argv = build_command("mysqld", *own, f"--lower-case-table-names={settings.lower_case_table_names}", *OPTIONS)
+    argv = build_command(
+        "mysqld", *own, f"--lower-case-table-names={settings.lower_case_table_names}", *OPTIONS, *options
+    )
     run_program(
         ["systemd-run", f"--unit={UNIT}", "--collect", *(f"--property={one}" for one in properties), *argv], "scratch"
     )
@@ -71,39 +77,57 @@ def expire_scratch() -> None:
 
 
 def restore_snapshots(settings: Settings, base: Snapshot, logs: Snapshot, at: float, gtids: str = "") -> None:
-    """Start the temporary server with the data of the Unix time `at`, or with exactly the transactions `gtids`."""
+    """Start the temporary server with the data of the Unix time `at`, or with exactly the transactions `gtids`.
+
+    The server applies the logs as if a source had sent them, which is many times faster than mysqlbinlog's SQL.
+    """
     create_folder()
     require_room(base.size + sum(path.stat().st_size for path in DATA.glob("binlog.*")))
-    repository, folder = Repository(settings), FOLDER / "logs"
+    repository = Repository(settings)
     repository.run("restore", "--no-lock", base.id, f"--target={SCRATCH_DATA}")
-    repository.run("restore", "--no-lock", logs.id, f"--target={folder}")
+    repository.run("restore", "--no-lock", logs.id, f"--target={RELAY_LOG.parent}")
+    files, wanted = sorted(RELAY_LOG.parent.iterdir(), key=lambda path: int(path.suffix[1:])), parse_gtids(gtids)
+
+    def is_wanted(source: str, number: int, committed: float) -> bool:
+        return any(first <= number <= last for first, last in wanted.get(source, ())) if gtids else committed <= at
+
+    files, last = truncate_logs(files, is_wanted)
+    files = [path.rename(RELAY_LOG.with_suffix(path.suffix)) for path in files]
+    RELAY_LOG.with_suffix(".index").write_text("".join(f"{path}\n" for path in files), encoding="utf-8")
     run_program(["chown", "--recursive", "mysql:", str(FOLDER)], "scratch")
-    start_scratch(settings)
-    files, limit = sorted(folder.iterdir(), key=lambda path: int(path.suffix[1:])), [f"--include-gtids={gtids}"]
-    if not gtids:
-        files, position = find_stop_position(files, at)
-        limit = [f"--stop-position={position}"]
+    start_scratch(settings, f"--relay-log={RELAY_LOG}")
     with Server(SCRATCH_SOCKET) as server:
-        present = subtract_gtids(server.read_value("SELECT @@gtid_executed"), "")
-    argv = build_command("mysqlbinlog", f"--exclude-gtids={present}", *limit, *map(str, files))
-    feed_client(SCRATCH_SOCKET, "root", "", stream_output(argv, "replay"), "replay")
-    shutil.rmtree(folder)
+        server.run(
+            "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'none', RELAY_LOG_FILE = %s, RELAY_LOG_POS = 4 FOR CHANNEL ''",
+            str(files[0]),
+        )
+        server.run("START REPLICA SQL_THREAD FOR CHANNEL ''")
+        while server.read_value("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)", last):
+            ((state, error),) = server.run(READ_REPLAY)
+            if state != "ON":
+                raise ToolFailed("replay", f"the binary logs cannot be applied: {error[:300]}")
+        server.run("STOP REPLICA FOR CHANNEL ''")
+    for path in files:
+        path.unlink(missing_ok=True)
 
 
-def find_stop_position(files: Sequence[Path], at: float) -> tuple[list[Path], int]:
-    """Return the binary logs up to the first transaction that committed after `at`, and its offset in the last one.
+def truncate_logs(files: Sequence[Path], is_wanted: Callable[[str, int, float], bool]) -> tuple[list[Path], str]:
+    """Cut binary logs off before the first unwanted transaction. Return the files that remain, and their last GTID.
 
-    mysqlbinlog's own --stop-datetime counts whole seconds, and goes by the start of a statement.
+    `is_wanted` gets a transaction's group, number and commit time. MySQL's own tools count only whole seconds.
     """
+    last = ""
     for index, path in enumerate(files):
-        with path.open("rb") as file:
+        with path.open("r+b") as file:
             position = file.seek(4)
             while header := file.read(EVENT_HEADER.size):
                 _, kind, _, size, _, _ = EVENT_HEADER.unpack(header)
                 if kind == GTID_EVENT:
-                    stamps = file.read(size - EVENT_HEADER.size)[TIMESTAMPS_OFFSET:]
-                    here = int.from_bytes(stamps[:7], "little")
-                    if (int.from_bytes(stamps[7:14], "little") if here & HAS_ORIGINAL else here) > at * 1e6:
-                        return list(files[: index + 1]), position
+                    source, number, stamp, original = GTID_BODY.unpack(file.read(GTID_BODY.size))
+                    microseconds = int.from_bytes(original if stamp[-1] & HAS_ORIGINAL else stamp, "little")
+                    if not is_wanted(group := str(UUID(bytes=source)), number, microseconds / 1e6):
+                        file.truncate(position)
+                        return list(files[: index + 1]), last
+                    last = f"{group}:{number}"
                 position = file.seek(position + size)
-    return list(files), files[-1].stat().st_size
+    return list(files), last

@@ -90,7 +90,7 @@ class Agent:
                 sentinel.sentinel_set(cache, option, value)
 
     def _follow_takeover(self, cache: str, elected: str, *, may_take_over: bool) -> bool:
-        """Return whether this host serves a cache alone. It is emptied before and after: its keys are of another time."""
+        """Return whether this host serves a cache alone. It is emptied before and after, as its keys are stale."""
         mark = HOME / cache / "alone"
         if may_take_over and not mark.exists():
             self._servers[cache].execute_command("REPLICAOF", "NO", "ONE")

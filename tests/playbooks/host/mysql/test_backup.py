@@ -7,7 +7,10 @@ from playbooks.host.mysql.backup import BASE, DAY_S, LOGS, Snapshot, choose_snap
 
 def test_a_copy_with_writes_that_a_takeover_lost_is_not_used_afterwards() -> None:
     """The city's last copy has transactions 1 to 30, but the DR site went on from 20."""
-    first, diverged = Snapshot("1", "north", BASE, 10, "a:1-5", "a:1-5"), Snapshot("2", "north", BASE, 20, "a:1-30", "a:1-30")
+    first, diverged = (
+        Snapshot("1", "north", BASE, 10, "a:1-5", "a:1-5"),
+        Snapshot("2", "north", BASE, 20, "a:1-30", "a:1-30"),
+    )
     before, after = Snapshot("3", "north", LOGS, 25, "", "a:1-32"), Snapshot("4", "away", LOGS, 50, "", "a:1-20,b:1-9")
     snapshots = [first, diverged, before, after]
     assert choose_snapshots(snapshots, 22) == (diverged, before)
@@ -17,7 +20,10 @@ def test_a_copy_with_writes_that_a_takeover_lost_is_not_used_afterwards() -> Non
 
 def test_logs_with_a_gap_after_the_copy_are_not_used() -> None:
     """A restore from them would silently lack transactions 6 to 8."""
-    snapshots = [Snapshot("1", "north", BASE, 10, "a:1-5", "a:1-5"), Snapshot("2", "north", LOGS, 30, "a:1-8", "a:1-20")]
+    snapshots = [
+        Snapshot("1", "north", BASE, 10, "a:1-5", "a:1-5"),
+        Snapshot("2", "north", LOGS, 30, "a:1-8", "a:1-20"),
+    ]
     assert choose_snapshots(snapshots, 20) is None
 
 

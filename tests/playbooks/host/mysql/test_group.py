@@ -94,7 +94,9 @@ def test_the_member_with_the_newest_data_restarts_the_group() -> None:
     """A newer group counts for more than a longer history, which a takeover has given up."""
     longer, newer = f"{OLD}:1-50", f"{OLD}:1-10,{NEW}:1-2"
     assert list_starters(build_offline("north"), build_offline("south", longer), build_offline("away")) == ["south"]
-    assert list_starters(build_offline("north", longer), build_offline("south"), build_offline("away", newer)) == ["away"]
+    assert list_starters(build_offline("north", longer), build_offline("south"), build_offline("away", newer)) == [
+        "away"
+    ]
     assert list_starters(*(build_offline(name, "", []) for name in NAMES)) == ["north"]
 
 
