@@ -30,9 +30,11 @@ TEST_WRITE = "INSERT INTO test_write VALUES (1, 1) ON DUPLICATE KEY UPDATE n = n
 class StatementFailed(NoAnswer):
     """A statement failed with the error `number`. The message has no more, because MySQL's own can quote data."""
 
+    code = "database-query-failed"
+
     def __init__(self, number: int) -> None:
         what = Text(f"the statement failed (MySQL error {number})", f"SQL 语句执行失败（MySQL 错误 {number}）")
-        super().__init__(what, code="database-query-failed")
+        super().__init__(what)
         self.number = number
 
 

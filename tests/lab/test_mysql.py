@@ -177,6 +177,39 @@ def test_the_dr_member_never_serves_alone_and_the_group_restarts_by_itself(city:
     }
 
 
+def test_a_member_that_missed_purged_logs_copies_the_primary(city: ApplicationCity) -> None:
+    """It has not diverged, so it saves nothing."""
+    primary = name_member(wait_for_group(city))
+    before = read_members(city)["away"]["saved"]
+    with keep_writing(city) as ledger:
+        with inject(city, "stop-database", "host", name_member("away")):
+            ledger.wait_for_write(30)
+            purge = "FLUSH BINARY LOGS; DO SLEEP(2); PURGE BINARY LOGS BEFORE NOW()"
+            city.run_on(primary, "/opt/govcloud/mysql/bin/mysql", "--socket=/run/mysql/mysql.sock", "-e", purge)
+        wait_for_group(city)
+        assert ledger.list_lost(city) == []
+    away = read_members(city)["away"]
+    assert (away["copied"] > 0, away["saved"]) == (True, before)
+
+
+def test_a_slow_dr_link_and_an_oversized_transaction_do_not_hold_up_other_writes(city: ApplicationCity) -> None:
+    """A commit that waited for the DR member would take at least 0.1 s."""
+    wait_for_group(city)
+    query(city, ARCHIVE, "CREATE TABLE IF NOT EXISTS large (id int PRIMARY KEY, data longblob)")
+    with keep_writing(city) as ledger:
+        with inject(city, "slow-50ms", "link", "north-away-two", "south-away-three"):
+            time.sleep(3)
+            began = time.monotonic()
+            query(city, ARCHIVE, *["REPLACE INTO large VALUES (0, UUID())"] * 200)
+            print(f"{(time.monotonic() - began) * 5:.0f} ms a commit")
+            assert time.monotonic() - began < 20
+        rows = ", ".join(f"({number}, REPEAT('x', 50 << 20))" for number in (1, 2, 3))
+        with pytest.raises(pymysql.OperationalError, match="3100"):
+            query(city, ARCHIVE, f"INSERT INTO large VALUES {rows}")
+        ledger.wait_for_write(30)
+        assert ledger.list_lost(city) == []
+
+
 def test_an_account_reaches_only_its_own_database(city: ApplicationCity) -> None:
     """The settings that the topology declares are in force, too."""
     wait_for_group(city)
@@ -251,7 +284,7 @@ def test_one_restore_brings_back_the_rows_and_files_of_wordpress(city: Applicati
 def test_an_old_dump_is_reported_and_loaded(city: ApplicationCity, tmp_path: Path) -> None:
     """A truncated dump, or GBK that calls itself UTF-8, is refused and changes nothing."""
     wait_for_group(city)
-    query(city, ARCHIVE, "DROP TABLE IF EXISTS ledger, sbtest1, sys_log")
+    query(city, ARCHIVE, "DROP TABLE IF EXISTS large, ledger, sbtest1, sys_log")
     dump, content = tmp_path / "old.sql.gz", OLD_DUMP.encode("gbk")
     options = (ARCHIVE, "db", "--from", dump, "--yes", "--json")
     for bad in (content.partition(b"DELIMITER")[0], content.replace(b"NAMES gbk", b"NAMES utf8")):

@@ -29,5 +29,5 @@ class MysqlSettings(Strict):
 
     lower_case_table_names: Annotated[int, Field(ge=0, le=1, strict=True)] = 0
     sql_mode: tuple[SqlMode, ...] | None = None
-    time_zone: Annotated[str, StringConstraints(pattern=r"^[+-](0[0-9]|1[0-3]):[0-5][0-9]$")] = "+00:00"
+    time_zone: Annotated[str, StringConstraints(pattern=r"^(\+|-)(0[0-9]|1[0-3]):[0-5][0-9]$")] = "+00:00"
     archive: ServerArchive | None = None
