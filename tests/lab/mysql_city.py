@@ -19,6 +19,9 @@ import pymysql
 from govcloud.errors import GovcloudError
 from govcloud.polling import wait_until
 from tests.lab.application_city import ApplicationCity
+from tests.lab.command import Govcloud
+from tests.lab.serve.approvers import create_approvers
+from tests.lab.serve.on_call import OnCallOperator
 
 TOPOLOGY = Path(__file__).parent / "mysql_city.yaml"
 SERVICE, WORDPRESS, WIKI, ARCHIVE = "content", "petitions-site", "petitions-wiki", "petitions-archive"
@@ -163,3 +166,23 @@ def run_sysbench(city: ApplicationCity) -> Iterator[None]:
         stop.set()
         thread.join()
     assert 0 in ends, "sysbench never completed a run"
+
+
+@contextmanager
+def inject(city: ApplicationCity, fault: str, kind: str, *names: str) -> Iterator[float]:
+    """Yield the time at which the fault began, and heal it afterwards."""
+    try:
+        began = time.monotonic()
+        for name in names:
+            city.injector.inject(fault, kind, name)
+        yield began
+    finally:
+        for name in names:
+            city.injector.heal(fault, kind, name)
+
+
+def create_operator(city: ApplicationCity, folder: Path) -> OnCallOperator:
+    govcloud = Govcloud(Path(), Path())
+    govcloud.environ = city.environ
+    folder.mkdir(exist_ok=True)
+    return OnCallOperator(govcloud, city.path, create_approvers(folder, city.path, ("li.na", "chen.jing")))

@@ -9,7 +9,6 @@ import gzip
 import statistics
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -19,13 +18,14 @@ import pytest
 
 from govcloud.polling import wait_until
 from tests.lab.application_city import ApplicationCity, list_ready_instances, open_application_city
-from tests.lab.command import Govcloud
 from tests.lab.mysql_city import (
     ARCHIVE,
     SERVICE,
     TOPOLOGY,
     WIKI,
     WORDPRESS,
+    create_operator,
+    inject,
     keep_writing,
     name_member,
     query,
@@ -34,8 +34,6 @@ from tests.lab.mysql_city import (
     wait_for_group,
 )
 from tests.lab.ransomware import restore_with_approval
-from tests.lab.serve.approvers import create_approvers
-from tests.lab.serve.on_call import OnCallOperator
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
@@ -82,26 +80,6 @@ def city() -> Iterator[ApplicationCity]:
         opened.add_application("petitions", "site", "wordpress")
         opened.add_application("petitions", "wiki", "mediawiki")
         yield opened
-
-
-@contextmanager
-def inject(city: ApplicationCity, fault: str, kind: str, *names: str) -> Iterator[float]:
-    """Yield the time at which the fault began, and heal it afterwards."""
-    try:
-        began = time.monotonic()
-        for name in names:
-            city.injector.inject(fault, kind, name)
-        yield began
-    finally:
-        for name in names:
-            city.injector.heal(fault, kind, name)
-
-
-def create_operator(city: ApplicationCity, folder: Path) -> OnCallOperator:
-    govcloud = Govcloud(Path(), Path())
-    govcloud.environ = city.environ
-    folder.mkdir(exist_ok=True)
-    return OnCallOperator(govcloud, city.path, create_approvers(folder, city.path, ("li.na", "chen.jing")))
 
 
 def move_primary(city: ApplicationCity, site: str) -> None:
