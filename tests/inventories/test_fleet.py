@@ -22,6 +22,7 @@ VIEWS = {
     Component.ETCD: "etcd",
     Component.FAILOVER_AGENT: "failover_agent",
     Component.MONITORING: "monitoring",
+    Component.MYSQL: "mysql",
     Component.OBJECT_STORE: "object_store",
     Component.PACKAGE_REPOSITORY: "package_repository",
     Component.PATRONI: "patroni",
@@ -41,6 +42,8 @@ def full_fleet() -> Fleet:
     topology = application_clouds.topology(
         citizen_db=clouds.service("postgresql", tier="critical", sync="city", pooler="session", volume_gb=20),
         permits=clouds.service("app", uses=["files"]),
+        content=clouds.service("mysql", sync="city", flavor={"vcpus": 1, "ram_gb": 2, "disk_gb": 10}),
+        caches=clouds.service("redis", department="roads"),
         watch=clouds.service("monitoring", webhook="http://pager.example/"),
     )
     topology["tiers"]["critical"]["full_backup"] = "daily"

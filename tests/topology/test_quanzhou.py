@@ -145,7 +145,11 @@ def test_quanzhou_every_application_runs_at_both_active_sites(cloud: Cloud) -> N
 
 def test_quanzhou_services_run_at_all_sites(cloud: Cloud) -> None:
     """Each service has one server per site, and the database replicates synchronously within the city."""
-    assert {service.kind for service in cloud.declared_services.values()} == set(get_args(ServiceKind)) - {"monitoring"}
+    assert {service.kind for service in cloud.declared_services.values()} == set(get_args(ServiceKind)) - {
+        "monitoring",
+        "mysql",
+        "redis",
+    }
     assert all(service.placement == dict.fromkeys(cloud.sites, 1) for service in cloud.services.values())
     database = cloud.services["citizen-db"]
     assert (database.sync, database.tier, cloud.tiers["critical"].rpo) == ("city", "critical", 0)

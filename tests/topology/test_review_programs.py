@@ -12,7 +12,7 @@ import yaml
 
 from tests.topology.application_town import write_files
 from tests.topology.changes import load_cases
-from tests.topology.prefecture import NOTES, review_prefecture
+from tests.topology.prefecture import NOTES, PREFECTURE, review_prefecture
 from tests.topology.town import ROOT
 
 WITH_FILES = {
@@ -77,10 +77,21 @@ def test_heap_is_judged_by_each_applications_servers(tmp_path: Path) -> None:
 def test_example_application_has_no_finding(example: Path, tmp_path: Path) -> None:
     """Real configuration files and scripts are the test for false alarms."""
     text = example.read_text(encoding="utf-8").replace("database: database", "database: records")
+    hosts = {key: yaml.safe_load(PREFECTURE)["services"]["records"][key] for key in ("department", "placement", "tier")}
+    services = {
+        "services.mysql": {
+            "kind": "mysql",
+            "sync": "city",
+            "volume_gb": 20,
+            "flavor": {"vcpus": 1, "ram_gb": 2, "disk_gb": 10},
+        },
+        "services.redis": {"kind": "redis"},
+    }
+    needed = {key: service | hosts for key, service in services.items() if "database: mysql" in text}
     application = yaml.safe_load(text.replace("store: objects", "store: files")) | {"template": "small", "tier": "low"}
     shutil.copytree(example.with_name("files"), tmp_path / "files", ignore=shutil.ignore_patterns("__pycache__"))
 
-    assert review_prefecture(tmp_path, {NOTES: application}) == []
+    assert review_prefecture(tmp_path, {**needed, NOTES: application}) == []
 
 
 @pytest.mark.parametrize(

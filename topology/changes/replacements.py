@@ -12,6 +12,7 @@ from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import get_kind_spec
 from topology.language.source import read_head
 from topology.model import RELEASES, Image
+from topology.model.mysql import MysqlSettings
 
 _LFS_POINTER = b"version https://git-lfs"
 _MIGRATE = Text(
@@ -23,6 +24,7 @@ _MIGRATE = Text(
 def find_replacements(change: TopologyChange) -> Iterator[Harm]:
     """Yield a warning for each resource that a topology change re-creates, or that cannot be changed in place."""
     yield from _find_changed_kinds(change)
+    yield from _find_changed_mysql(change)
     yield from _find_site_changes(change)
     for pair in change.workloads:
         if pair.keeps_servers:
@@ -146,6 +148,21 @@ def _find_incompatible_images(change: TopologyChange, pair: WorkloadChange) -> I
             f"{name} 由 {old.release} 降级到 {new.release}，旧版软件可能无法读取其数据",
         )
         yield Harm(REFUSED_CHANGE, path, message)
+
+
+def _find_changed_mysql(change: TopologyChange) -> Iterator[Harm]:
+    """Yield a warning for each setting of a MySQL service on which its stored data depends."""
+    for name, old, new in change.pair_services():
+        was, now, path = old.mysql or MysqlSettings(), new.mysql or MysqlSettings(), ("services", name, "mysql")
+        for key in ("lower_case_table_names", "time_zone"):
+            if getattr(was, key) != getattr(now, key):
+                message = Text(
+                    f"the data of {name} was written with another {key}", f"{name} 的数据是按另一 {key} 写入的"
+                )
+                yield Harm(REFUSED_CHANGE, (*path, key), message, Text("keep the earlier value", "请保留原值"))
+        if was.archive and not now.archive:
+            message = Text(f"{name} would return to the old default build", f"{name} 将退回较旧的默认构建")
+            yield Harm(REFUSED_CHANGE, (*path, "archive"), message, Text("keep the archive", "请保留该压缩包"))
 
 
 def _find_switched_dependencies(change: TopologyChange) -> Iterator[Harm]:

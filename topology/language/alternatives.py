@@ -28,18 +28,18 @@ _ADVICE_BY_KEY: dict[str, tuple[tuple[str, Text], ...]] = {
         ),
         (
             (
-                "mysql|mariadb|oracle|sqlserver|mssql|db2|dameng|dm|kingbase(es)?|(open)?gauss(db)?|oceanbase|tidb|gbase"
+                "oracle|sqlserver|mssql|db2|dameng|dm|kingbase(es)?|(open)?gauss(db)?|oceanbase|tidb|gbase"
                 "|highgo|polardb|tdsql|mongo(db)?"
             ),
             Text(
-                "the replicated database is kind: postgresql; a department runs any other as an application with "
-                "`data: own-replication`",
-                "有副本的数据库为 kind: postgresql；其他数据库由部门作为应用自行运行，并写 `data: own-replication`",
+                "the replicated databases are kind: postgresql and kind: mysql; a department runs any other as an "
+                "application with `data: own-replication`",
+                "有副本的数据库为 postgresql 与 mysql；其他数据库由部门作为应用自行运行，并写 `data: own-replication`",
             ),
         ),
         (
             (
-                "redis|valkey|memcached?|cache|kafka|rocketmq|rabbitmq|activemq|mq|elasticsearch|es|nacos|zookeeper|consul"
+                "memcached?|kafka|rocketmq|rabbitmq|activemq|mq|elasticsearch|es|nacos|zookeeper|consul"
                 "|ldap|kubernetes|k8s|docker|tomcat|tongweb|weblogic|web|application"
             ),
             _OWN_SERVERS,
@@ -54,7 +54,7 @@ _VALUE_BY_KEY: dict[str, dict[str, str]] = {
     "services.kind": {
         "postgresql": "pg|pgsql|db|database|sql|rds|patroni",
         "mysql": "mariadb|mgr|innodb|percona",
-        "redis": "cache|valkey|sentinel|memcached?",
+        "redis": "cache|valkey|sentinel",
         "object-store": "s3|oss|obs|cos|minio|ceph|swift|fastdfs|storage|backups?",
         "monitoring": "prometheus|grafana|zabbix|alertmanager|metrics|logs?|logging",
         "dns": "gslb|lb|slb|loadbalancer|haproxy|nginx|proxy|bind|powerdns",

@@ -24,7 +24,7 @@ STALL_TIMEOUT_S = 60
 
 @dataclass(frozen=True)
 class BundleArtifact:
-    """A file or archive that an application's program needs and that the offline bundle must contain.
+    """A file or archive that an application's program or a service needs and that the offline bundle must contain.
 
     `key` is the artifact's key path in the topology, and `folder` is the directory of the topology file.
     """
@@ -131,8 +131,8 @@ def _require_size_within_limit(artifact: BundleArtifact, size: int) -> None:
     if size > MAX_ARTIFACT_BYTES:
         limit = MAX_ARTIFACT_BYTES >> 20
         what = Text(
-            f"application {artifact.application}: the artifact {artifact.source} is larger than {limit} MiB",
-            f"应用 {artifact.application}：制品 {artifact.source} 超过 {limit} MiB",
+            f"{artifact.application}: the artifact {artifact.source} is larger than {limit} MiB",
+            f"{artifact.application}：制品 {artifact.source} 超过 {limit} MiB",
         )
         fix = Text("split the artifact, or keep its data in a bucket", "请拆分该制品，或将其数据放入存储桶")
         raise InputInvalid(what, code="artifact-too-large", where=artifact.key, fix=fix)
@@ -140,9 +140,9 @@ def _require_size_within_limit(artifact: BundleArtifact, size: int) -> None:
 
 def _build_checksum_error(artifact: BundleArtifact, actual: str) -> InputInvalid:
     what = Text(
-        f"application {artifact.application}: the SHA-256 of {artifact.source} is {actual},"
+        f"{artifact.application}: the SHA-256 of {artifact.source} is {actual},"
         f" but the topology expects {artifact.spec.sha256}",
-        f"应用 {artifact.application}：{artifact.source} 的 SHA-256 为 {actual}，而拓扑要求 {artifact.spec.sha256}",
+        f"{artifact.application}：{artifact.source} 的 SHA-256 为 {actual}，而拓扑要求 {artifact.spec.sha256}",
     )
     fix = Text(
         "compare both values with the checksum that the publisher gives, then correct `sha256` or the source",
@@ -153,8 +153,8 @@ def _build_checksum_error(artifact: BundleArtifact, actual: str) -> InputInvalid
 
 def _build_download_error(artifact: BundleArtifact, reason: str) -> OutsideFailed:
     what = Text(
-        f"application {artifact.application}: {artifact.source} could not be downloaded: {reason}",
-        f"应用 {artifact.application}：无法下载 {artifact.source}：{reason}",
+        f"{artifact.application}: {artifact.source} could not be downloaded: {reason}",
+        f"{artifact.application}：无法下载 {artifact.source}：{reason}",
     )
     fix = Text(
         "check the URL and the network, or put the file beside the topology and name it with `file`",
@@ -165,8 +165,8 @@ def _build_download_error(artifact: BundleArtifact, reason: str) -> OutsideFaile
 
 def _build_file_error(artifact: BundleArtifact, reason: Text) -> InputInvalid:
     what = Text(
-        f"application {artifact.application}: the artifact {artifact.source} {reason.en}",
-        f"应用 {artifact.application}：制品 {artifact.source} {reason.zh}",
+        f"{artifact.application}: the artifact {artifact.source} {reason.en}",
+        f"{artifact.application}：制品 {artifact.source} {reason.zh}",
     )
     fix = Text(
         "`file` must name a regular file inside the topology's folder", "`file` 须为拓扑文件所在文件夹内的普通文件"

@@ -238,6 +238,12 @@ def test_concurrent_additions_are_all_kept(town: Path) -> None:
 def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path, example: Path) -> None:
     """The first steps of docs/applications.md work."""
     path = write_template(tmp_path / "mycity")[0]
+    if "database: mysql" in example.read_text(encoding="utf-8"):
+        common = "tier: critical, department: data-bureau, placement: {east: 1, west: 1, remote: 1}"
+        common += ", drills: {allow: [service, host, partition, site]}"
+        mysql = f"kind: mysql, {common}, sync: city, volume_gb: 20, flavor: {{vcpus: 2, ram_gb: 4, disk_gb: 10}}"
+        services = f"\nservices:\n  content: {{{mysql}}}\n  caches: {{kind: redis, {common}}}\n"
+        path.write_text(path.read_text(encoding="utf-8").replace("\nservices:\n", services), encoding="utf-8")
 
     run(
         "add", path, "health", "tickets", "--template", "small-app", "--tier", "standard", "--from", example.parent.name

@@ -64,12 +64,15 @@ def test_package_imports_nothing_else_of_the_project():
 
 
 def test_programs_of_the_system_interpreter_need_no_library():
-    """Only the application's agent has libraries from Debian; the others are in virtual environments."""
+    """Only the agents of applications, MySQL and Redis have libraries from Debian; the others have environments."""
     files = build_host_package()
     for name, (interpreter, module) in PROGRAMS.items():
         texts = (files[one.replace(".", "/") + ".py"] for one in list_needed_modules(f"{PACKAGE}.{module}"))
         libraries = {one.split(".")[0] for text in texts for one in list_imports(text)} - sys.stdlib_module_names
-        assert interpreter != SYSTEM or libraries <= {"playbooks"}, name
+        assert interpreter != SYSTEM or libraries <= {
+            "playbooks",
+            {"mysql": "pymysql", "redis": "redis"}.get(module.split(".")[0]),
+        }, name
 
 
 def test_every_program_that_is_named_by_its_path_exists():

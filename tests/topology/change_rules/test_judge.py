@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from tests.lab.mysql_city import TOPOLOGY as MYSQL_CITY
 from tests.topology.change_rules.prefecture import (
     PREFECTURE,
     load_table,
@@ -41,8 +42,10 @@ KEYS_WITHOUT_CASE = {
     "Probe": "headers login cleanup timeout encoding",
     # These affect only future resources, or the review of the result judges every value.
     "Site": "volume_zone limits", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
-    "Service": "ttl", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
-    "Opening": "protocol", "Need": "secret application",
+    "Service": "ttl mysql", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
+    "Opening": "protocol", "Need": "secret application cache memory_mb",
+    # These have their cases in test_mysql_settings_that_the_data_depends_on_cannot_change.
+    "MysqlSettings": "*", "ServerArchive": "*",
     # These need another base revision, and have their cases in test_guard_rails.py.
     "Rehearsals": "*", "RehearsalWindow": "*", "Blackout": "*", "DrillConsent": "stop_if_down",
     # These have their cases in test_network_flows.py.
@@ -76,6 +79,29 @@ def test_harmless_change_has_no_finding(name: str, tmp_path: Path) -> None:
     review = review_edits(tmp_path, HARMLESS[name], with_failures=name in AFFECTING_FAILURES)
 
     assert review.findings == (), read(tmp_path / "head" / "prefecture.yaml").findings
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "keys"),
+    [
+        ("lower_case_table_names: 1", "lower_case_table_names: 0", ["lower_case_table_names"]),
+        ('"+08:00"', '"+00:00"', ["time_zone"]),
+        (f", archive: {{file: mysql.tar.xz, sha256: {'a' * 64}}}", "", ["archive"]),
+        ("a" * 64, "b" * 64, []),
+    ],
+)
+def test_mysql_settings_that_the_data_depends_on_cannot_change(
+    old: str, new: str, keys: list[str], tmp_path: Path
+) -> None:
+    """Another archive is a routine upgrade."""
+    archive = f", archive: {{file: mysql.tar.xz, sha256: {'a' * 64}}}"
+    text = MYSQL_CITY.read_text(encoding="utf-8").replace('"+08:00"', f'"+08:00"{archive}')
+    (base := tmp_path / "base.yaml").write_text(text, encoding="utf-8")
+    (head := tmp_path / "head.yaml").write_text(text.replace(old, new), encoding="utf-8")
+
+    assert [finding.path for finding in review_files(head, base).findings] == [
+        f"services.content.mysql.{key}" for key in keys
+    ]
 
 
 def test_cases_cover_every_rule_and_key() -> None:

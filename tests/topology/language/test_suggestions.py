@@ -78,9 +78,9 @@ def test_different_word_with_similar_letters_is_not_suggested(word: str, known: 
     ("path", "value", "pointer"),
     [
         ("services.files.kind", "nfs", "folder: PATH"),
-        ("services.files.kind", "MySQL-8", "kind: postgresql"),
+        ("services.files.kind", "Oracle-19", "kind: postgresql"),
         ("services.files.kind", "oracle", "kind: postgresql"),
-        ("services.files.kind", "redis", "application"),
+        ("services.files.kind", "kafka", "application"),
         ("services.files.kind", "minio", "kind: object-store"),
         ("sites.far.role", "inactive", "role: dr"),
         ("links.0.kind", "mpls", "kind: leased"),

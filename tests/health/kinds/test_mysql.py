@@ -1,0 +1,43 @@
+"""The health rules of a MySQL group."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+
+import pytest
+
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from health.kinds.mysql import RULES, GroupView
+from tests.playbooks.host.mysql.test_group import NAMES, build_online
+
+
+def judge(**changes):
+    members = {name: build_online(name, is_serving=name == "north") for name in NAMES}
+    members["south"] = replace(members["south"], backup={"until": time.time()})  # the primary before a failover
+    for name, change in changes.items():
+        members[name] = change if isinstance(change, Unknown) else replace(members[name], **change)
+    view = GroupView("content", members, has_backups=True)
+    return {(rule.id, str(finding.verdict)) for rule in RULES for finding in rule.evaluate(view)}
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({}, set()),
+        ({"north": {"is_serving": False}}, {("S42", "fail")}),
+        ({"away": {"is_serving": True}}, {("S42", "fail")}),
+        ({"north": Unknown(Text("timeout", "超时"))}, {("S42", "unknown"), ("S43", "unknown")}),
+        ({"away": {"state": "RECOVERING"}}, {("S43", "fail")}),
+        ({"north": {"members": {"north": "ONLINE", "south": "ONLINE"}}}, {("S43", "fail")}),
+        ({"away": {"stall": "volume-stalled"}}, {("S43", "fail")}),
+        ({"away": {"lag_s": 31}}, {("S44", "fail")}),
+        ({"south": {"backup": {"until": 1}}}, {("S45", "fail")}),
+        ({"north": {"unwritable": ["a.b"]}}, {("S46", "warning")}),
+        ({"south": {"saved": [{"path": "x.sql", "transactions": 2}]}}, {("S47", "warning")}),
+    ],
+)
+def test_each_fault_has_its_rule(changes, expected) -> None:
+    """A member that calls itself online counts only if the primary agrees."""
+    assert judge(**changes) == expected
