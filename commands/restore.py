@@ -165,14 +165,11 @@ def rebuild_cluster(
     console: Console, service: RestoreService, at: datetime | None, approval: Path | None, *, yes: bool
 ) -> int:
     from operations.restore.rebuild import rebuild_cluster
+    from operations.restore.request import RestoreRequest
 
-    if service.is_mysql:
-        what = Text("a MySQL service is not rebuilt with --rebuild", "MySQL 服务不使用 --rebuild 重建")
-        fix = Text(
-            "deploy it with empty volumes, then use --at and --put-back",
-            "请以空数据卷重新部署，再使用 --at 与 --put-back",
-        )
-        raise WrongUsage(what, code="restore-unsupported", where=service.name, fix=fix)
+    if service.engine:
+        request = RestoreRequest(at or service.engine.find_rebuild_time(service), put_back=True, approval=approval)
+        return restore_to_time(console, service, request, yes=yes)
     confirm = partial(
         require_confirmation, console, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes
     )

@@ -19,7 +19,8 @@ from topology.derived.applications import (
     find_dns_service,
 )
 from topology.derived.hostnames import service_domain
-from topology.kinds import mysql, object_store
+from topology.derived.service_kind import get_kind_spec
+from topology.kinds import object_store
 from topology.model import Cloud, SiteRole
 
 S3_REGION = "us-east-1"
@@ -91,11 +92,9 @@ def _describe_database(
     proxies.sort(key=lambda proxy: cloud.sites[proxy["site"]].role is SiteRole.DR)
     host, port = f"{need.service}.{service_domain(cloud)}", proxies[0]["port"]
     addresses = [proxy["address"] for proxy in proxies]
-    if cloud.services[str(need.service)].kind == mysql.NAME:
-        user, location = mysql.name_account(name), f"{host}:{port}/{name}"
-        login = {"host": host, "port": port, "name": name, "user": user, "password": password, "addresses": addresses}
-        urls = {"url": f"mysql://{user}:{password}@{location}", "jdbc_url": f"jdbc:mysql://{location}?sslMode=REQUIRED"}
-        return login | {"sslmode": "VERIFY_IDENTITY", "sslrootcert": ca_file} | urls
+    if describe_login := get_kind_spec(cloud.services[str(need.service)].kind).describe_login:
+        login = {"host": host, "port": port, "name": name, "password": password, "addresses": addresses}
+        return login | {"sslrootcert": ca_file} | describe_login(login)
     tls = {"sslmode": "verify-full", "sslrootcert": ca_file}
     libpq = {**tls, "connect_timeout": CONNECT_TIMEOUT_SECONDS, **DEAD_PEER_OPTIONS}
     # libpq connects to `hostaddr` and verifies `host`. The database's certificate does not name the proxies' addresses.

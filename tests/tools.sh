@@ -53,6 +53,7 @@ has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"
 ls /usr/share/postgresql/*/extension/postgis.control >/dev/null 2>&1 || installed="$installed postgresql-postgis"
 has chromium-headless-shell chromium chromium-browser google-chrome chrome || installed="$installed chromium-headless-shell"
+has sysbench || installed="$installed sysbench"
 has shellcheck || installed="$installed shellcheck"
 has pre-commit || installed="$installed pre-commit"
 # These packages are only unpacked, because installing them would enable their services.

@@ -39,8 +39,8 @@ def load_data(
     console: Console, path: Path, name: str, need: str, source: Path, approval: Path | None, *, yes: bool
 ) -> int:
     from commands.restore import finish_report, require_confirmation, show_applied_changes
-    from operations.load_dump import find_mysql_need, load_dump
     from operations.load_files import load_files
+    from operations.restore.mysql_dumps import find_mysql_need, load_dump
     from operations.restore.service import open_application
 
     found: dict[str, list[str]] = {}

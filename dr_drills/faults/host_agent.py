@@ -142,7 +142,7 @@ class HostFaults:
         action, units = record["action"], record["units"]
         if action == "stall" and not self._control_volume(FIFREEZE):
             self._write({**record, "action": "", "units": {}})  # The undo must not end a freeze for a snapshot.
-            raise FaultRefused("the database has no volume of its own, or it is already frozen")
+            raise FaultRefused("the database's directory is not a volume of its own, or is already frozen")
         if action in {"stop", "kill"} and DATABASE_UNIT in units:
             (self._root / BOOT_CHECK_MARKER).unlink(missing_ok=True)
         if action in {"freeze", "freeze-all"}:

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
-from dr_drills.workloads import mysql
 from dr_drills.workloads.app_clients import ApplicationClient, DnsClient
 from dr_drills.workloads.attempts import ATTEMPT_TIMEOUT_S, ClientKind, WorkloadClient
 from dr_drills.workloads.connection_pool import ConnectionPool
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets, list_demo_instances
-from dr_drills.workloads.databases import READ_QUERY, DatabaseClient
-from dr_drills.workloads.markers import build_marker_insert, get_marker_table_name
-from dr_drills.workloads.session import DatabaseSession, Session
+from dr_drills.workloads.databases import DatabaseClient
+from dr_drills.workloads.markers import get_marker_table_name, load_engine
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.components import Component
@@ -35,15 +33,12 @@ def _build_database_clients(
 ) -> Iterator[WorkloadClient]:
     sites = {host.address: host.site for host in fleet.hosts}
     for target in targets:
-        connect: Callable[..., Session] = DatabaseSession
-        insert, read = build_marker_insert(run), READ_QUERY
-        if target.kind == "mysql":
-            connect, read = mysql.MysqlSession, mysql.READ_QUERY
-            insert = mysql.INSERT_MARKER.format(get_marker_table_name(run)).encode()
+        engine = load_engine(target)
+        insert, read = engine.build_marker_insert(get_marker_table_name(run)), engine.READ_QUERY
         variants = ((ClientKind.WRITER, insert, target.write_logins), (ClientKind.READER, read, target.read_logins))
         for kind, statement, logins in variants:
             if logins:
-                pool = ConnectionPool(logins, credentials, writes=kind.writes, connect=connect)
+                pool = ConnectionPool(logins, credentials, writes=kind.writes, connect=engine.SESSION)
                 yield DatabaseClient(
                     f"{target.service}-{kind}-{target.site}", kind, target.service, pool, statement, sites
                 )

@@ -11,7 +11,6 @@ from dr_drills.workloads.connection_pool import ConnectionPool
 from dr_drills.workloads.session import StatementRejected, StatementResult
 from govcloud.parallel import NoAnswer
 
-READ_QUERY = b"SELECT host(inet_server_addr())"
 MIN_STATEMENT_S = 0.5
 """The time that a statement gets even if its session came late, so that a working session is not discarded."""
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import closing
+from dataclasses import dataclass
 
+from dr_drills.workloads.database_targets import DatabaseTarget
 from dr_drills.workloads.session import StatementRejected, StatementResult
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
@@ -13,9 +15,6 @@ from health.probes.database import DatabaseLogin
 from health.probes.mysql import MISSING_OBJECTS, REJECTIONS, MysqlConnection, StatementFailed
 
 READ_QUERY = b"SELECT 1"
-INSERT_MARKER = "INSERT INTO {} (marker) VALUES (%s)"
-CREATE_TABLE = "CREATE TABLE IF NOT EXISTS {} (marker varchar(100) PRIMARY KEY)"
-SELECT_MARKERS, DROP_TABLE = "SELECT marker FROM {}", "DROP TABLE IF EXISTS {}"
 
 
 class MysqlSession:
@@ -46,20 +45,41 @@ class MysqlSession:
         self._connection.close()
 
 
-def run_on_primary(
-    logins: Sequence[DatabaseLogin], credentials: ProbeCredentials, statement: str, seconds: float
-) -> list[str]:
-    """Return the first column of a statement's rows, through the first login that works. Raises NoAnswer.
+SESSION = MysqlSession
 
-    A table that does not exist counts as empty.
-    """
-    reason = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库")
-    for login in logins:
-        try:
-            with closing(MysqlConnection(login, credentials, seconds, writes=True)) as connection:
-                return [str(row[0]) for row in connection.run(statement)]
-        except NoAnswer as error:
-            if isinstance(error, StatementFailed) and error.number in MISSING_OBJECTS:
-                return []
-            reason = error.what
-    raise NoAnswer(reason, code="marker-database-unavailable")
+
+def build_marker_insert(table: str) -> bytes:
+    return f"INSERT INTO {table} (marker) VALUES (%s)".encode()  # noqa: S608 - the name is a hash
+
+
+@dataclass(frozen=True)
+class MarkerTable:
+    """One drill's table in one database. `host_names` are by address. Its methods raise NoAnswer."""
+
+    name: str
+    target: DatabaseTarget
+    credentials: ProbeCredentials
+    host_names: Mapping[str, str]
+    timeout_s: float
+
+    def create(self) -> None:
+        self._run_on_primary("CREATE TABLE IF NOT EXISTS {} (marker varchar(100) PRIMARY KEY)")
+
+    def read(self) -> list[str]:
+        return self._run_on_primary("SELECT marker FROM {}")
+
+    def drop(self) -> None:
+        self._run_on_primary("DROP TABLE IF EXISTS {}")
+
+    def _run_on_primary(self, template: str) -> list[str]:
+        """Return the first column of the rows, through the first login that works. A lost table counts as empty."""
+        reason, where = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库"), self.target.service
+        for login in self.target.write_logins:
+            try:
+                with closing(MysqlConnection(login, self.credentials, self.timeout_s, writes=True)) as connection:
+                    return [str(row[0]) for row in connection.run(template.format(self.name))]
+            except NoAnswer as error:
+                if isinstance(error, StatementFailed) and error.number in MISSING_OBJECTS:
+                    return []
+                reason, where = error.what, self.host_names.get(login.address, login.address)
+        raise NoAnswer(Text(f"{where}: {reason.en}", f"{where}：{reason.zh}"), code="marker-database-unavailable")

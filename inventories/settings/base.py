@@ -7,17 +7,16 @@ from typing import Any
 from inventories.fences import fence_table_name, render_fence_rules, site_networks
 from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.application_traffic import list_floating_host_ranges
-from topology.kind_names import MANAGED_APPLICATION
-from topology.kinds import mysql, redis
+from topology.derived.service_kind import get_kind_spec
+from topology.kind_names import MANAGED_APPLICATION, SERVICE_KIND_NAMES
 from topology.kinds.object_store import PEER_PORTS
 from topology.model import SiteRole
 from topology.review.parties import is_reserved_account
 
 PATRONI_PORT, PGBACKREST_PORT = 8008, 8432
 PLATFORM_PORTS = {
+    **{kind: ports for kind in SERVICE_KIND_NAMES if (ports := get_kind_spec(kind).internal_ports)},
     "postgresql": (PATRONI_PORT, PGBACKREST_PORT),
-    "mysql": (mysql.GROUP_PORT, mysql.STATUS_PORT, mysql.CHECK_PORT),
-    "redis": (redis.SENTINEL_PORT, redis.STATUS_PORT),
     "object-store": (*PEER_PORTS.values(), PGBACKREST_PORT),
 }
 """The internal ports, by service kind, that are closed to application servers. etcd's ports are handled separately."""

@@ -12,7 +12,8 @@ from topology.derived.application_traffic import list_store_databases
 from topology.derived.applications import list_needs_of_service
 from topology.derived.dependencies import app_account_name, list_store_apps
 from topology.derived.history import list_history_limits
-from topology.derived.service_kind import list_databases
+from topology.derived.service_kind import get_kind_spec, list_databases
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model
 from topology.model import Cloud, SiteRole
 
@@ -62,7 +63,8 @@ def name_backup_account(service: str) -> str:
 
 def _list_backup_accounts(cloud: Cloud, store: str) -> list[str]:
     """Return the accounts of the database services that send their backups over S3."""
-    return [name_backup_account(name) for name in list_dependents(cloud, store, "mysql")]
+    kinds = (kind for kind in SERVICE_KIND_NAMES if get_kind_spec(kind).backs_up_over_s3)
+    return [name_backup_account(name) for kind in kinds for name in list_dependents(cloud, store, kind)]
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

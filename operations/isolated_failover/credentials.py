@@ -29,7 +29,7 @@ def create_credentials(cloud: Cloud, plan: IsolatedFailoverPlan, production: Map
     """
     now, passwords = datetime.now(UTC), {}
     for need in (need for application in plan.applications for need in application.list_needs()):
-        if need.service:
+        if need.service or need.spec.cache:
             passwords[need.secret_name] = generate_password()
         elif need.kind == "secret" and need.secret_name in production:
             passwords[need.secret_name] = production[need.secret_name]
@@ -38,6 +38,7 @@ def create_credentials(cloud: Cloud, plan: IsolatedFailoverPlan, production: Map
 
     def issue(copy: PlannedTestServer) -> CertificatePair:
         names = (copy.name, "localhost", copy.address, "127.0.0.1", *dns_names.get(copy.service, ()))
-        return issue_certificate(ca, copy.name, names, now, server_only=True)
+        # A database server that forms a group connects to itself.
+        return issue_certificate(ca, copy.name, names, now, server_only=copy.kind != "database")
 
     return IsolatedCredentials(ca.certificate, {copy.name: issue(copy) for copy in plan.copies}, passwords)

@@ -17,6 +17,7 @@ from operations.isolated_failover.hosts import call_concurrently
 from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS, IsolatedFailoverPlan
 from stacks.isolated_network.build import DEADLINE_UNIT
 from stacks.isolated_network.spec import SSH_PORT
+from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import MANAGED_APPLICATION
 
 Target = tuple[str, int]
@@ -26,20 +27,20 @@ TIMER_TIMEOUT_S = 180.0
 """How long to wait for a test server's power-off timer, which cloud-init may start only after SSH is up."""
 MAX_TARGETS = 8
 PRODUCTION_PORTS = {
-    "postgresql": CLIENT_PORTS["database"],
     "object-store": CLIENT_PORTS["store"],
     "repository": 443,
     "dns": 53,
     MANAGED_APPLICATION: CLIENT_PORTS["application"],
 }
-"""For each service kind, a port that production hosts can reach and test servers must not."""
+"""For each service kind other than the databases, a port that production hosts can reach and test servers must not."""
 
 
 def list_outside_targets(registry: HostRegistry, plan: IsolatedFailoverPlan) -> list[Target]:
     """Return the production addresses and ports that a test server must not reach, starting with the test's site."""
-    hosts = [host for host in registry.hosts if registry.service(host).kind in PRODUCTION_PORTS]
-    hosts.sort(key=lambda host: host.site != plan.site)
-    return [(host.address, PRODUCTION_PORTS[registry.service(host).kind]) for host in hosts[:MAX_TARGETS]]
+    kinds = {host: registry.service(host).kind for host in registry.hosts}
+    ports = {host: PRODUCTION_PORTS.get(kind) or get_kind_spec(kind).database_port for host, kind in kinds.items()}
+    hosts = sorted(filter(ports.get, ports), key=lambda host: host.site != plan.site)
+    return [(host.address, ports[host]) for host in hosts[:MAX_TARGETS]]
 
 
 def verify_isolation(

@@ -11,12 +11,13 @@ from pathlib import Path
 import yaml
 
 from operations.isolated_failover.credentials import IsolatedCredentials
+from operations.isolated_failover.engines import load_engine
 from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.streams import send_files
 from playbooks.controller.runner import PLAYBOOKS_DIR
+from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
-from topology.model.extensions import list_extension_packages
 
 REPOSITORY = "/var/lib/govcloud-packages"
 APT_TIMEOUT_S = 3600.0
@@ -27,7 +28,7 @@ Acquire::Languages "none";
 APT::Install-Recommends "false";
 APT::Periodic::Enable "0";
 """
-BASE_PACKAGES = ("ca-certificates", "nftables")
+BASE_PACKAGES, CACHE_PACKAGES = ("ca-certificates", "nftables"), ("redis-tools",)
 _SIMULATED_INSTALL = re.compile(r"^Inst (\S+?)(?::\w+)? (?:\[\S+\] )?\((\S+) ", re.MULTILINE)
 
 
@@ -56,7 +57,7 @@ def install_base_packages(
     )
     paths = select_package_files((folder / "Packages").read_text(encoding="utf-8"), simulated)
     files: dict[str, Path | str] = {f"{REPOSITORY}/{path}": folder / path for path in paths}
-    send_files(unpack, files | _list_other_files(plan, copy, bundle, folder), copy.name)
+    send_files(unpack, files | _list_other_files(cloud, plan, copy, bundle, folder), copy.name)
     hosts.runner.run(copy.name, (*platform.install_command, *steps[0]), APT_TIMEOUT_S)
     hosts.runner.run(copy.name, ("update-ca-certificates", "--fresh"), APT_TIMEOUT_S)
 
@@ -80,18 +81,18 @@ def _list_installation_steps(
     """Return the packages of each `apt-get install` on a test server. Ansible roles run all but the first install."""
     own: list[tuple[str, ...]]
     if copy.kind == "database":
-        platform = cloud.get_platform(copy.service)
-        extensions = (name for need in plan.list_needs(copy.service) for name in need.spec.extensions)
-        own = [(*BASE_PACKAGES, platform.postgresql_package, *list_extension_packages(extensions, platform.postgresql))]
+        packages = load_engine(cloud, copy.service).list_packages(cloud, copy.service, plan.list_needs(copy.service))
+        own = [(*BASE_PACKAGES, *packages)]
     elif copy.kind == "store":
-        own = [BASE_PACKAGES, _read_role_packages("object_store")]
+        own = [BASE_PACKAGES, read_role_packages("object_store")]
     else:
-        program = next(one.spec.program for one in plan.applications if one.name == copy.service)
-        own = [BASE_PACKAGES, _read_role_packages("application"), tuple(program.packages if program else ())]
-    return [*filter(None, own), *([_read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
+        application = next(one for one in plan.applications if one.name == copy.service)
+        program, caches = application.spec.program, CACHE_PACKAGES if application.list_needs("cache") else ()
+        own = [(*BASE_PACKAGES, *caches), read_role_packages("application"), tuple(program.packages if program else ())]
+    return [*filter(None, own), *([read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
 
 
-def _read_role_packages(role: str) -> tuple[str, ...]:
+def read_role_packages(role: str) -> tuple[str, ...]:
     return tuple(yaml.safe_load((PLAYBOOKS_DIR / "roles" / role / "packages.yml").read_bytes())["debian"])
 
 
@@ -112,9 +113,9 @@ def _build_settings(copy: PlannedTestServer, credentials: IsolatedCredentials, f
 
 
 def _list_other_files(
-    plan: IsolatedFailoverPlan, copy: PlannedTestServer, bundle: Path, folder: Path
+    cloud: Cloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer, bundle: Path, folder: Path
 ) -> dict[str, Path | str]:
-    """Return the files other than .deb packages for a test server: object store wheels or application artifacts."""
+    """Return the files other than .deb packages for a test server: object store wheels or artifacts."""
 
     def place(paths: Iterable[Path], root: Path) -> dict[str, Path | str]:
         return {f"{REPOSITORY}/{path.relative_to(root)}": path for path in paths}
@@ -126,4 +127,6 @@ def _list_other_files(
             "/etc/govcloud/requirements.sums": sha256(pinned.read_bytes()).hexdigest(),
         }
     programs = [one.spec.program for one in plan.applications if one.name == copy.service and one.spec.program]
-    return place((bundle / "artifacts" / one.sha256 for program in programs for one in program.artifacts), bundle)
+    artifacts = [one for program in programs for one in program.artifacts]
+    artifacts += get_kind_spec(cloud.services[copy.service].kind).downloads(cloud, copy.service)
+    return place((bundle / "artifacts" / one.sha256 for one in artifacts), bundle)

@@ -13,8 +13,9 @@ from threading import Event
 from dr_drills.evidence.isolated_failovers import IsolatedApplicationResult
 from dr_drills.evidence.journal.event import EventKind
 from govcloud.errors import AnswerNo, OutsideFailed
+from operations.isolated_failover.caches import start_caches
 from operations.isolated_failover.credentials import IsolatedCredentials
-from operations.isolated_failover.databases import copy_databases, start_database_server
+from operations.isolated_failover.engines import load_engine
 from operations.isolated_failover.hosts import IsolatedHosts, call_concurrently, open_isolated_hosts
 from operations.isolated_failover.isolation import list_outside_targets, require_no_defects, verify_isolation
 from operations.isolated_failover.objects import copy_objects
@@ -72,10 +73,11 @@ class IsolatedNetwork:
             call_concurrently({copy.name: partial(self._install_server, copy) for copy in production.plan.copies})
         with record.record_phase("copy"):
             # Objects come last, so that the files to which a copied row refers are copied too.
-            for kind, copy_data in (("database", copy_databases), ("store", copy_objects)):
-                for copy in (copy for copy in production.plan.copies if copy.kind == kind):
-                    record.save(EventKind.STEP_INTENT, f"copy {copy.service}", source_host=copy.source_host)
-                    record.result.copies.extend(copy_data(production, copy, self.hosts))
+            for copy in (*production.plan.list_copies("database"), *production.plan.list_copies("store")):
+                record.save(EventKind.STEP_INTENT, f"copy {copy.service}", source_host=copy.source_host)
+                is_store = copy.kind == "store"
+                copy_data = copy_objects if is_store else load_engine(production.cloud, copy.service).copy_databases
+                record.result.copies.extend(copy_data(production, copy, self.hosts))
         with record.record_phase("start"):
             calls = {one.name: partial(self._start_application, one) for one in production.plan.applications}
             results = call_concurrently(calls)
@@ -86,7 +88,7 @@ class IsolatedNetwork:
         install_base_packages(production.cloud, production.plan, copy, self.hosts, credentials, self.test.bundle)
         self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name))
         if copy.kind == "database":
-            start_database_server(production, copy, self.hosts, credentials.passwords)
+            load_engine(production.cloud, copy.service).start_server(production, copy, self.roles)
 
     def _start_application(self, application: DeclaredApplication) -> IsolatedApplicationResult:
         copy, run = self.test.production.plan.get_copy(application.name), self.record.result
@@ -94,6 +96,7 @@ class IsolatedNetwork:
         age_s = None if None in ages else max(filter(None, ages), default=0.0 if ages else None)
         result = IsolatedApplicationResult(name=application.name, address=copy.address, data_age_s=age_s)
         try:
+            start_caches(application, copy, self.roles)
             self.roles.start_application(copy)
         except OutsideFailed as error:
             result.verdict, result.reason = "fail", error_to_stored_message(error)

@@ -11,7 +11,7 @@ from dr_drills.evidence.isolated_failovers import DataSource
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 from inventories.hosts import HostRegistry, PlannedHost
-from inventories.settings.backup import list_wal_archives
+from operations.isolated_failover.engines import load_engine
 from stacks.isolated_network.spec import SSH_PORT, AllowedTraffic
 from topology.derived.applications import (
     HEALTH_PORT,
@@ -22,13 +22,13 @@ from topology.derived.applications import (
     list_applications,
 )
 from topology.derived.hostnames import server_name
-from topology.derived.service_kind import is_database
+from topology.derived.service_kind import get_kind_spec, is_database
 from topology.kinds import object_store
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.model import Cloud, SiteRole
 
 CopyKind = Literal["database", "store", "application"]
-CLIENT_PORTS: dict[CopyKind, int] = {"database": 5432, "store": object_store.PORT, "application": HTTPS_PORT}
+CLIENT_PORTS: dict[CopyKind, int] = {"store": object_store.PORT, "application": HTTPS_PORT}
 ACCESS_SERVER = "test-access"
 SUBNET_CANDIDATES = ("192.168.252.0/24", "172.31.252.0/24", "10.255.252.0/24", "100.127.252.0/24")
 FIRST_HOST_NUMBER = 10
@@ -42,6 +42,7 @@ class PlannedTestServer:
     service: str
     kind: CopyKind
     address: str
+    port: int
     source_host: str = ""
 
 
@@ -87,25 +88,12 @@ class IsolatedFailoverPlan:
     def _list_connections(self) -> Iterator[tuple[str, str, int]]:
         """Yield (client, server, port) for each allowed connection. No test server may connect to the access server."""
         for copy in self.copies:
-            ports = (SSH_PORT, CLIENT_PORTS[copy.kind], *([HEALTH_PORT] if copy.kind == "application" else []))
+            ports = (SSH_PORT, copy.port, *([HEALTH_PORT] if copy.kind == "application" else []))
             yield from ((self.access_address, copy.address, port) for port in ports)
         for application in self.applications:
             for need in application.list_needs("database", "bucket", "folder", "application"):
                 server = self.get_copy(need.service or need.spec.application or "")
-                yield self.get_copy(application.name).address, server.address, CLIENT_PORTS[server.kind]
-
-
-def _require_copyable_needs(cloud: Cloud, application: DeclaredApplication) -> None:
-    for need in application.list_needs("database", "cache"):
-        if (kind := cloud.services[need.service or need.spec.cache or ""].kind) != "postgresql":
-            raise GateRefused(
-                Text(
-                    f"a test failover cannot copy a service of kind {kind}", f"隔离切换测试无法复制 {kind} 类型的服务"
-                ),
-                code="test-failover-unsupported",
-                where=application.current_name,
-                fix=Text("choose other applications with --application", "请用 --application 选择其他应用"),
-            )
+                yield self.get_copy(application.name).address, server.address, server.port
 
 
 def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApplication, ...]:
@@ -134,7 +122,6 @@ def select_applications(cloud: Cloud, names: Sequence[str]) -> tuple[DeclaredApp
         application = waiting.pop(0)
         if not application.is_managed:
             raise _build_self_managed_error(application)
-        _require_copyable_needs(cloud, application)
         if selected.setdefault(application.name, application) is application:
             needs = application.list_needs("application")
             waiting += [_require_application(cloud, need.spec.application or "") for need in needs]
@@ -182,7 +169,11 @@ def _plan_at_site(
             fix=Text("choose fewer applications with --application", "请用 --application 选择较少的应用"),
         )
     copies = tuple(
-        PlannedTestServer(server_name(f"test-{service}", 1), service, kind, str(cidr[number]), sources.get(service, ""))
+        PlannedTestServer(
+            *(server_name(f"test-{service}", 1), service, kind, str(cidr[number])),
+            port=CLIENT_PORTS.get(kind) or get_kind_spec(registry.cloud.services[service].kind).database_port,
+            source_host=sources.get(service, ""),
+        )
         for number, (service, kind) in enumerate(kinds.items(), FIRST_HOST_NUMBER + 1)
     )
     local = [host for host in registry.hosts if host.site == site]
@@ -192,7 +183,7 @@ def _plan_at_site(
 
 def _find_source_host(registry: HostRegistry, service: str, kind: CopyKind, site: str, source: DataSource) -> str:
     if kind == "database" and source == "backup":
-        hosts = [registry.by_name[host] for host, _ in list_wal_archives(registry, service)]
+        hosts: list[PlannedHost] = load_engine(registry.cloud, service).list_backup_readers(registry, service)
         what = Text(f"{service} has no backup repository at {site}", f"{service} 在 {site} 没有备份库")
         fix = Text(
             "place an object store at that site, or use --source replica",

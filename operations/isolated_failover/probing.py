@@ -18,7 +18,7 @@ from inventories.components import ProxyEndpoint
 from inventories.fleet import Fleet
 from operations.isolated_failover.credentials import IsolatedCredentials
 from operations.isolated_failover.hosts import IsolatedHosts
-from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan
+from operations.isolated_failover.plan import IsolatedFailoverPlan
 from operations.isolated_failover.production import ProductionCloud
 from topology.derived.applications import DeclaredApplication
 
@@ -34,9 +34,7 @@ def redirect_application(deployed: DeployedApplication, plan: IsolatedFailoverPl
     own, databases = plan.get_copy(deployed.name), {}
     for key, database in deployed.databases.items():
         server = plan.get_copy(database.service)
-        endpoint = ProxyEndpoint(
-            name=server.name, site=plan.site, address=server.address, port=CLIENT_PORTS["database"]
-        )
+        endpoint = ProxyEndpoint(name=server.name, site=plan.site, address=server.address, port=server.port)
         databases[key] = replace(database, proxies=(endpoint,))
     instance = ApplicationInstance(own.name, plan.site, own.address, active=False)
     return replace(deployed, instances=(instance,), databases=databases)

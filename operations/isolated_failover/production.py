@@ -7,9 +7,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from dr_drills.failover.hosts.ssh import SshCommandRunner
+from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.loading import LoadedInventory
-from operations.isolated_failover.plan import IsolatedFailoverPlan
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
+from operations.restore.service import RestoreService
 from topology.model import Cloud
 
 
@@ -27,3 +29,36 @@ class ProductionCloud:
     @property
     def cloud(self) -> Cloud:
         return self.inventory.cloud
+
+    def open_restore_service(self, service: str, stanzas: dict[str, list[str]]) -> RestoreService:
+        access = self.inventory.home, self.inventory, self.hosts
+        return RestoreService(service, self.path, self.cloud, self.digest, *access, stanzas, self.note)
+
+
+def build_serving_error(copy: PlannedTestServer) -> GateRefused:
+    return GateRefused(
+        Text(
+            "the DR site is serving production, so it has no replica to copy", "灾备中心正在承载生产，没有可复制的备库"
+        ),
+        code="test-failover-site-active",
+        where=copy.source_host,
+        fix=Text("fail back to an active site first", "请先回切到生产中心"),
+    )
+
+
+def build_undeployed_error(copy: PlannedTestServer, database: str) -> GateRefused:
+    return GateRefused(
+        Text(f"the DR replica has no database {database}", f"灾备中心的备库中没有数据库 {database}"),
+        code="application-not-deployed",
+        where=copy.source_host,
+        fix=Text("run `govcloud deploy PATH` first", "请先执行 `govcloud deploy PATH`"),
+    )
+
+
+def build_no_backup_error(service: str, host: str) -> GateRefused:
+    return GateRefused(
+        Text(f"the repository has no backup of {service}", f"该备份库没有 {service} 的备份"),
+        code="test-failover-source-missing",
+        where=host,
+        fix=Text("wait for the first backup, or use --source replica", "请等待首次备份，或使用 --source replica"),
+    )

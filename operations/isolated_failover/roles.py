@@ -16,19 +16,19 @@ from inventories.application_secrets import build_secret_variables, list_secret_
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.loading import LoadedInventory
 from inventories.settings import application, object_store
+from inventories.settings.disk import DataDirectory
 from operations.isolated_failover.credentials import IsolatedCredentials
+from operations.isolated_failover.engines import load_engine
 from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.packages import REPOSITORY
-from operations.isolated_failover.plan import CLIENT_PORTS, IsolatedFailoverPlan, PlannedTestServer
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from playbooks.controller.events import AnsibleEvent, TaskOutcome, TaskResult
 from playbooks.controller.failure_hints import sanitize_reason, suggest_fix
 from playbooks.controller.runner import AnsibleRun, run_plays
-from topology.model.releases import POSTGRESQL_HOME
 
 DATA_DIRECTORIES = {
-    "database": (POSTGRESQL_HOME, ["postgresql"]),
-    "store": (object_store.DATA.path, ["govcloud-objects"]),
-    "application": (application.DATA.path, list(application.DATA.units)),
+    "store": DataDirectory(object_store.DATA.path, ("govcloud-objects",)),
+    "application": application.DATA,
 }
 
 
@@ -40,9 +40,9 @@ def build_application_variables(
     host = PlannedHost(copy.name, plan.site, copy.service, 1, department, "", copy.address)
     variables = application.variables(registry, host)
     upstreams = []
-    for upstream in variables["application_upstreams"]:
+    for upstream in (one for one in variables["application_upstreams"] if one["kind"] != "cache"):
         server = plan.get_copy(upstream["name"])
-        entry = {"name": server.name, "site": plan.site, "address": server.address, "port": CLIENT_PORTS[server.kind]}
+        entry = {"name": server.name, "site": plan.site, "address": server.address, "port": server.port}
         upstreams.append(upstream | {"servers": [entry]})
     secrets = build_secret_variables(registry.cloud, passwords)["application_secrets"]
     return variables | {
@@ -89,22 +89,27 @@ class RoleRunner:
         """Mount a test server's volume and, if the server is an object store, start it with no data."""
         roles, variables = [], dict[str, Any]()
         if volume:
-            path, units = DATA_DIRECTORIES[copy.kind]
+            data = DATA_DIRECTORIES.get(copy.kind) or load_engine(self.inventory.cloud, copy.service).DATA
             size = self.inventory.cloud.services[copy.service].volume_gb
             roles.append("disk")
-            variables |= {"disk_volume": volume, "disk_gb": size, "disk_path": path, "disk_units": units}
+            variables |= {
+                "disk_volume": volume,
+                "disk_gb": size,
+                "disk_path": data.path,
+                "disk_units": list(data.units),
+            }
         if copy.kind == "store":
             roles.append("object_store")
             variables |= build_store_variables(self.inventory.registry, self.plan, copy, self.credentials.passwords)
         if roles:
-            self._run_roles(copy, roles, variables)
+            self.run_roles(copy, roles, variables)
 
     def start_application(self, copy: PlannedTestServer) -> None:
         """Install an application, and wait until its agent reports it as ready."""
         variables = build_application_variables(self.inventory.registry, self.plan, copy, self.credentials.passwords)
-        self._run_roles(copy, ["application"], variables)
+        self.run_roles(copy, ["application"], variables)
 
-    def _run_roles(self, copy: PlannedTestServer, roles: list[str], variables: Mapping[str, Any]) -> None:
+    def run_roles(self, copy: PlannedTestServer, roles: list[str], variables: Mapping[str, Any]) -> None:
         address, target = self.hosts.targets[copy.name]
         connection = {
             "ansible_host": address,

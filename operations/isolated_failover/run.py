@@ -36,7 +36,7 @@ from inventories.process_dirs import own_process_dir
 from inventories.runtime import write_private
 from inventories.ssh_keys import derive_public_key, generate_ssh_key
 from operations.isolated_failover.credentials import create_credentials
-from operations.isolated_failover.databases import measure_databases
+from operations.isolated_failover.engines import load_engine
 from operations.isolated_failover.hosts import KEY_FILE
 from operations.isolated_failover.inspection import locate_access_folders, write_access_folders
 from operations.isolated_failover.lease import acquire_site_lease, hold_lease
@@ -148,7 +148,10 @@ def _prepare_test(
         raise error
     if (bundle := find_bundle(cloud, topology_dir)) is None:
         raise bundle_missing_error(production.path)
-    sizes = {copy.service: measure_databases(production, copy) for copy in plan.list_copies("database")}
+    sizes = {
+        copy.service: load_engine(cloud, copy.service).measure_databases(production, copy)
+        for copy in plan.list_copies("database")
+    }
     sizes |= {copy.service: measure_objects(production, copy) for copy in plan.list_copies("store")}
     now, key, folder = datetime.now(UTC), generate_ssh_key(), own_process_dir(inventory.folder)
     write_private(folder / KEY_FILE, key)

@@ -14,7 +14,6 @@ from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.locks import hold_cloud_lock
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from operations.restore import mysql
 from operations.restore.files import (
     ApplicationData,
     FileAccount,
@@ -85,7 +84,7 @@ def list_restore_points(
 
 
 def _list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:
-    return mysql.list_backups(service) if service.is_mysql else service.list_backups()
+    return dict(service.engine.list_backups(service)) if service.engine else service.list_backups()
 
 
 def restore_application(
@@ -128,10 +127,10 @@ def restore_application(
 
 
 def _group_databases(service: RestoreService, data: ApplicationData) -> list[tuple[str, str]]:
-    """Return the restores of databases. A MySQL host has one temporary server, so one restore covers all of its own."""
+    """Return the restores of databases. An engine with one temporary server restores all of its own at once."""
     groups: dict[tuple[str, str], list[str]] = {}
     for name, database in data.databases:
-        groups.setdefault((name, "" if service.select_database(name).is_mysql else database), []).append(database)
+        groups.setdefault((name, "" if service.select_database(name).engine else database), []).append(database)
     return [(name, ",".join(databases)) for (name, _), databases in groups.items()]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import shlex
 import time
 from collections.abc import Iterable, Mapping
@@ -13,14 +14,14 @@ from threading import Thread
 from typing import Any
 
 from dr_drills.failover.mysql import COMMAND
-from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, WrongUsage
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text, make_printable
 from operations.restore.files import read_answer
 from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
 from operations.restore.progress import describe_progress
 from operations.restore.report import RestoredCopy, RestoreReport
-from operations.restore.request import ComparedDatabase, RestoreRequest, build_no_primary_error
+from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
 from operations.restore.transfer import start_process
 from topology.derived.applications import list_needs_of_service
@@ -64,6 +65,10 @@ def _build_error(service: RestoreService, host: str, code: str, detail: str) -> 
             "未做任何修改；请用 mysqldump --default-character-set=utf8mb4 --result-file=文件 数据库 重新导出",
         )
         return InputInvalid(what, code="dump-invalid", where=service.name, fix=fix)
+    if code == "foreign-key":
+        what = Text("a table with foreign keys cannot be restored alone", "带外键的表不能单独恢复")
+        fix = Text("omit --table, or copy its rows after --keep", "请去掉 --table，或用 --keep 后自行复制其数据")
+        return GateRefused(what, code="restore-unsupported", where=detail, fix=fix)
     if code == "space":
         what = Text(f"the volume has too little room: {detail}", f"数据卷空间不足：{detail}")
         fix = Text("raise the service's volume_gb and deploy", "请调大该服务的 volume_gb 后重新部署")
@@ -81,7 +86,23 @@ def find_primary(service: RestoreService) -> str:
     for host, answer in call_parallel(calls, QUERY_TIMEOUT_S).items():
         if not isinstance(answer, Unknown) and answer["result"].get(host, {}).get("is_serving"):
             return host
-    raise build_no_primary_error(service)
+    fix = Text(
+        f"run `govcloud recover {service.path}`; if all volumes are lost, deploy empty members and use --rebuild",
+        f"请执行 `govcloud recover {service.path}`；若所有数据卷均已丢失，请先部署空节点，再使用 --rebuild",
+    )
+    what = Text("no primary is reachable", "没有可达的主库")
+    raise OutsideFailed(what, code="primary-unreachable", where=service.name, fix=fix)
+
+
+def find_rebuild_time(service: RestoreService) -> datetime:
+    """Return the last time that the backups have from before all volumes were lost. Raises GateRefused without one."""
+    if (at := run_action(service, find_primary(service), "lost-history")) is None:
+        what = Text("the members still have the data that was backed up", "各节点仍保有已备份的数据")
+        fix = Text(
+            "to return to an earlier time, use --at and --put-back", "如需回到较早时刻，请使用 --at 与 --put-back"
+        )
+        raise GateRefused(what, code="restore-unsupported", where=service.name, fix=fix)
+    return datetime.fromtimestamp(math.floor(at * 1000) / 1000, UTC)
 
 
 def list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:
@@ -99,13 +120,6 @@ def compare_database(
     service: RestoreService, request: RestoreRequest, report: RestoreReport, stack: ExitStack
 ) -> ComparedDatabase:
     """Restore into a temporary server that lasts as long as `stack`, and record the comparison and the plan."""
-    if request.table:
-        fix = Text(
-            "restore the database, or copy the table's rows after --keep",
-            "请恢复整个数据库，或用 --keep 后自行复制该表",
-        )
-        what = Text("a single table of MySQL cannot be restored", "MySQL 不支持恢复单张表")
-        raise WrongUsage(what, code="restore-unsupported", where="--table", fix=fix)
     began, host = time.monotonic(), find_primary(service)
     service.note(Text(f"{host}: restoring into a temporary server", f"{host}：正在恢复到临时实例"))
     databases = request.database.split(",") if request.database else _list_databases(service)
@@ -115,19 +129,25 @@ def compare_database(
         report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
     else:
         stack.callback(remove_scratch, service, host)
-    select_requested(result["restored"], request.database, "")
+    if request.table:
+        for side in ("restored", "live"):
+            result[side] = {
+                name: {one: stats for one, stats in tables.items() if one == request.table}
+                for name, tables in result[side].items()
+            }
+    result["restored"] = select_requested(result["restored"], request.database, request.table)
     report.copies.append(_describe_copy(host, result, request.at, began))
-    return plan_replacement(service, host, result, request.at, report)
+    return plan_replacement(service, host, result, request.at, report, request.table)
 
 
 def plan_replacement(
-    service: RestoreService, host: str, result: Mapping[str, Any], at: datetime, report: RestoreReport
+    service: RestoreService, host: str, result: Mapping[str, Any], at: datetime, report: RestoreReport, table: str = ""
 ) -> ComparedDatabase:
     """Record the changes that make the live databases match those of the temporary server."""
-    live = {name: tables for name, tables in result["live"].items() if tables}
-    changes = plan_changes({name: own for name, own in result["restored"].items() if own or name in live}, live, "")
+    live = {name: tables for name, tables in result["live"].items() if tables or table}
+    changes = plan_changes({name: own for name, own in result["restored"].items() if own or name in live}, live, table)
     entries: list[dict[str, Any]] = [
-        {"action": one.action, "database": one.database, "table": None}
+        {"action": one.action, "database": one.database, "table": table or None}
         | {"second_person": one.overwrites, "state": "not-done", "kept": []}
         for one in changes
     ]
@@ -141,7 +161,7 @@ def _put_back(service: RestoreService, host: str, entries: list[dict[str, Any]],
         service.note(Text(f"{host}: loading into {entry['database']}", f"{host}：正在载入 {entry['database']}"))
         entry["state"] = "unknown"
         report.save()
-        entry["kept"] = run_action(service, host, "put-back", database=entry["database"])
+        entry["kept"] = run_action(service, host, "put-back", database=entry["database"], table=entry["table"] or "")
         entry["state"] = "done"
 
 

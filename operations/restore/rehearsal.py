@@ -10,7 +10,6 @@ from dr_drills.drills.publish import publish_metrics
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
-from operations.restore import mysql
 from operations.restore.files import FileTool, list_service_accounts
 from operations.restore.plan import (
     BaseBackup,
@@ -46,7 +45,7 @@ class DatabaseChecksums:
 def rehearse_restore(service: RestoreService) -> RestoreReport:
     """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
     with record_restore_run(service, "rehearsal") as report:
-        (mysql.rehearse_databases if service.is_mysql else _rehearse_databases)(service, report)
+        (service.engine.rehearse_databases if service.engine else _rehearse_databases)(service, report)
         _verify_files(service, report)
         if mismatched := [
             restored.repository for restored in report.copies if any(table.state != "same" for table in restored.tables)

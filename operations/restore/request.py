@@ -42,8 +42,6 @@ def build_no_primary_error(service: RestoreService) -> OutsideFailed:
         f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
         f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",
     )
-    if service.is_mysql:
-        fix = Text(f"run `govcloud recover {service.path}`", f"请执行 `govcloud recover {service.path}`")
     return OutsideFailed(
         Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
     )

@@ -10,7 +10,7 @@ from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from dr_drills.evidence.approvals.approval import (
     ApprovalRequirement,
@@ -27,7 +27,6 @@ from dr_drills.evidence.approvals.operator_identity import (
 )
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
-from operations.restore import mysql
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
     DatabaseStats,
@@ -72,8 +71,8 @@ def compare_database(
     service: RestoreService, request: RestoreRequest, report: RestoreReport, stack: ExitStack
 ) -> ComparedDatabase:
     """Restore into a temporary instance that lasts as long as `stack`, and record the comparison and the plan."""
-    if service.is_mysql:
-        return mysql.compare_database(service, request, report, stack)
+    if service.engine:
+        return cast("ComparedDatabase", service.engine.compare_database(service, request, report, stack))
     began, primary = time.monotonic(), service.find_primary()
     if primary is None and request.put_back:
         raise build_no_primary_error(service)

@@ -27,7 +27,7 @@ from operations.restore.plan import BaseBackup
 from playbooks.controller.readiness import ssh_command
 from topology.addressing.ledger import load_address_plan
 from topology.derived.applications import find_application
-from topology.derived.service_kind import list_databases
+from topology.derived.service_kind import import_kind_module, list_databases
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
@@ -61,11 +61,12 @@ class RestoreService:
 
     @property
     def is_application(self) -> bool:
-        return not (self.stanzas or self.is_mysql)
+        return not (self.stanzas or self.engine)
 
     @property
-    def is_mysql(self) -> bool:
-        return self.name in self.cloud.of_kind("mysql")
+    def engine(self) -> Any:
+        """The module of this package for a database kind that restores on its own hosts, and otherwise None."""
+        return _find_engine(self.cloud, self.name)
 
     def select_database(self, name: str) -> RestoreService:
         """Return the same access for a database service. Raises InputInvalid or WrongUsage without a repository."""
@@ -161,9 +162,14 @@ def _connect(path: Path, digest: str, hosts: HostRegistry, note: NoteCallback) -
         yield RestoreService("", path, hosts.cloud, digest, home, inventory, ssh, {}, note)
 
 
+def _find_engine(cloud: Cloud, name: str) -> Any:
+    service = list_databases(cloud).get(name)
+    return import_kind_module(__package__, service.kind) if service and service.kind != "postgresql" else None
+
+
 def _find_stanzas(hosts: HostRegistry, name: str, repository: str) -> dict[str, list[str]]:
     stanzas: dict[str, list[str]] = {}
-    if name in hosts.cloud.of_kind("mysql"):
+    if _find_engine(hosts.cloud, name):
         return stanzas
     for host, stanza in sorted(list_wal_archives(hosts, name), key=lambda pair: pair[1] == name):
         stanzas.setdefault(host, []).append(stanza)

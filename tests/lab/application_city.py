@@ -69,7 +69,7 @@ class ApplicationCity:
     @cached_property
     def ca_file(self) -> Path:
         path = self.scratch / "ca.crt"
-        path.write_text(self._read_credentials().ca_certificate)
+        path.write_text(self.read_credentials().ca_certificate)
         return path
 
     def run(self, command: str, *options: str | Path, expect: int | None = 0) -> CommandResult:
@@ -137,13 +137,15 @@ class ApplicationCity:
         url = values["db"]["multi_host_url"]
         return psycopg.connect(url, sslrootcert=str(self.ca_file), autocommit=True, **overrides)
 
-    def add_application(self, department: str, key: str, source: str | Path) -> float | None:
+    def add_application(self, department: str, key: str, source: str | Path, *options: str) -> float | None:
         """Add and deploy an application. Return the seconds until its first record, or None if it was declared before."""
         name, began = f"{department}-{key}", time.monotonic()
         if find_application(load_cloud(self.path), name):
             return None
         steps = (
-            self.run("app add", department, key, "--template", "web", "--tier", "important", "--from", source),
+            self.run(
+                "app add", department, key, "--template", "web", "--tier", "important", "--from", source, *options
+            ),
             self.run("bundle"),
             self.deploy(),
         )
@@ -155,7 +157,7 @@ class ApplicationCity:
     def write_record(self, name: str) -> None:
         """Write a record through one ready instance, read it through every ready instance, and delete it."""
         application = self.read_application(name)
-        probe, ready = TransactionProbe(application, self._read_credentials()), list_ready_instances(application)
+        probe, ready = TransactionProbe(application, self.read_credentials()), list_ready_instances(application)
         assert ready, f"no instance of {name} is ready"
         receipt = probe.write(ready[0], secrets.token_hex(8))
         for instance in ready:
@@ -188,7 +190,7 @@ class ApplicationCity:
     def _open_inventory(self) -> LoadedInventory:
         return open_inventory(self.path, self.environ, lambda _: None)
 
-    def _read_credentials(self) -> ProbeCredentials:
+    def read_credentials(self) -> ProbeCredentials:
         found = issue_operator_credentials(self._state, self.environ, lambda _: None)
         assert found is not None, f"{self.path} is not deployed: run `govcloud deploy` or check GOVCLOUD_HOME"
         return ProbeCredentials.from_operator_keys(found)

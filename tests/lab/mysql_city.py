@@ -6,6 +6,7 @@ import itertools
 import json
 import secrets
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
@@ -18,14 +19,26 @@ import pymysql
 
 from govcloud.errors import GovcloudError
 from govcloud.polling import wait_until
+from lab.hosts import cgroups
+from lab.hosts.lookup import find_machine
 from tests.lab.application_city import ApplicationCity
 from tests.lab.command import Govcloud
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.on_call import OnCallOperator
+from tests.soak.mysql import prepare_sysbench
+from tests.soak.mysql_city import MysqlCity, Sysbench
 
 TOPOLOGY = Path(__file__).parent / "mysql_city.yaml"
 SERVICE, WORDPRESS, WIKI, ARCHIVE = "content", "petitions-site", "petitions-wiki", "petitions-archive"
 SITES = ("north", "south", "away")
+HANG_THREADS = """
+import ctypes, os, sys
+SEIZE, INTERRUPT, ALL = 0x4206, 0x4207, 0x40000000
+for thread in sys.argv[1:]:
+    assert [ctypes.CDLL(None).ptrace(request, int(thread), None, None) for request in (SEIZE, INTERRUPT)] == [0, 0]
+while os.WIFSTOPPED(os.waitpid(-1, ALL)[1]):
+    pass
+"""
 
 
 def name_member(site: str) -> str:
@@ -126,46 +139,14 @@ def keep_writing(city: ApplicationCity) -> Iterator[Ledger]:
             thread.join()
 
 
-def build_sysbench(city: ApplicationCity, *argv: str) -> list[str]:
-    """Return sysbench's command line, to be run in `city.scratch`. It connects through the DR site's proxy."""
-    values = city.read_values(ARCHIVE)[0]["db"]
-    # With TLS, sysbench insists on these three files.
-    for name, file in {"cacert": "ca.crt", "client-cert": "host.crt", "client-key": "host.key"}.items():
-        (city.scratch / f"{name}.pem").write_text(city.run_on("entrance-away-1", "cat", f"/etc/govcloud/tls/{file}"))
-    options = {"host": values["addresses"][-1], "db": values["name"], "ssl": "on"}
-    options |= {key: values[key] for key in ("port", "user", "password")}
-    (city.scratch / "sysbench.cnf").write_text("".join(f"mysql-{key}={value}\n" for key, value in options.items()))
-    return [
-        "sysbench",
-        "oltp_write_only",
-        "--config-file=sysbench.cnf",
-        "--db-ps-mode=disable",
-        "--table-size=20000",
-        *argv,
-    ]
-
-
 @contextmanager
 def run_sysbench(city: ApplicationCity) -> Iterator[None]:
-    """Keep sysbench at 40 transactions a second. sysbench exits when it loses its server, so it is started again."""
-    if not query(city, ARCHIVE, "SHOW TABLES LIKE 'sbtest1'"):
-        subprocess.run(build_sysbench(city, "prepare"), cwd=city.scratch, check=True, timeout=300)
-    argv, stop, ends = build_sysbench(city, "--threads=4", "--rate=40", "--time=5", "run"), Event(), list[int]()
-
-    def repeat() -> None:
-        while not stop.wait(0.2):
-            with suppress(subprocess.TimeoutExpired):
-                ends.append(
-                    subprocess.run(argv, cwd=city.scratch, capture_output=True, timeout=15, check=False).returncode
-                )
-
-    (thread := Thread(target=repeat)).start()
-    try:
+    """Keep sysbench at 40 transactions a second."""
+    prepare_sysbench(target := MysqlCity(city.path, city.environ, city.scratch))
+    began = time.monotonic()
+    with Sysbench(target.proxies, 4, 40) as sysbench:
+        assert wait_until(lambda: sysbench.has_committed_since(began), 30, 0.2), sysbench.last_error
         yield
-    finally:
-        stop.set()
-        thread.join()
-    assert 0 in ends, "sysbench never completed a run"
 
 
 @contextmanager
@@ -181,8 +162,23 @@ def inject(city: ApplicationCity, fault: str, kind: str, *names: str) -> Iterato
             city.injector.heal(fault, kind, name)
 
 
+def hang_threads(city: ApplicationCity, host: str, name: str, seconds: int) -> None:
+    """Stop the threads with a name on a lab host, as a debugger does, and wait until their process is killed."""
+    pids = cgroups.list_pids(find_machine(city.sites, host).group)
+    tasks = (task for pid in pids for task in Path(f"/proc/{pid}/task").glob("*"))
+    threads = [task.name for task in tasks if (task / "comm").read_text().strip() == name]
+    assert threads
+    subprocess.run([sys.executable, "-c", HANG_THREADS, *threads], check=True, timeout=seconds)
+
+
 def create_operator(city: ApplicationCity, folder: Path) -> OnCallOperator:
     govcloud = Govcloud(Path(), Path())
     govcloud.environ = city.environ
     folder.mkdir(exist_ok=True)
     return OnCallOperator(govcloud, city.path, create_approvers(folder, city.path, ("li.na", "chen.jing")))
+
+
+def move_primary(city: ApplicationCity, site: str) -> None:
+    if wait_for_group(city) != site:
+        city.run("switchover", "--service", SERVICE, "--to", site, "--yes")
+    assert wait_for_group(city) == site

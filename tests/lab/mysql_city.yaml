@@ -1,4 +1,4 @@
-# A cloud with both database engines. The tests add WordPress to it.
+# A cloud with both database engines. The tests add WordPress and MediaWiki to it.
 cloud: twocity
 title: {zh: 双库城, en: Two Engine City}
 sites:
@@ -33,13 +33,14 @@ services:
     sync: city
     flavor: {vcpus: 2, ram_gb: 2, disk_gb: 10}
     volume_gb: 20
+    drills: {allow: [test-failover]}
     mysql: {lower_case_table_names: 1, time_zone: "+08:00"}
   caches: {kind: redis, tier: important, department: operator, placement: {north: 1, south: 1, away: 1}}
   quorum: {kind: etcd, tier: critical, department: operator, placement: {north: 1, south: 1, away: 1}}
   entrance: {kind: dns, tier: critical, department: operator, placement: {north: 1, south: 1, away: 1}, ttl: 5s}
   # Only deployments need the repository, so one is enough.
   packages: {kind: repository, department: operator, placement: {south: 1}}
-  files: {kind: object-store, tier: important, department: operator, placement: {north: 1, south: 1, away: 1}, volume_gb: 120}
+  files: {kind: object-store, tier: important, department: operator, placement: {north: 1, south: 1, away: 1}, volume_gb: 120, drills: {allow: [test-failover]}}
 departments:
   operator: {title: {zh: 云运营方, en: Cloud operator}, quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}}
   petitions:

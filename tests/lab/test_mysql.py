@@ -1,32 +1,35 @@
-"""MySQL, Redis, WordPress and MediaWiki on a lab city, through failures of members, links, sites and the whole city.
+"""A MySQL group on a lab city, through failures of members, links and sites, restores and limits.
 
-GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of mysql_city.yaml.
+GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of tests/soak/mysql_city.yaml.
 """
 
 from __future__ import annotations
 
 import gzip
 import statistics
+import subprocess
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import pymysql
 import pytest
 
 from govcloud.polling import wait_until
-from tests.lab.application_city import ApplicationCity, list_ready_instances, open_application_city
+from lab.layout import resolve_layout
+from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.mysql_city import (
     ARCHIVE,
     SERVICE,
-    TOPOLOGY,
-    WIKI,
-    WORDPRESS,
-    create_operator,
+    SITES,
+    connect,
+    hang_threads,
     inject,
     keep_writing,
+    move_primary,
     name_member,
     query,
     read_members,
@@ -34,28 +37,13 @@ from tests.lab.mysql_city import (
     wait_for_group,
 )
 from tests.lab.ransomware import restore_with_approval
+from tests.lab.serve.production import allow_drills, build_production_command
+from tests.soak.mysql_city import MysqlCity
+from topology.load import load_cloud
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
 OTHER_SITE = {"north": "south", "south": "north"}
-UPLOADS = "/var/lib/wordpress/wp-content/uploads"
-CACHE_CLIENT = """
-import json, socket, sys
-settings = json.load(open("/etc/govcloud/application/active.json"))
-port = next(need["port"] for need in settings["needs"] if need["kind"] == "cache")
-try:
-    stream = socket.create_connection(("127.0.0.1", port), 0.5).makefile("rw", newline="")
-    for number, command in enumerate((f"AUTH {settings['secrets']['sessions']}", *sys.argv[1:])):
-        print(command, file=stream, flush=True)
-        answer = stream.readline().strip()
-        number and print(answer)
-except OSError:
-    pass
-"""
-CACHE_STATUS = """
-import json, sys, urllib.request
-print(any(one["is_serving"] for one in json.load(urllib.request.urlopen(f"http://{sys.argv[1]}:8008")).values()))
-"""
 OLD_DUMP = """-- MySQL dump 10.13  Distrib 5.7.44, for Linux (x86_64)
 /*!40101 SET NAMES gbk */;
 /*!40101 SET @OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_AUTO_VALUE_ON_ZERO' */;
@@ -76,16 +64,8 @@ DELIMITER ;
 
 @pytest.fixture(scope="module")
 def city() -> Iterator[ApplicationCity]:
-    with open_application_city(TOPOLOGY) as opened:
-        opened.add_application("petitions", "site", "wordpress")
-        opened.add_application("petitions", "wiki", "mediawiki")
+    with open_application_city(MysqlCity.DEFAULT_TOPOLOGY) as opened:
         yield opened
-
-
-def move_primary(city: ApplicationCity, site: str) -> None:
-    if wait_for_group(city) != site:
-        city.run("switchover", "--service", SERVICE, "--to", site, "--yes")
-    assert wait_for_group(city) == site
 
 
 @pytest.mark.parametrize("site", ["north", "south"])
@@ -115,6 +95,32 @@ def test_a_failed_primary_is_replaced_and_rejoins(city: ApplicationCity, fault: 
             print(f"{fault}: {ledger.find_longest_gap(began):.1f} s")
         assert wait_for_group(city) == OTHER_SITE[site]
         assert ledger.list_lost(city) == []
+
+
+@pytest.mark.parametrize("role", ["primary", "replica"])
+def test_a_member_whose_group_communication_hangs_is_replaced(city: ApplicationCity, role: str) -> None:
+    """The server still answers SQL, and reports its last view of the group."""
+    primary = wait_for_group(city)
+    site = primary if role == "primary" else OTHER_SITE[primary]
+    with run_sysbench(city), keep_writing(city) as ledger:
+        began = time.monotonic()
+        hang_threads(city, name_member(site), "gcs_xcom", 40)
+        ledger.wait_for_write(30)
+        print(f"{role}: {ledger.find_longest_gap(began):.1f} s")
+        assert wait_for_group(city) == OTHER_SITE[site]
+        assert ledger.list_lost(city) == []
+
+
+def test_a_short_cut_of_a_replica_s_site_restarts_no_member(city: ApplicationCity) -> None:
+    """When the site comes back, its two links work again at slightly different times."""
+    site = OTHER_SITE[wait_for_group(city)]
+    pid = city.run_on(name_member("away"), "pidof", "mysqld")
+    for seconds in (2.2, 2.4, 2.6, 2.8, 3.0):
+        with inject(city, "cut", "site", site):
+            time.sleep(seconds)
+        time.sleep(6)
+        wait_for_group(city)
+    assert city.run_on(name_member("away"), "pidof", "mysqld") == pid
 
 
 @pytest.mark.bench
@@ -193,76 +199,29 @@ def test_an_account_reaches_only_its_own_database(city: ApplicationCity) -> None
     wait_for_group(city)
     assert query(city, ARCHIVE, "SELECT @@lower_case_table_names, @@time_zone") == [(1, "+08:00")]
     with pytest.raises(pymysql.OperationalError, match="1142"):
-        query(city, ARCHIVE, "SELECT * FROM petitions_site_db.wp_users")
+        query(city, ARCHIVE, "SELECT * FROM govcloud_probe.anything")
 
 
-def test_a_site_loss_drill_measures_both_engines_and_wordpress(city: ApplicationCity) -> None:
-    """One run and one report cover all of them."""
-    move_primary(city, site := city.find_primary_site())
-    city.wait_until_healthy()
-    report = city.run_drill("site-network-loss", "--site", site)
-    assert [report["applications"][name]["records"]["lost"] for name in (WORDPRESS, WIKI)] == [0, 0]
+@pytest.mark.parametrize("scenario", ["host-crash", "disk-stall"])
+def test_a_drill_injects_its_fault_as_on_production(city: ApplicationCity, scenario: str) -> None:
+    """The command cannot see the lab, so it must reach the primary over SSH."""
+    wait_for_group(city)
+    layout = resolve_layout(load_cloud(city.path).name, city.environ)
+    lab = SimpleNamespace(path=city.path, layout=layout, home=Path(city.environ["GOVCLOUD_HOME"]))
+    with allow_drills(lab):
+        drill = build_production_command(lab).run("drill", "run", city.path, scenario, "--json", limit=900).document
+    assert (drill["environment"], drill["rows"]["lost"]) == ("production", 0)
 
 
-def ask_cache(city: ApplicationCity, site: str, *commands: str) -> list[str]:
-    """Send commands to the wiki's cache from one of its hosts, and return the lines of the answers."""
-    return city.run_on(f"{WIKI}-{site}-1", "python3", "-c", CACHE_CLIENT, *commands).splitlines()
-
-
-def find_cache_primary(city: ApplicationCity) -> str:
-    city.wait_until_healthy()
-    hosts = [host for host in city.read_fleet().hosts if host.kind == "redis"]
-    statuses = {host.name: city.run_on(host.name, "python3", "-c", CACHE_STATUS, host.address) for host in hosts}
-    (primary,) = (name for name, status in statuses.items() if status == "True")
-    return primary
-
-
-def test_a_cache_survives_the_loss_of_its_primary_and_its_restart_without_files(city: ApplicationCity) -> None:
-    """The application keeps its one address, and cannot reconfigure the server."""
-    primary = find_cache_primary(city)
-    assert ask_cache(city, "away", "SET kept 1", "CONFIG GET dir")[1].startswith("-NOPERM")
-    with inject(city, "cut", "host", primary) as began:
-        assert wait_until(lambda: ask_cache(city, "away", "SET later 1") == ["+OK"], 40, 0.2)
-        print(f"the cache is back after {time.monotonic() - began:.1f} s")
-    successor = find_cache_primary(city)
-    assert successor != primary
-    unit, folder = "govcloud-redis@petitions_wiki_sessions", "/var/lib/redis/petitions_wiki_sessions"
-    city.run_on(successor, "sh", "-c", f"rm -r {folder}/appendonlydir && systemctl kill --signal=KILL {unit}")
-    assert find_cache_primary(city) == primary
-    assert ask_cache(city, "away", "EXISTS kept later") == [":2"]
-
-
-def test_one_restore_brings_back_the_rows_and_files_of_wordpress(city: ApplicationCity) -> None:
-    """The restore test passes too, and another application's later rows stay."""
-    city.wait_until_healthy()
-    host = f"{WORDPRESS}-north-1"
-    city.run_on(host, "sh", "-c", f"echo scan > {UPLOADS}/case.txt")
-    query(city, WORDPRESS, "UPDATE wp_options SET option_value = '泉州' WHERE option_name = 'blogname'")
-    at = datetime.now(UTC).isoformat()
-    query(
-        city,
-        WORDPRESS,
-        "UPDATE wp_options SET option_value = 'locked' WHERE option_name = 'blogname'",
-        "DROP TABLE wp_posts",
-    )
-    city.run_on(host, "rm", f"{UPLOADS}/case.txt")
-    query(city, ARCHIVE, "CREATE TABLE later (id int PRIMARY KEY)")
-    restore_with_approval(city.run, city.path, city.scratch, "--application", WORDPRESS, "--at", at)
-    query(city, ARCHIVE, "DROP TABLE later")
-    with keep_writing(city) as ledger:
-        assert city.run("restore", "--service", SERVICE, "--rehearse", "--json").document["copies"]
-        assert ledger.list_lost(city) == []
-
-    assert query(city, WORDPRESS, "SELECT option_value FROM wp_options WHERE option_name = 'blogname'") == [("泉州",)]
-    assert city.run_on(host, "cat", f"{UPLOADS}/case.txt") == "scan"
-    city.write_record(WORDPRESS)
-    assert city.run("restore", "--service", SERVICE, "--at", "2020-01-01T00:00Z", expect=None).code == 3
+def drop_tables(city: ApplicationCity) -> None:
+    drops = (f"DROP TABLE `{name}`" for (name,) in query(city, ARCHIVE, "SHOW TABLES"))
+    query(city, ARCHIVE, "SET foreign_key_checks = 0", "DROP FUNCTION IF EXISTS write_row", *drops)
 
 
 def test_an_old_dump_is_reported_and_loaded(city: ApplicationCity, tmp_path: Path) -> None:
     """A truncated dump, or GBK that calls itself UTF-8, is refused and changes nothing."""
     wait_for_group(city)
-    query(city, ARCHIVE, "DROP TABLE IF EXISTS large, ledger, sbtest1, sys_log")
+    drop_tables(city)
     dump, content = tmp_path / "old.sql.gz", OLD_DUMP.encode("gbk")
     options = (ARCHIVE, "db", "--from", dump, "--yes", "--json")
     for bad in (content.partition(b"DELIMITER")[0], content.replace(b"NAMES gbk", b"NAMES utf8")):
@@ -278,34 +237,101 @@ def test_an_old_dump_is_reported_and_loaded(city: ApplicationCity, tmp_path: Pat
     assert rows == [("泉州",), ("新!",)]
 
 
-@pytest.mark.last
-def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: ApplicationCity, tmp_path: Path) -> None:
-    """The DR site is cut off first, so the city acknowledges writes that the failback must save."""
-    city.wait_until_healthy()
-    with keep_writing(city) as ledger, inject(city, "cut", "link", "north-away-two", "south-away-three"):
-        time.sleep(8)
-        ledger.wait_for_write(30)
-        city.run("lab power off", "--site", "north", "--site", "south")
-    assert not read_members(city)["away"]["is_serving"]
+def test_a_dump_that_mariadb_wrote_is_loaded(city: ApplicationCity, tmp_path: Path) -> None:
+    """The lab's own Neutron keeps its data in MariaDB, in tables with many foreign keys."""
+    drop_tables(city)
+    source = ("--no-defaults", f"--socket={city.sites[0].socket}", "neutron")
+    subprocess.run(["mariadb-dump", *source, f"--result-file={tmp_path / 'neutron.sql'}"], check=True, timeout=60)
+    read = ["mariadb", *source, "-BNe", "SELECT id FROM ports ORDER BY id"]
+    ports = subprocess.run(read, capture_output=True, text=True, check=True, timeout=60).stdout.split()
 
-    assert len(create_operator(city, tmp_path / "out").recover(1, "north", "south")["runs"]) == 1
+    city.run("app load", ARCHIVE, "db", "--from", tmp_path / "neutron.sql", "--yes")
 
-    assert (lost := ledger.list_lost(city, site=-1))
-    for name in (WORDPRESS, WIKI):
-        assert wait_until(partial(list_ready_instances, city.read_application(name)), 300, 2.0)
-        city.write_record(name)
-    query(city, ARCHIVE, "REPLACE INTO ledger VALUES ('written-at-dr')", site=-1)
-    city.run("lab power on", "--site", "north", "--site", "south")
-    city.run("lab up")
-    create_operator(city, tmp_path / "back").recover(0, signed=True)
+    assert [one for (one,) in query(city, ARCHIVE, "SELECT id FROM ports ORDER BY id")] == ports != []
 
-    assert wait_for_group(city) != "away"
-    assert query(city, ARCHIVE, "SELECT COUNT(*) FROM ledger WHERE id = 'written-at-dr'") == [(1,)]
-    saved = "".join(
-        city.run_on(one["name"], "grep", "-a", "^###   @1=", entry["path"])
-        for one in read_members(city).values()
-        for entry in one["saved"]
+
+def test_one_table_is_restored_with_its_trigger_and_exact_numbers(city: ApplicationCity) -> None:
+    """MySQL prints both amounts as 1234570. Other tables keep their later rows, and a linked table is refused."""
+    drop_tables(city)
+    query(
+        city,
+        ARCHIVE,
+        "CREATE TABLE fees (id int PRIMARY KEY, amount float)",
+        "CREATE TRIGGER doubled BEFORE INSERT ON fees FOR EACH ROW SET NEW.id = 2 * NEW.id",
+        "CREATE TABLE cases (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES cases (id))",
+        "INSERT INTO fees VALUES (1, 1234567)",
     )
-    assert [key for key in lost if key not in saved] == []
-    city.write_record(WORDPRESS)
-    city.write_record(WIKI)
+    selection = ("--service", SERVICE, "--at", datetime.now(UTC).isoformat(), "--table")
+    query(city, ARCHIVE, "UPDATE fees SET amount = 1234568", "INSERT INTO cases VALUES (1, NULL)")
+
+    restore_with_approval(city.run, city.path, city.scratch, *selection, "fees")
+    with pytest.raises(AssertionError, match="restore-unsupported"):
+        restore_with_approval(city.run, city.path, city.scratch, *selection, "cases")
+
+    rows = query(city, ARCHIVE, "INSERT INTO fees VALUES (2, 0)", "SELECT id, amount + 0e0 FROM fees")
+    assert rows == [(2, 1234567), (4, 0)]
+    assert query(city, ARCHIVE, "SELECT id FROM cases") == [(1,)]
+
+
+def can_insert(city: ApplicationCity) -> bool:
+    try:
+        query(city, ARCHIVE, "INSERT INTO small VALUES (UUID())")
+    except pymysql.OperationalError:
+        return False
+    return True
+
+
+def test_a_database_over_its_size_stops_growing_and_is_billed(city: ApplicationCity) -> None:
+    """The department can still free space, which ends the restriction."""
+    drop_tables(city)
+    with city.restore_afterwards(city.path):
+        with city.edit_applications("petitions") as applications:
+            applications["archive"]["needs"]["db"]["size_gb"] = 1
+        city.deploy()
+        query(city, ARCHIVE, "CREATE TABLE small (id char(36) PRIMARY KEY)", "CREATE TABLE large (id int PRIMARY KEY)")
+        assert can_insert(city)
+        file = "/var/lib/mysql/data/petitions_archive_db/large.ibd"
+        query(city, ARCHIVE, "ALTER TABLE large AUTOEXTEND_SIZE = 1088M", "ALTER TABLE large FORCE")
+        assert int(city.run_on(name_member(wait_for_group(city)), "stat", "-c%s", file)) > 1 << 30
+        assert wait_until(lambda: not can_insert(city), 60, 1.0)
+        city.run("usage record")
+        query(city, ARCHIVE, "DROP TABLE large")
+        assert wait_until(partial(can_insert, city), 60, 1.0)
+    city.run("usage record")
+    assert "database_gb_month" in {line["meter"] for line in city.run("usage report", "--json").document["lines"]}
+
+
+def test_renewing_all_secrets_loses_no_write(city: ApplicationCity) -> None:
+    """A new CA and new certificates reach the members one at a time. An application's password is rotated apart."""
+    wait_for_group(city)
+    before = city.read_values(ARCHIVE)[0]["db"]
+    with keep_writing(city) as ledger:
+        began = time.monotonic()
+        city.run("secrets renew", "authority", "passwords", "--yes")
+        print(f"longest pause {ledger.find_longest_gap(began):.1f} s")
+    city.run("app secret", ARCHIVE, "db", "--rotate", "--yes")
+    city.deploy()
+
+    assert ledger.list_lost(city) == []
+    with pytest.raises(pymysql.OperationalError, match="1045"):
+        connect(city, before, before["addresses"][0])
+
+
+@pytest.mark.last
+def test_the_backups_rebuild_a_service_that_lost_all_volumes(city: ApplicationCity) -> None:
+    """While the members have their data, there is nothing to rebuild."""
+    drop_tables(city)
+    query(city, ARCHIVE, "CREATE TABLE cases (id int PRIMARY KEY)", "INSERT INTO cases VALUES (7)")
+    city.run_on(name_member(wait_for_group(city)), "systemctl", "start", "govcloud-mysql-backup")
+    city.run("restore", "--rebuild", "--yes", expect=4)
+    for site in SITES:
+        wipe = "systemctl stop govcloud-mysql-agent govcloud-mysql && rm -r /var/lib/mysql/data /var/lib/govcloud/mysql"
+        city.run_on(name_member(site), "sh", "-c", wipe)
+    for site in SITES:
+        city.run_on(name_member(site), "systemctl", "start", "govcloud-mysql", "govcloud-mysql-agent")
+    city.deploy()
+    assert query(city, ARCHIVE, "SHOW TABLES") == []
+
+    city.run("restore", "--rebuild", "--yes")
+
+    assert query(city, ARCHIVE, "SELECT id FROM cases") == [(7,)]

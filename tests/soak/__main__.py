@@ -10,12 +10,14 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests.soak import failover, scaling, soak, stability
+from tests.soak import failover, mysql, scaling, soak, stability
 from tests.soak.city import LabCity, open_city
 from tests.soak.cluster import NotReady
 from tests.soak.evidence import save_evidence
+from tests.soak.jobs import HeavyJobs
 from tests.soak.load import LoadOptions, run_load
-from tests.soak.schedule import WEIGHTS
+from tests.soak.mysql_city import MysqlCity
+from tests.soak.schedule import TENANT_ACCIDENT, WEIGHTS
 
 
 def parse_positive(text: str) -> float:
@@ -43,6 +45,7 @@ def add_command(commands: Any, name: str, description: str, scale: int | None) -
 
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m tests.soak", description=__doc__)
+    parser.set_defaults(mysql=False)
     commands = parser.add_subparsers(dest="command", required=True)
     command = add_command(commands, "failover", "Measure unattended failovers under pgbench.", 20)
     command.add_argument("-n", type=int, default=20, help="trials for each fault and mode")
@@ -57,25 +60,31 @@ def build_parser() -> argparse.ArgumentParser:
     command.add_argument("--loss", type=parse_positive, default=2.0, help="percent of packets lost on every link")
     command.add_argument("--disk-rate", type=parse_positive, default=32.0, help="MiB/s written to each data volume")
     command = add_command(commands, "soak", "Inject random faults under load and check the recovery.", 70)
+    command.add_argument("--mysql", action="store_true", help="test MySQL under sysbench")
     command.add_argument("--seed", type=int, nargs="+", default=[1, 2, 3, 4, 5], help="one run for each")
     command.add_argument("--faults", type=int, default=20, help="faults for each seed")
     command.add_argument("--first-round", type=int, default=1, help="skip earlier rounds, for a replay")
     command.add_argument("--kind", nargs="+", choices=WEIGHTS, default=list(WEIGHTS), metavar="KIND", help="of faults")
     command.add_argument("--recovery-timeout", type=parse_positive, default=300.0, help="seconds for each round")
     command = add_command(commands, "scaling", "Time rejoin, a new replica, backup and restore at two sizes.", None)
+    command.add_argument("--mysql", action="store_true", help="time MySQL, and compare it with a single server")
     command.add_argument("--gigabytes", type=parse_positive, nargs=2, default=[1.0, 10.0], help="the two sizes")
     return parser
 
 
 def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
     if options.command == "scaling":
-        return scaling.run_scaling(city, options.gigabytes, options.attempt_timeout)
+        throughput = {"tps": mysql.compare_throughput(city)} if isinstance(city, MysqlCity) else {}
+        operations = mysql.OPERATIONS if options.mysql else scaling.OPERATIONS
+        return throughput | scaling.run_scaling(city, options.gigabytes, options.attempt_timeout, operations)
     load_options = LoadOptions(options.scale, options.clients, options.rate, options.attempt_timeout, options.keep_data)
     started_epoch = time.time()
     with run_load(city, load_options) as load:
         if options.command == "soak":
-            rounds = (options.seed, options.faults, options.scale, options.first_round, options.kind)
-            return soak.run_soak(load, soak.SoakOptions(*rounds, options.recovery_timeout, options.logs))
+            kinds = [kind for kind in options.kind if not (options.mysql and kind == TENANT_ACCIDENT)]
+            rounds = (options.seed, options.faults, options.scale, options.first_round, kinds)
+            jobs = mysql.MysqlJobs if options.mysql else HeavyJobs
+            return soak.run_soak(load, soak.SoakOptions(*rounds, options.recovery_timeout, options.logs), jobs)
         if options.command == "stability":
             result = stability.run_stability(load, options.minutes, options.loss / 100, options.disk_rate)
         else:
@@ -96,7 +105,7 @@ def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
 def main() -> int:
     options = build_parser().parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that `timeout` lets the faults be healed, too
-    with open_city(options.topology) as city:
+    with open_city(options.topology, kind=MysqlCity if options.mysql else LabCity) as city:
         result = {"options": vars(options), **run_command(city, options)}
     for failure in result["failures"]:
         print(f"FAILED: {failure}")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import singledispatch
 from itertools import combinations, count, pairwise
 from typing import Any, Self
 
@@ -65,6 +66,12 @@ def find_lost_writes(
     return [one for one in acknowledgements if one.number not in present]
 
 
+@singledispatch
+def create_writes_table(connection: psycopg.Connection[Any]) -> None:
+    connection.execute(SETUP.encode())
+
+
+@singledispatch
 def find_balance_errors(connection: psycopg.Connection[Any]) -> list[str]:
     """Check pgbench's invariant in one snapshot: each transaction adds the same amount to four tables."""
     ((*sums, accounts, expected_accounts),) = connection.execute(BALANCES).fetchall()
@@ -92,7 +99,7 @@ class Checker:
 
     def __enter__(self) -> Self:
         with self._setup_endpoint.connect() as connection:
-            connection.execute(SETUP.encode())
+            create_writes_table(connection)
         for writer in self._writers:
             writer.start()
         return self

@@ -31,6 +31,8 @@ POSTGRESQL_PORT = 5432
 class LabCity:
     """A running lab city. The load goes to the database of its first application, as that application's user."""
 
+    DEFAULT_TOPOLOGY = TOPOLOGY
+
     def __init__(self, path: Path, environ: Mapping[str, str], scratch: Path) -> None:
         self.path, self.environ = path, dict(environ)
         self.cloud = load_cloud(path)
@@ -43,6 +45,9 @@ class LabCity:
         self.web = ProbeClient(self._keys, 3.0)
         self._ca_file = scratch / "ca.crt"
         self._ca_file.write_text(self._keys.ca_certificate)
+        self._find_database()
+
+    def _find_database(self) -> None:
         self._app = self.fleet.running(Component.APP)[0]._variables
         self.database = str(self._app["app_database"])
         self.scope = next(
@@ -125,12 +130,14 @@ class LabCity:
 
 
 @contextmanager
-def open_city(topology: Path | None, environ: Mapping[str, str] = os.environ) -> Iterator[LabCity]:
+def open_city(
+    topology: Path | None, environ: Mapping[str, str] = os.environ, kind: type[LabCity] = LabCity
+) -> Iterator[LabCity]:
     """Attach to the running lab city of a topology. Without one, raise a city and take it down afterwards."""
     # The lab mounts overlays below its folder, which /tmp often cannot hold.
     with tempfile.TemporaryDirectory(prefix="govcloud-soak-", dir="/var/tmp") as name:
         if topology:
-            yield LabCity(topology.absolute(), environ, Path(name))
+            yield kind(topology.absolute(), environ, Path(name))
             return
-        with deployed(DeployedCity(Path(name), TOPOLOGY)) as hall:
-            yield LabCity(hall.path, hall.govcloud.environ, Path(name))
+        with deployed(DeployedCity(Path(name), kind.DEFAULT_TOPOLOGY)) as hall:
+            yield kind(hall.path, hall.govcloud.environ, Path(name))

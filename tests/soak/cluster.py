@@ -1,4 +1,7 @@
-"""Observes the database cluster of a lab city, and controls the failover agent on its hosts."""
+"""Observes the database cluster of a lab city, and controls the failover agent on its hosts.
+
+tests.soak.mysql registers its own versions of the `singledispatch` functions, here and in the other modules.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +9,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import singledispatch
 from typing import Any, TypeVar
 
 import psycopg
@@ -14,7 +18,7 @@ from govcloud.errors import OutsideFailed
 from health.probes import etcd
 from inventories.fleet import Host
 from tests.soak.city import LabCity
-from tests.soak.endpoints import Endpoint, NotAcknowledged, TimedConnection
+from tests.soak.endpoints import Endpoint, NotAcknowledged
 
 AGENT_UNIT = "govcloud-failover"
 PATRONI_PORT = 8008
@@ -62,7 +66,7 @@ def require(condition: object, otherwise: str) -> None:
 
 def query_value(endpoint: Endpoint, statement: str) -> str | None:
     """Return the first value of a quick query. Raises NotAcknowledged."""
-    connection = TimedConnection(endpoint, 3.0)
+    connection = endpoint.connect_timed(3.0)
     try:
         return connection.commit(statement)
     finally:
@@ -77,6 +81,7 @@ def find_primary(city: LabCity, proxy: Endpoint) -> tuple[Host, int]:
     return city.find_host(address), int(timeline, 16)
 
 
+@singledispatch
 def observe_roles(city: LabCity) -> Roles:
     """Return the roles once the cluster could survive the next failure. Raises NotReady or NoAnswer until then."""
     primary, timeline = find_primary(city, city.proxies[0])
@@ -102,6 +107,7 @@ def wait_for_roles(city: LabCity, timeout_s: float) -> Roles:
     return wait_for(lambda: observe_roles(city), timeout_s)
 
 
+@singledispatch
 def wait_for_replay(city: LabCity, timeout_s: float) -> None:
     """Wait until every server, the DR site's included, has replayed what the primary has written by now."""
     position = wait_for(lambda: query_value(city.proxies[0], "SELECT pg_current_wal_lsn()"), timeout_s)
@@ -115,6 +121,7 @@ def wait_for_replay(city: LabCity, timeout_s: float) -> None:
         wait_for(lambda host=name: require(city.run_sql_on(host, replayed) == "t", f"{host} is behind"), timeout_s, 1.0)
 
 
+@singledispatch
 def wait_for_lease_loss(city: LabCity, host: Host, timeout_s: float) -> None:
     """Wait until a failed primary no longer holds the lease. Raises NotReady."""
     member = next(one for one in city.etcd_hosts if one.site != host.site)
@@ -126,6 +133,7 @@ def wait_for_lease_loss(city: LabCity, host: Host, timeout_s: float) -> None:
     wait_for(probe, timeout_s)
 
 
+@singledispatch
 def review_diverged_copies(city: LabCity) -> list[str]:
     """Mark the copies that hosts saved before a rewind as reviewed, as an operator would, and return the new ones.
 
@@ -149,6 +157,7 @@ def control_agents(city: LabCity, verb: str) -> None:
     wait_for(lambda: [city.run_on(host, "systemctl", verb, AGENT_UNIT) for host in find_agent_hosts(city)], 60.0)
 
 
+@singledispatch
 def reset_handover_limit(city: LabCity) -> None:
     """Make the agent forget its recent handovers, of which it allows only a few."""
     _call_on_prefix(city, "kv/deleterange", "recent")

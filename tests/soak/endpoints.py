@@ -57,6 +57,9 @@ class Endpoint:
     def connect(self) -> psycopg.Connection[Any]:
         return psycopg.connect(self.conninfo, password=self.password, autocommit=True)
 
+    def connect_timed(self, timeout_s: float) -> TimedConnection:
+        return TimedConnection(self, timeout_s)
+
 
 class NotAcknowledged(Exception):
     """The server did not confirm the statement. It may or may not have been committed."""

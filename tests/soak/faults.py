@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-from functools import partial
+from functools import partial, singledispatch
 
 from govcloud.errors import OutsideFailed
 from inventories.fleet import Host
@@ -15,7 +15,16 @@ from lab.injector import FILL_DISK_SCRIPT
 from tests.lab.tenant_accidents import ACCIDENTS
 from tests.soak.city import LabCity
 from tests.soak.cluster import Roles
-from tests.soak.schedule import NEW_PRIMARY, POSTGRES, PRIMARY, STANDBY, TENANT_ACCIDENT, FaultTargets, PlannedFault
+from tests.soak.schedule import (
+    NEW_PRIMARY,
+    PAUSED_PROCESSES,
+    POSTGRES,
+    PRIMARY,
+    STANDBY,
+    TENANT_ACCIDENT,
+    FaultTargets,
+    PlannedFault,
+)
 
 LAB_FAULTS = {
     "host-freeze": ("freeze", "host"),
@@ -47,6 +56,7 @@ class NotApplicable(Exception):
     """An earlier fault of the round has already taken the target away."""
 
 
+@singledispatch
 def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
     units = {host.name: _list_services(host) for host in city.fleet.hosts}
     units[PRIMARY] = units[STANDBY] = units[roles.primary.name]
@@ -185,7 +195,7 @@ class FaultRound:
     def _find_pids(self, host: str, fault: PlannedFault) -> list[str]:
         """Return the main process of a unit, or processes of PostgreSQL, of which the postmaster comes first."""
         unit = fault.unit
-        is_postgres = unit == POSTGRES or (fault.kind == "process-pause" and unit != "patroni")
+        is_postgres = unit == POSTGRES or unit in {*PAUSED_PROCESSES[PRIMARY], *PAUSED_PROCESSES[STANDBY]} - {"patroni"}
         show = ("systemctl", "show", "--property=MainPID", "--value", unit)
         try:
             pids = self._city.run_on(

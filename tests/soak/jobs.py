@@ -15,7 +15,7 @@ import psycopg
 
 from govcloud.errors import OutsideFailed
 from tests.soak.city import LabCity
-from tests.soak.endpoints import Endpoint
+from tests.soak.endpoints import Endpoint, NotAcknowledged
 
 ACCOUNTS_PER_SCALE = 100_000
 BATCH_ROWS = 200_000
@@ -36,13 +36,7 @@ class HeavyJobs:
         self._city, self._accounts = city, scale * ACCOUNTS_PER_SCALE
         self._rows = min(BATCH_ROWS, self._accounts)
         self._enabled, self._stopping = Event(), Event()
-        self._jobs: dict[str, Callable[[random.Random], None]] = {
-            "bulk-update": self._update_in_bulk,
-            "long-reader": self._read_slowly,
-            "vacuum": self._vacuum,
-        }
-        if city.backup_hosts:
-            self._jobs["backup"] = self._back_up
+        self._jobs = self._list_jobs()
         self._threads = [Thread(target=self._repeat, args=(name,), daemon=True) for name in self._jobs]
 
     def __enter__(self) -> Self:
@@ -74,6 +68,10 @@ class HeavyJobs:
         failed = [name for name in self._jobs if not self.completed[name]]
         return [f"{name} fails without any fault: {self.last_errors.get(name, 'it did not end')}" for name in failed]
 
+    def _list_jobs(self) -> dict[str, Callable[[random.Random], None]]:
+        jobs = {"bulk-update": self._update_in_bulk, "long-reader": self._read_slowly, "vacuum": self._vacuum}
+        return jobs | ({"backup": self._back_up} if self._city.backup_hosts else {})
+
     def _repeat(self, name: str) -> None:
         dice = random.Random(name)
         while not self._stopping.is_set():
@@ -81,7 +79,7 @@ class HeavyJobs:
                 continue
             try:
                 self._jobs[name](dice)
-            except (psycopg.Error, OutsideFailed) as error:
+            except (psycopg.Error, NotAcknowledged, OutsideFailed) as error:
                 self.last_errors[name] = " ".join(str(error).split())
                 self.interrupted[name] += 1
             else:

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import singledispatch
 
 from tests.soak.checker import Checker, CheckResult
 from tests.soak.city import LabCity
@@ -52,14 +53,23 @@ class Load:
         return wait_for(lambda: self.checker.verify(server), READY_TIMEOUT_S)
 
 
+@singledispatch
+@contextmanager
+def run_benchmark_tool(city: LabCity, options: LoadOptions) -> Iterator[Pgbench]:
+    with (
+        provide_tables(city.proxies[0], options.scale, keep=options.keep_data),
+        Pgbench(city.proxies, options.clients, options.rate) as pgbench,
+    ):
+        yield pgbench
+
+
 @contextmanager
 def run_load(city: LabCity, options: LoadOptions) -> Iterator[Load]:
     """Create the tables on a healthy cluster and keep the load running for the length of the block."""
     wait_for_roles(city, READY_TIMEOUT_S)
     with (
-        provide_tables(city.proxies[0], options.scale, keep=options.keep_data),
+        run_benchmark_tool(city, options) as pgbench,
         Checker(city.proxies, city.servers, options.attempt_timeout_s) as checker,
-        Pgbench(city.proxies, options.clients, options.rate) as pgbench,
     ):
         load = Load(city, pgbench, checker)
         load.wait_until_flowing()

@@ -57,8 +57,7 @@ class Pgbench:
     def __init__(self, proxies: Sequence[Endpoint], clients: int, rate: float = 0.0) -> None:
         self.restarts = 0
         self.last_error = ""
-        self._options = [f"--client={max(1, clients // len(proxies))}", f"--time={RUN_S}"]
-        self._options += [f"--rate={rate / len(proxies)}"] if rate else []
+        self._clients, self._rate = max(1, clients // len(proxies)), rate / len(proxies)
         self._progress: dict[str, list[tuple[float, float]]] = {proxy.name: [] for proxy in proxies}
         self._processes: dict[str, subprocess.Popen[str]] = {}
         self._lock, self._stopping = Lock(), Event()
@@ -87,20 +86,22 @@ class Pgbench:
         return transactions / (time.monotonic() - since)
 
     def _keep_running(self, proxy: Endpoint) -> None:
-        # --no-vacuum also keeps pgbench from truncating the history, which the balance check needs.
-        argv = [find_pgbench(), "--no-vacuum", "--progress=1", *self._options, proxy.conninfo]
         while True:
             with self._lock:
                 if self._stopping.is_set():
                     return
-                process = self._processes[proxy.name] = subprocess.Popen(
-                    argv, env=proxy.environ, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
-                )
+                process = self._processes[proxy.name] = self._start(proxy)
             with process:
                 self._follow(proxy, process)
                 process.kill()
             if not self._stopping.wait(RESTART_PAUSE_S):
                 self.restarts += 1
+
+    def _start(self, proxy: Endpoint) -> subprocess.Popen[str]:
+        # --no-vacuum also keeps pgbench from truncating the history, which the balance check needs.
+        argv = [find_pgbench(), "--no-vacuum", "--progress=1", f"--client={self._clients}", f"--time={RUN_S}"]
+        argv += [*([f"--rate={self._rate}"] if self._rate else []), proxy.conninfo]
+        return subprocess.Popen(argv, env=proxy.environ, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
 
     def _follow(self, proxy: Endpoint, process: subprocess.Popen[str]) -> None:
         """Record progress until the first error: pgbench would continue without the client that aborted."""

@@ -6,6 +6,7 @@ import shutil
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import singledispatch
 from typing import Any
 
 from tests.soak import cluster, failover
@@ -82,6 +83,12 @@ OPERATIONS: dict[str, Callable[[Load], float]] = {
 }
 
 
+@singledispatch
+def measure_bytes(city: LabCity) -> int:
+    return int(str(cluster.query_value(city.proxies[0], "SELECT pg_database_size(current_database())")))
+
+
+@singledispatch
 def wait_until_settled(city: LabCity) -> None:
     """Wait for replication and archiving to catch up, so that no operation is charged for the work before it."""
     primary = wait_for_roles(city, TIMEOUT_S).primary.name
@@ -106,7 +113,9 @@ def find_superlinear(small: SizeResult, large: SizeResult) -> list[str]:
     ]
 
 
-def run_scaling(city: LabCity, gigabytes: Sequence[float], attempt_timeout_s: float) -> dict[str, Any]:
+def run_scaling(
+    city: LabCity, gigabytes: Sequence[float], attempt_timeout_s: float, operations: dict[str, Callable[[Load], float]]
+) -> dict[str, Any]:
     if not city.backup_hosts:
         return {"failures": ["the city has no object store, so it makes no backups"]}
     needed, free = DISK_FACTOR * max(gigabytes), shutil.disk_usage(city.place.root).free / 2**30
@@ -117,9 +126,8 @@ def run_scaling(city: LabCity, gigabytes: Sequence[float], attempt_timeout_s: fl
     for size in sorted(gigabytes):
         options = LoadOptions(max(1, round(size * 1024 / MB_PER_SCALE)), 2, RATE, attempt_timeout_s)
         with run_load(city, options) as load:
-            size_bytes = cluster.query_value(city.proxies[0], "SELECT pg_database_size(current_database())")
-            result = SizeResult(round(int(str(size_bytes)) / 2**20), {})
-            for name, measure in OPERATIONS.items():
+            result = SizeResult(round(measure_bytes(city) / 2**20), {})
+            for name, measure in operations.items():
                 wait_until_settled(city)
                 trim_volumes(city)
                 result.seconds[name] = round(measure(load), 1)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 PRIMARY, STANDBY = "primary", "standby"
 """Targets that stand for a host, or its site, by the role it has when the round starts."""
@@ -42,9 +42,9 @@ PAUSED_PROCESSES = {
     PRIMARY: ("patroni", POSTGRES, "postmaster", "walsender", "walwriter", "checkpointer"),
     STANDBY: ("patroni", POSTGRES, "postmaster", "walreceiver", "startup"),
 }
-FIRST_FAULTS = (("process-pause", POSTGRES), ("process-pause", "patroni"), ("host-freeze", ""), ("disk-stall", ""))
+"""The first of each is the supervisor, and the second is the whole server."""
 SECOND_FAULTS = ("host-power", "host-freeze", "host-cut")
-"""The faults of a second failure. The first of each is the worst case: Patroni resumes in the middle of a cycle."""
+"""The worst second failure is the first of these after a paused server: Patroni resumes in the middle of a cycle."""
 WORST_CASE_EVERY = 20
 """The first round of each seed, and every so many after it, is that worst case. Chance would leave it out of a run."""
 STALL_S, ACCIDENT_S = (4.0, 16.0), 15.0
@@ -62,6 +62,7 @@ class FaultTargets:
     sites: Sequence[str]
     links: Mapping[str, tuple[str, str]]
     accidents: Sequence[str]
+    paused: Mapping[str, Sequence[str]] = field(default_factory=PAUSED_PROCESSES.copy)
 
 
 @dataclass(frozen=True)
@@ -90,11 +91,13 @@ def draw_round(
     """Return one to three overlapping faults. A round does not depend on earlier ones, so it can be replayed alone."""
     dice = random.Random(f"{seed}/{number}")
     allowed = [kind for kind in WEIGHTS if kind in kinds]
+    supervisor, server, *_ = targets.paused[PRIMARY]
+    first_faults = (("process-pause", server), ("process-pause", supervisor), ("host-freeze", ""), ("disk-stall", ""))
     if SECOND_FAILURE in allowed and number % WORST_CASE_EVERY == 1:
-        return _plan_second_failure(*FIRST_FAULTS[0], SECOND_FAULTS[0])
+        return _plan_second_failure(*first_faults[0], SECOND_FAULTS[0])
     (leading,) = dice.choices(allowed, [WEIGHTS[kind] for kind in allowed])
     if leading == SECOND_FAILURE:
-        return _plan_second_failure(*dice.choice(FIRST_FAULTS), dice.choice(SECOND_FAULTS))
+        return _plan_second_failure(*dice.choice(first_faults), dice.choice(SECOND_FAULTS))
     if leading == TENANT_ACCIDENT:
         return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),), dice.choice(sorted(targets.accidents)))]
     allowed = [kind for kind in allowed if kind not in {SECOND_FAILURE, TENANT_ACCIDENT}]
@@ -142,7 +145,7 @@ def _draw_unit(dice: random.Random, kind: str, target: str, targets: FaultTarget
     if kind == "host-one-way":
         return dice.choice(("inbound", "outbound"))
     if kind == "process-pause":
-        return dice.choice(PAUSED_PROCESSES[target])
+        return dice.choice(targets.paused[target])
     if not kind.startswith("process"):
         return ""
     units = targets.units[target]

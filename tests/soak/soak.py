@@ -17,6 +17,7 @@ from tests.soak import cluster
 from tests.soak.checker import find_split_brain
 from tests.soak.city import LabCity
 from tests.soak.cluster import NotReady, Roles, wait_for, wait_for_roles
+from tests.soak.endpoints import NotAcknowledged
 from tests.soak.evidence import save_evidence
 from tests.soak.faults import FaultRound, survey_targets
 from tests.soak.jobs import HeavyJobs
@@ -121,7 +122,7 @@ def verify_acknowledging_server(load: Load) -> list[str]:
     """Check what can be checked in a cloud that stays unhealthy, because a lost write is the graver finding."""
     try:
         return list(load.checker.verify(load.city.proxies[0]).violations)
-    except psycopg.Error as error:
+    except (psycopg.Error, NotAcknowledged) as error:
         return [f"lost writes could not be counted: {error}", *find_split_brain(load.checker.list_acknowledgements())]
 
 
@@ -181,7 +182,7 @@ def run_seed(load: Load, jobs: HeavyJobs, targets: FaultTargets, seed: int, opti
     return results
 
 
-def run_soak(load: Load, options: SoakOptions) -> dict[str, Any]:
+def run_soak(load: Load, options: SoakOptions, jobs_kind: type[HeavyJobs] = HeavyJobs) -> dict[str, Any]:
     city = load.city
     if TENANT_ACCIDENT in options.kinds and city.other_tenant is None:
         return {"failures": [f"no application has a database in {city.scope}: leave {TENANT_ACCIDENT} out of --kind"]}
@@ -189,7 +190,7 @@ def run_soak(load: Load, options: SoakOptions) -> dict[str, Any]:
         return {"failures": [f"the city is unhealthy before the first fault: {'; '.join(complaints)}"]}
     targets = survey_targets(city, wait_for_roles(city, READY_TIMEOUT_S))
     rounds: list[RoundResult] = []
-    with HeavyJobs(city, options.scale) as jobs:
+    with jobs_kind(city, options.scale) as jobs:
         failures = jobs.run_each_once()
         for seed in options.seeds:
             rounds += run_seed(load, jobs, targets, seed, options)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from itertools import cycle
 from threading import Event, Thread
 
-from tests.soak.endpoints import SCHEMA, Endpoint, NotAcknowledged, TimedConnection
+from tests.soak.endpoints import SCHEMA, Endpoint, NotAcknowledged
 
 PAUSE_S = 0.05
 STANDBY_PAUSE_S = 0.2
@@ -73,7 +73,7 @@ class Writer:
                 return
 
     def _write_until_failure(self, endpoint: Endpoint) -> None:
-        connection = TimedConnection(endpoint, self._timeout_s)
+        connection = endpoint.connect_timed(self._timeout_s)
         try:
             while not self._stopping.is_set():
                 number, sent_at = next(self._numbers), time.monotonic()

@@ -80,6 +80,8 @@ class ServiceKindSpec:
 
     `keys` are the keys of a service that have an effect only for some kinds. `downloads` returns the files that a
     service's hosts need besides Debian's packages. `name_account` returns the account that owns a database.
+    `describe_login` returns the user and URLs for a database's host, port, name and password, unless they are libpq's.
+    `internal_ports` are closed to the servers of applications.
     """
 
     needs: tuple[ServiceDependency, ...] = ()
@@ -97,6 +99,10 @@ class ServiceKindSpec:
     keys: tuple[str, ...] = ()
     downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()
     name_account: Callable[[str], str] = str
+    database_port: int = 0
+    internal_ports: tuple[int, ...] = ()
+    backs_up_over_s3: bool = False
+    describe_login: Callable[[Mapping[str, Any]], dict[str, Any]] | None = None
 
 
 def list_ingress_rules(cloud: Cloud, service: str) -> tuple[KindIngressRule, ...]:

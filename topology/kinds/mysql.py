@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from hashlib import sha256
+from typing import Any
 
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
@@ -34,6 +35,12 @@ def name_account(database: str) -> str:
     if len(database) <= MAX_ACCOUNT_LENGTH:
         return database
     return f"{database[: MAX_ACCOUNT_LENGTH - 9]}_{sha256(database.encode()).hexdigest()[:8]}"
+
+
+def _describe_login(login: Mapping[str, Any]) -> dict[str, Any]:
+    user, location = name_account(login["name"]), "{host}:{port}/{name}".format_map(login)
+    url, jdbc_url = f"mysql://{user}:{login['password']}@{location}", f"jdbc:mysql://{location}?sslMode=REQUIRED"
+    return {"user": user, "sslmode": "VERIFY_IDENTITY", "url": url, "jdbc_url": jdbc_url}
 
 
 def list_downloads(cloud: Cloud, name: str) -> list[Artifact]:
@@ -149,6 +156,10 @@ KIND = ServiceKindSpec(
     keeps_data=True,
     replicates_data=True,
     is_database=True,
+    database_port=PORT,
+    internal_ports=(GROUP_PORT, STATUS_PORT, CHECK_PORT),
+    backs_up_over_s3=True,
+    describe_login=_describe_login,
     drilled=True,
     shape=_build_failure_model,
     down=Text("none of its members is left", "没有剩余的成员"),

@@ -212,6 +212,7 @@ KIND = ServiceKindSpec(
     keeps_data=True,
     replicates_data=True,
     is_database=True,
+    database_port=5432,
     drilled=True,
     shape=build_database_model,
     down=Text("no remaining server has all writes and can be promoted", "没有既具备全部写入又能担任主库的服务器"),

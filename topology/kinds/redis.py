@@ -77,6 +77,7 @@ def _list_database_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRu
 
 KIND = ServiceKindSpec(
     ingress=(KindIngressRule("tcp", STATUS_PORT, MANAGEMENT, "status"),),
+    internal_ports=(SENTINEL_PORT, STATUS_PORT),
     ingress_of=_list_ingress,
     ingress_at=_list_database_ingress,
     checks=(

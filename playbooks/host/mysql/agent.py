@@ -43,6 +43,8 @@ QUIET_INTERVAL_S, BUSY_INTERVAL_S, UPKEEP_INTERVAL_S = 0.5, 0.1, 15.0
 LINK_TIMEOUT_S = 0.5
 STALE_S = 4.0
 """A server that has not answered for this long gets no clients. The others elect its successor after 5 s."""
+HUNG_S = 6.0
+"""A member that works notices within 5 s that another has left its group."""
 ERRORS = (pymysql.Error, OSError, ToolFailed, subprocess.SubprocessError)
 
 
@@ -56,6 +58,8 @@ class Agent:
         self._notes: dict[str, Any] = {}
         self._reader, self._actor, self._keeper = Server(timeout=STALE_S), Server(), Server(timeout=60)
         self._heard_at = dict.fromkeys(self._others, time.monotonic())
+        self._has_own: dict[str, bool | None] = dict.fromkeys(self._others)
+        self._confirmed_at = time.monotonic()
         self._settled: object = None
         self.volume = Volume(HOME).create_probe()
 
@@ -92,13 +96,25 @@ class Agent:
         online = {name: address for name, address in self._others.items() if own.members.get(name) == group.ONLINE}
         return group.is_confirmed(own, member.ask_agents(online))
 
+    def describe_group(self) -> bytes:
+        """Return the line of the check port: a word for the proxies, and the addresses in this member's group."""
+        own, addresses = self.status, self._settings.members
+        members = [addresses.get(name, name) for name in own.members if own.is_in_group]
+        view = ["?"] if own.state == group.STOPPED else members
+        return f"{' '.join(['primary' if own.is_serving else 'closed', *view])}\n".encode()
+
     def run_link_check(self, name: str) -> float:
         """Connect to another member's host. Its kernel answers, so a busy or stopped server is no cut link."""
-        began = time.monotonic()
+        began, line = time.monotonic(), b""
         with suppress(OSError):
-            with suppress(ConnectionRefusedError):
-                socket.create_connection((self._others[name], CHECK_PORT), LINK_TIMEOUT_S).close()
-            self._heard_at[name] = began
+            try:
+                with socket.create_connection((self._others[name], CHECK_PORT), LINK_TIMEOUT_S) as connection:
+                    self._heard_at[name] = began
+                    line = connection.recv(200)
+            except ConnectionRefusedError:
+                self._heard_at[name] = began
+        is_known = line.endswith(b"\n") and b"?" not in line
+        self._has_own[name] = self._settings.members[self._settings.name].encode() in line.split() if is_known else None
         return max(0.0, began + LINK_TIMEOUT_S - time.monotonic())
 
     def run_action(self) -> float:
@@ -137,12 +153,17 @@ class Agent:
             case Action.LEAVE:
                 server.run("STOP GROUP_REPLICATION")
             case Action.KILL:
-                systemctl("kill", "--signal=KILL", UNIT)
+                # When a site comes back, the witness can hear it a moment before this member does.
+                self.run_link_check(decision.subject)
+                if decision.subject in self.status.list_silent():
+                    systemctl("kill", "--signal=KILL", UNIT)
             case Action.HAND_OVER:
                 member.hand_over(server, self._settings.members[decision.subject])
 
     def _note_activity(self, decision: Decision) -> None:
         text = decision.subject if decision.action is Action.WAIT else " ".join(decision).strip()
+        if decision.action is Action.KILL:
+            text = f"it leaves the group, because its link to {decision.subject} is cut"
         if text and text != self._notes.get("activity"):
             print(text, flush=True)
         self._notes = self._notes | {"activity": text}
@@ -160,6 +181,16 @@ class Agent:
         finally:
             write_metrics(self.status, self._settings, sizes)
         return UPKEEP_INTERVAL_S if own.state == group.ONLINE else 2.0
+
+    def watch_group(self) -> None:
+        """Kill a server whose group communication hangs. It would block the group's restart, or keep its clients."""
+        if not group.is_contradicted(self.status, self._has_own):
+            self._confirmed_at = time.monotonic()
+        elif time.monotonic() - self._confirmed_at > HUNG_S:
+            print("killing the server, which has not noticed that it is no longer in the group", flush=True)
+            self._confirmed_at = time.monotonic()
+            with suppress(subprocess.SubprocessError):
+                systemctl("kill", "--signal=KILL", UNIT)
 
     def watch_volume(self) -> None:
         """Kill a server whose volume has stalled. It would stay in the group, and no successor would be elected."""
@@ -230,7 +261,7 @@ def _create_servers(agent: Agent, address: str) -> list[socketserver.BaseServer]
     class CheckHandler(socketserver.BaseRequestHandler):
         def handle(self) -> None:
             with suppress(OSError):
-                self.request.sendall(b"primary\n" if agent.status.is_serving else b"closed\n")
+                self.request.sendall(agent.describe_group())
 
     class CheckServer(socketserver.TCPServer):
         allow_reuse_address, request_queue_size = True, 64
@@ -255,6 +286,7 @@ def main() -> None:
     while all(thread.is_alive() for thread in threads):
         notify_watchdog()
         agent.watch_volume()
+        agent.watch_group()
         time.sleep(SAMPLE_SECONDS)
     raise SystemExit(1)
 

@@ -20,7 +20,7 @@ from typing import Any
 
 import pymysql
 
-from playbooks.host.mysql import accounts, group, install, member, restore
+from playbooks.host.mysql import accounts, copies, group, install, member, restore
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, read_record, write_record
@@ -115,6 +115,7 @@ def take_over(settings: Settings) -> None:
         member.HOLD.unlink(missing_ok=True)
 
 
+LONG_ACTIONS = restore.ACTIONS | copies.ACTIONS
 ACTIONS: dict[str, Callable[..., Any]] = {
     "status": show_status,
     "install": install.install_program,
@@ -126,7 +127,8 @@ ACTIONS: dict[str, Callable[..., Any]] = {
     "hold": hold,
     "release": release,
     "take-over": take_over,
-    **restore.ACTIONS,
+    "dump": copies.dump,
+    **LONG_ACTIONS,
 }
 
 
@@ -144,7 +146,7 @@ def main(argv: list[str]) -> int:
     if not 0 < len(argv) < 3 or argv[0] not in ACTIONS:
         sys.exit(f"usage: govcloud-mysql {'|'.join(ACTIONS)} [JSON]")
     done, answer = threading.Event(), dict[str, Any]()
-    if argv[0] in restore.ACTIONS:
+    if argv[0] in LONG_ACTIONS:
         threading.Thread(target=_report_progress, args=(argv[0], done), daemon=True).start()
     try:
         answer["result"] = ACTIONS[argv[0]](load_settings(), **json.loads(argv[1]) if argv[1:] else {})

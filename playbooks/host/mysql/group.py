@@ -17,7 +17,7 @@ STOPPED = "STOPPED"
 """The state of a member whose server does not answer its agent."""
 ALONE, AT_DR = "alone", "dr"
 """The permits that a plan gives a member: to serve without a second member, or to be the primary at the DR site."""
-LINK_CUT_S, LINK_UP_S = 2.5, 1.0
+LINK_CUT_S, LINK_UP_S = 2.0, 1.0
 """A link is cut if a host has not answered for the first time, although another member heard it within the second."""
 
 
@@ -131,6 +131,15 @@ def is_confirmed(own: MemberStatus, peers: Peers) -> bool:
     return len(own.members) == 1 or any(peer.primary == own.name for peer in agreeing)
 
 
+def is_contradicted(own: MemberStatus, has_own: Mapping[str, bool | None]) -> bool:
+    """Return whether a member believes in a group that the others deny. `has_own` says whose group has it, if known.
+
+    If this lasts, its thread for group communication hangs. MySQL then reports its last view for ever.
+    """
+    denies = (has_own.get(name) is False for name in own.list_members(ONLINE))
+    return own.is_in_group and any(denies) and not any(has_own.values())
+
+
 def list_current_permits(own: MemberStatus) -> list[str]:
     """Return a member's permits without those whose reason has ended."""
     if own.is_in_group and own.primary not in {"", own.name}:
@@ -172,7 +181,7 @@ def _decide_as_replica(own: MemberStatus, peers: Peers) -> Decision:
         for name in silent:
             is_alive = witness.silent_s.get(name, LINK_UP_S) < LINK_UP_S and witness.members.get(name) == ONLINE
             if is_alive and witness.state == ONLINE and (own.is_dr or name == own.primary):
-                return Decision(Action.KILL)
+                return Decision(Action.KILL, name)
     return Decision(Action.WAIT)
 
 

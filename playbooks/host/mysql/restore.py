@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from dataclasses import asdict
 from typing import Any
 
@@ -48,20 +47,12 @@ def list_backups(settings: Settings) -> list[Document]:
     return [asdict(one) for one in backup.Repository(settings).list_snapshots() if one.kind == backup.BASE]
 
 
-@contextmanager
-def _remove_scratch_on_failure() -> Iterator[None]:
-    try:
-        yield
-    except BaseException:
-        scratch.remove_scratch()
-        raise
-
-
-def _restore(settings: Settings, snapshots: list[backup.Snapshot], at: float, gtids: str = "") -> str:
-    if (chosen := backup.choose_snapshots(snapshots, at)) is None:
-        raise ToolFailed("time", "no backup covers this time")
-    scratch.restore_snapshots(settings, *chosen, at, gtids)
-    return chosen[0].id[:8]
+def find_lost_history(settings: Settings) -> float | None:
+    """Return the end of the newest logs that share no transaction with this server, as after all volumes were lost."""
+    with Server() as server:
+        executed = server.read_value("SELECT @@gtid_executed")
+    logs = (one for one in backup.Repository(settings).list_snapshots() if one.kind == backup.LOGS)
+    return max((one.at for one in logs if subtract_gtids(one.until, executed) == one.until), default=None)
 
 
 def _survey(server: Server, names: list[str]) -> Document:
@@ -71,11 +62,11 @@ def _survey(server: Server, names: list[str]) -> Document:
 
 def compare(settings: Settings, at: float, databases: list[str]) -> Document:
     """Restore a time into the temporary server, and return the checksums of its databases and of the live ones."""
-    with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, _remove_scratch_on_failure():
+    with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, scratch.remove_on_failure():
         snapshots = backup.Repository(settings).list_snapshots()
         if not any(one.kind == backup.LOGS and one.at >= at for one in snapshots):
             snapshots = backup.back_up(live, settings)
-        label = _restore(settings, snapshots, at)
+        label = scratch.restore_time(settings, snapshots, at)
         return {"backup": label, "restored": _survey(restored, databases), "live": _survey(live, databases)}
 
 
@@ -93,7 +84,7 @@ def rehearse(settings: Settings, databases: list[str]) -> Document:
         before = _survey(live, databases)
         live.run("COMMIT")
         try:
-            label = _restore(settings, backup.back_up(live, settings), float(at), subtract_gtids(gtids, ""))
+            label = scratch.restore_time(settings, backup.back_up(live, settings), float(at), subtract_gtids(gtids, ""))
             return {"backup": label, "at": float(at), "restored": _survey(restored, databases), "live": before}
         finally:
             scratch.remove_scratch()
@@ -101,7 +92,7 @@ def rehearse(settings: Settings, databases: list[str]) -> Document:
 
 def inspect_dump(settings: Settings, database: str) -> Document:
     """Load the dump on standard input into the temporary server, and return its findings and checksums."""
-    with Server() as live, Server(scratch.SCRATCH_SOCKET) as loaded, _remove_scratch_on_failure():
+    with Server() as live, Server(scratch.SCRATCH_SOCKET) as loaded, scratch.remove_on_failure():
         findings = load_dump(settings, _find_database(settings, database), _read_input())
         return {"findings": findings, "restored": _survey(loaded, [database]), "live": _survey(live, [database])}
 
@@ -115,16 +106,17 @@ def _read_input() -> Iterator[bytes]:
         yield line
 
 
-def put_back(settings: Settings, database: str) -> list[str]:
+def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
     if not _is_serving(settings):
         raise ToolFailed("moved", "this server is no longer the primary")
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
-        return tables.replace_database(live, restored, _find_database(settings, database))
+        return tables.replace_database(live, restored, _find_database(settings, database), table)
 
 
 ACTIONS: dict[str, Callable[..., Any]] = {
     "backup": back_up,
     "backups": list_backups,
+    "lost-history": find_lost_history,
     "compare": compare,
     "rehearse": rehearse,
     "inspect-dump": inspect_dump,

@@ -5,14 +5,14 @@ from __future__ import annotations
 import shutil
 import struct
 import time
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from uuid import UUID
 
 import pymysql
 
-from playbooks.host.mysql.backup import Repository, Snapshot, require_room
+from playbooks.host.mysql.backup import Repository, Snapshot, choose_snapshots, require_room
 from playbooks.host.mysql.gtids import parse_gtids
 from playbooks.host.mysql.server import Server, build_command, run_program
 from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, SOCKET, WORK, Settings, ToolFailed
@@ -76,11 +76,29 @@ def expire_scratch() -> None:
             remove_scratch()
 
 
-def restore_snapshots(settings: Settings, base: Snapshot, logs: Snapshot, at: float, gtids: str = "") -> None:
+def restore_time(settings: Settings, snapshots: Sequence[Snapshot], at: float, gtids: str = "") -> str:
     """Start the temporary server with the data of the Unix time `at`, or with exactly the transactions `gtids`.
 
-    The server applies the logs as if a source had sent them, which is many times faster than mysqlbinlog's SQL.
+    Return the name of the copy that it began with.
     """
+    if (chosen := choose_snapshots(snapshots, at)) is None:
+        raise ToolFailed("time", "no backup covers this time")
+    with remove_on_failure():
+        _restore_snapshots(settings, *chosen, at, gtids)
+    return chosen[0].id[:8]
+
+
+@contextmanager
+def remove_on_failure() -> Iterator[None]:
+    try:
+        yield
+    except BaseException:
+        remove_scratch()
+        raise
+
+
+def _restore_snapshots(settings: Settings, base: Snapshot, logs: Snapshot, at: float, gtids: str) -> None:
+    """The server applies the logs as if a source had sent them, which is many times faster than mysqlbinlog's SQL."""
     create_folder()
     require_room(base.size + sum(path.stat().st_size for path in DATA.glob("binlog.*")))
     repository = Repository(settings)

@@ -72,15 +72,19 @@ def run_program(argv: Sequence[str], code: str, stdout: int | IO[bytes] = subpro
     return bytes(done.stdout or b"")
 
 
-def feed_client(socket: Path, user: str, database: str, chunks: Iterable[bytes], code: str) -> None:
+def feed_client(socket: Path, user: str, database: str, chunks: Iterable[bytes], code: str, password: str = "") -> None:
     """Run SQL text with MySQL's client, which stops at the first error. Raises ToolFailed with `code`.
 
     In binary mode the client runs none of its own commands, such as the one that starts a shell.
     """
     options = ("--binary-mode", "--default-character-set=utf8mb4", "--max-allowed-packet=1G", "--local-infile=0")
-    argv = build_command("mysql", f"--socket={socket}", f"--user={user}", *options, *filter(None, [database]))
+    # An account with a password also requires TLS.
+    login = (f"--socket={socket}", f"--user={user}", *(["--ssl-mode=REQUIRED"] if password else []))
+    argv, environment = build_command("mysql", *login, *options, *filter(None, [database])), {"MYSQL_PWD": password}
     with tempfile.TemporaryFile() as errors:
-        client = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=errors)
+        client = subprocess.Popen(
+            argv, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=errors, env=environment
+        )
         assert client.stdin
         try:
             with suppress(BrokenPipeError), client.stdin:

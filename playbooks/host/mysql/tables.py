@@ -22,12 +22,17 @@ STAGING, LOADER = "govcloud_loading", "govcloud_loader"
 DUMP_OPTIONS = (
     "--user=root", "--default-character-set=utf8mb4", "--hex-blob", "--skip-triggers", "--skip-comments",
     "--skip-lock-tables", "--skip-add-locks", "--no-tablespaces", "--set-gtid-purged=OFF", "--max-allowed-packet=1G",
+    "--complete-insert",
 )  # fmt: skip
-READ_PROGRAMS = """SELECT routine_type, routine_name, definer, 0 FROM information_schema.routines
+READ_PROGRAMS = """SELECT routine_type, routine_name, definer, 0, '' FROM information_schema.routines
     WHERE routine_schema = %s
-    UNION ALL SELECT 'VIEW', table_name, definer, 0 FROM information_schema.views WHERE table_schema = %s
-    UNION ALL SELECT 'TRIGGER', trigger_name, definer, action_order FROM information_schema.triggers
-    WHERE trigger_schema = %s ORDER BY 4, 1, 2"""
+    UNION ALL SELECT 'VIEW', table_name, definer, 0, '' FROM information_schema.views WHERE table_schema = %s
+    UNION ALL SELECT 'TRIGGER', trigger_name, definer, action_order, event_object_table
+    FROM information_schema.triggers WHERE trigger_schema = %s ORDER BY 4, 1, 2"""
+READ_FOREIGN_KEYS = """SELECT 1 FROM information_schema.referential_constraints
+    WHERE constraint_schema = %s AND %s IN (table_name, referenced_table_name)"""
+READ_FLOATS = """SELECT table_name, column_name FROM information_schema.columns
+    WHERE table_schema = %s AND data_type = 'float' AND generation_expression = ''"""
 
 
 def list_tables(server: Server, database: str) -> list[str]:
@@ -55,30 +60,36 @@ def _survey_table(server: Server, database: str, table: str) -> dict[str, Any]:
         *(database, table),
     )
     # CHECKSUM TABLE differs between two servers with the same JSON values.
-    row = ", ".join(f"IFNULL(SHA1({quote(name)}), '-')" for name, _, _ in columns)
+    values = (f"CAST({quote(name)} AS DOUBLE)" if kind[:5] == "float" else quote(name) for name, kind, _ in columns)
+    row = ", ".join(f"IFNULL(SHA1({value}), '-')" for value in values)
     total = f"SUM(CAST(CONV(LEFT(SHA1(CONCAT({row})), 15), 16, 10) AS UNSIGNED))"
     rows, checksum = server.run(f"SELECT COUNT(*), {total} FROM {quote(database, table)}")[0]  # noqa: S608 - quoted
     return {"rows": rows, "checksum": str(checksum or 0), "columns": sha256(repr(columns).encode()).hexdigest()[:16]}
 
 
-def _read_programs(server: Server, database: str) -> list[tuple[str, str, str, str, str]]:
-    """Return the kind, name, definer, SQL mode and CREATE statement of each view, routine and trigger."""
-    programs = []
-    for kind, name, definer, _ in server.run(READ_PROGRAMS, database, database, database):
+def _read_programs(server: Server, database: str, table: str = "") -> list[tuple[str, str, str, str, str]]:
+    """Return the kind, name, definer, SQL mode and CREATE statement of each view, routine and trigger.
+
+    With `table`, return only its triggers.
+    """
+    programs, found = [], server.run(READ_PROGRAMS, database, database, database)
+    for kind, name, definer, *_ in (one for one in found if table in {"", one[4]}):
         row = server.run(f"SHOW CREATE {kind} {quote(database, name)}")[0]
         programs.append((kind, name, definer, *(("", row[1]) if kind == "VIEW" else row[1:3])))
     return programs
 
 
-def replace_database(live: Server, scratch: Server, database: Database) -> list[str]:
-    """Load the temporary server's database beside the live one, then swap all tables in one statement.
+def replace_database(live: Server, scratch: Server, database: Database, table: str = "") -> list[str]:
+    """Load the temporary server's database, or one of its tables, beside the live one, and swap them in one statement.
 
     Return the name of the database that keeps the replaced tables, if there were any. Raises ToolFailed.
     """
-    name, programs = database.name, _read_programs(scratch, database.name)
+    name, programs = database.name, _read_programs(scratch, database.name, table)
+    if table and any(server.run(READ_FOREIGN_KEYS, name, table) for server in (live, scratch)):
+        raise ToolFailed("foreign-key", table)  # a foreign key would follow the renamed table
     if foreign := [program for _, program, definer, _, _ in programs if definer != f"{database.user}@%"]:
         raise ToolFailed("load", f"{foreign[0]} is defined by another account than {database.user}")
-    new = list_tables(scratch, name)
+    new = [table] if table else list_tables(scratch, name)
     try:
         _load_staging(live, scratch, name, new)
         # From here on an interruption would leave the account locked and the triggers missing.
@@ -86,7 +97,7 @@ def replace_database(live: Server, scratch: Server, database: Database) -> list[
             signal.signal(number, signal.SIG_IGN)
         lock_account(live, database.user)
         try:
-            return _swap_tables(live, name, new, programs)
+            return _swap_tables(live, name, table, programs)
         finally:
             live.run("ALTER USER %s ACCOUNT UNLOCK", database.user)
     finally:
@@ -106,13 +117,22 @@ def _load_staging(live: Server, scratch: Server, name: str, tables: list[str]) -
     # A department wrote these definitions, so they are loaded without root's privileges.
     live.run(f"CREATE USER IF NOT EXISTS {LOADER}@localhost")
     live.run(f"GRANT ALL ON {STAGING}.* TO {LOADER}@localhost")
-    if tables:
-        dump = build_command("mysqldump", f"--socket={scratch.socket}", *DUMP_OPTIONS, "--", name, *tables)
+
+    def load(part: str) -> None:
+        dump = build_command("mysqldump", f"--socket={scratch.socket}", *DUMP_OPTIONS, part, "--", name, *tables)
         feed_client(live.socket, LOADER, STAGING, stream_output(dump, "load"), "load")
 
+    if tables:
+        load("--no-data")
+        # MySQL prints only six digits of a FLOAT, but all digits of a DOUBLE.
+        for table, column in (one for one in scratch.run(READ_FLOATS, name) if one[0] in tables):
+            scratch.run(f"ALTER TABLE {quote(name, table)} MODIFY {quote(column)} DOUBLE")
+        load("--no-create-info")
 
-def _swap_tables(live: Server, name: str, new: list[str], programs: list[tuple[str, str, str, str, str]]) -> list[str]:
-    old, before = list_tables(live, name), _read_programs(live, name)
+
+def _swap_tables(live: Server, name: str, only: str, programs: list[tuple[str, str, str, str, str]]) -> list[str]:
+    old, new = [table for table in list_tables(live, name) if only in {"", table}], list_tables(live, STAGING)
+    before = _read_programs(live, name, only)
     kept = f"govcloud_kept_{time.strftime('%Y%m%d_%H%M%S', time.gmtime())}_{name}"[:64]
     moves = [f"{quote(name, table)} TO {quote(kept, table)}" for table in old]
     moves += [f"{quote(STAGING, table)} TO {quote(name, table)}" for table in new]

@@ -234,16 +234,22 @@ def test_concurrent_additions_are_all_kept(town: Path) -> None:
     assert len(load_cloud(town).departments["health"].applications) == 6
 
 
-@pytest.mark.parametrize("example", sorted(ROOT.glob("examples/*/application.yaml")), ids=lambda path: path.parent.name)
-def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path, example: Path) -> None:
-    """The first steps of docs/applications.md work."""
-    path = write_template(tmp_path / "mycity")[0]
+def add_needed_services(path: Path, example: Path) -> None:
+    """Give the starter topology MySQL and Redis, and room for their backups, if an example needs them."""
     if "database: mysql" in example.read_text(encoding="utf-8"):
         common = "tier: critical, department: data-bureau, placement: {east: 1, west: 1, remote: 1}"
         common += ", drills: {allow: [service, host, partition, site]}"
         mysql = f"kind: mysql, {common}, sync: city, volume_gb: 20, flavor: {{vcpus: 2, ram_gb: 4, disk_gb: 10}}"
         services = f"\nservices:\n  content: {{{mysql}}}\n  caches: {{kind: redis, {common}}}\n"
-        path.write_text(path.read_text(encoding="utf-8").replace("\nservices:\n", services), encoding="utf-8")
+        text = path.read_text(encoding="utf-8").replace("volume_gb: 150", "volume_gb: 250")
+        path.write_text(text.replace("\nservices:\n", services), encoding="utf-8")
+
+
+@pytest.mark.parametrize("example", sorted(ROOT.glob("examples/*/application.yaml")), ids=lambda path: path.parent.name)
+def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path, example: Path) -> None:
+    """The first steps of docs/applications.md work."""
+    path = write_template(tmp_path / "mycity")[0]
+    add_needed_services(path, example)
 
     run(
         "add", path, "health", "tickets", "--template", "small-app", "--tier", "standard", "--from", example.parent.name
@@ -340,7 +346,7 @@ def test_options_set_dr_count_sizes_and_consent(run: Run, town: Path, wiki: Path
 def test_added_example_passes_the_gate(run: Run, tmp_path: Path, example: str, capsys) -> None:
     """The starter topology schedules a drill, so the application's consent is needed."""
     assert run_cli(cli.app, ["init", str(tmp_path / "mycity")]) == 0
-    path = tmp_path / "mycity/mycity.yaml"
+    add_needed_services(path := tmp_path / "mycity/mycity.yaml", ROOT / "examples" / example / "application.yaml")
     for words in (("init", "-q"), ("add", "."), ("-c", "user.name=a", "-c", "user.email=a@b", "commit", "-qm", "a")):
         subprocess.run(["git", "-C", path.parent, *words], check=True, timeout=60)
     capsys.readouterr()

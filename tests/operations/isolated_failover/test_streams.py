@@ -9,7 +9,7 @@ import pytest
 
 from govcloud.errors import OutsideFailed
 from operations.isolated_failover import streams
-from operations.isolated_failover.databases import DatabaseSource
+from operations.isolated_failover.postgresql import DatabaseSource
 from operations.isolated_failover.streams import pipe_commands, send_files
 
 MEGABYTE = ("head", "-c", "1000000", "/dev/zero")

@@ -22,7 +22,7 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     """Nothing is loaded without an approval, with the operator's own, or with one that was already used."""
     cloud, path, loaded = clouds.hosts().cloud, tmp_path / "city.yaml", []
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
-    service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, is_mysql=False)
+    service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, engine=None)
     service.find_primary, service.build_tool_command = lambda: "primary", lambda *args: args
     service.run_tool = lambda host, *_, **__: survey(checksum=host)
     service.inventory = SimpleNamespace(registry=clouds.hosts())

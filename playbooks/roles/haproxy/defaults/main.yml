@@ -12,7 +12,8 @@ haproxy_spare_connections: 100
 haproxy_maxconn: >-
   {% set total = namespace(n=haproxy_spare_connections) -%}
   {% for cluster in haproxy_clusters -%}
-  {% set total.n = total.n + cluster.connections * (1 + cluster.city | default([0]) | length) + cluster.pool_clients | default(0) + 3 * haproxy_spare_connections -%}
+  {% set ports = 1 + cluster.city | default([0]) | length -%}
+  {% set total.n = total.n + cluster.connections * ports + cluster.pool_clients | default(0) + 3 * haproxy_spare_connections -%}
   {% endfor -%}
   {{ total.n }}
 haproxy_pooler_port: 6432

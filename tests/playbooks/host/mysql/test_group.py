@@ -13,6 +13,7 @@ from playbooks.host.mysql.group import (
     MemberStatus,
     decide,
     is_confirmed,
+    is_contradicted,
     list_current_permits,
     may_serve,
 )
@@ -134,3 +135,14 @@ def test_a_member_joins_or_copies_but_never_gives_up_newer_data(own, purged, act
     """It copies if it has diverged, or if the primary no longer has the logs that it needs."""
     primary = build_online("away", "away", ["away"], f"{OLD}:1-10,{NEW}:1-5", NEW, purged=purged)
     assert decide(build_offline("north", own), {"away": primary}, NAMES).action is action
+
+
+@pytest.mark.parametrize(
+    ("north", "away", "expected"),
+    [(False, False, True), (False, None, True), (False, True, False), (None, None, False)],
+)
+def test_a_member_is_contradicted_only_if_nobody_confirms_its_group(north, away, expected) -> None:
+    """A member that does not answer says nothing. One that is known to be unreachable contradicts nothing."""
+    own, answers = build_online("south"), {"north": north, "away": away}
+    assert is_contradicted(own, answers) is expected
+    assert not is_contradicted(replace(own, members={"south": "ONLINE", "north": "UNREACHABLE"}), answers)

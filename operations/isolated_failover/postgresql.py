@@ -1,9 +1,9 @@
-"""Copies the applications' databases into the test network, from the DR replica or from a restored backup."""
+"""Copies PostgreSQL databases into the test network, from the DR replica or from a restored backup."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
@@ -12,19 +12,28 @@ from psycopg import sql
 
 from dr_drills.evidence.isolated_failovers import CopiedData
 from dr_drills.failover.hosts.ssh import SshCommandRunner
-from govcloud.errors import GateRefused
-from govcloud.text import Text
+from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.backup import list_wal_archives
+from inventories.settings.disk import DataDirectory
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
 from operations.isolated_failover.plan import PlannedTestServer
-from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.production import (
+    ProductionCloud,
+    build_no_backup_error,
+    build_serving_error,
+    build_undeployed_error,
+)
+from operations.isolated_failover.roles import RoleRunner
 from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.scratch import open_scratch_copy
 from operations.restore.service import RestoreService
 from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
+from topology.model import Cloud
+from topology.model.extensions import list_extension_packages
 from topology.model.releases import POSTGRESQL_HOME
 
+DATA = DataDirectory(POSTGRESQL_HOME, ("postgresql",))
 LIVE_SOCKET = "/var/run/postgresql"
 # The dump has the rows that the application added to an extension's table. Its role has the name of its database.
 GRANT_EXTENSION_TABLES = """
@@ -87,34 +96,29 @@ def measure_databases(production: ProductionCloud, copy: PlannedTestServer) -> i
         return max(backups, key=lambda backup: backup.ended).size
     cluster = json.loads(run_sql(production.hosts, copy.source_host, LIVE_SOCKET, "postgres", DESCRIBE_CLUSTER))
     if not cluster["is_replica"]:
-        raise GateRefused(
-            Text(
-                "the DR site is serving production, so it has no replica to copy",
-                "灾备中心正在承载生产，没有可复制的备库",
-            ),
-            code="test-failover-site-active",
-            where=copy.source_host,
-            fix=Text("fail back to an active site first", "请先回切到生产中心"),
-        )
+        raise build_serving_error(copy)
     names = [need.storage_name for need in production.plan.list_needs(copy.service)]
     if missing := [name for name in names if name not in cluster["bytes"]]:
-        raise GateRefused(
-            Text(f"the DR replica has no database {missing[0]}", f"灾备中心的备库中没有数据库 {missing[0]}"),
-            code="application-not-deployed",
-            where=copy.source_host,
-            fix=Text("run `govcloud deploy PATH` first", "请先执行 `govcloud deploy PATH`"),
-        )
+        raise build_undeployed_error(copy, missing[0])
     return sum(cluster["bytes"][name] for name in names)
 
 
-def start_database_server(
-    production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts, passwords: Mapping[str, str]
-) -> None:
+def list_backup_readers(registry: HostRegistry, service: str) -> list[PlannedHost]:
+    return [registry.by_name[host] for host, _ in list_wal_archives(registry, service)]
+
+
+def list_packages(cloud: Cloud, service: str, needs: Iterable[ResolvedNeed]) -> tuple[str, ...]:
+    platform, extensions = cloud.get_platform(service), (name for need in needs for name in need.spec.extensions)
+    return (platform.postgresql_package, *list_extension_packages(extensions, platform.postgresql))
+
+
+def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None:
     """Start PostgreSQL on a test server and create an empty database for each application.
 
     Each database accepts connections only from its application's test server and from the access server.
     """
     plan, needs = production.plan, production.plan.list_needs(copy.service)
+    hosts, passwords = roles.hosts, roles.credentials.passwords
     version = str(production.cloud.get_platform(copy.service).postgresql)
     settings = {
         **production.cloud.services[copy.service].parameters,
@@ -130,12 +134,12 @@ def start_database_server(
         for need in needs
         for address in (plan.get_copy(need.application).address, plan.access_address)
     ]
-    roles = ("postgres", *(need.storage_name for need in needs))
+    logins = ("postgres", *(need.storage_name for need in needs))
     files = {
         # The topology allows no quote in a parameter's value.
         "postgresql.conf": "".join(f"{name} = '{value}'\n" for name, value in settings.items()),
         "pg_hba.conf": "".join(["local all all peer map=loader\n", *clients]),
-        "pg_ident.conf": "".join(f'loader postgres "{name}"\n' for name in roles),
+        "pg_ident.conf": "".join(f'loader postgres "{name}"\n' for name in logins),
     }
 
     def run(*argv: str, stdin: str = "") -> None:
@@ -219,27 +223,12 @@ def _open_source(production: ProductionCloud, copy: PlannedTestServer) -> Iterat
 def _open_restore_service(production: ProductionCloud, copy: PlannedTestServer) -> RestoreService:
     inventory, host = production.inventory, copy.source_host
     stanzas = [stanza for where, stanza in list_wal_archives(inventory.registry, copy.service) if where == host]
-    return RestoreService(
-        name=copy.service,
-        path=production.path,
-        cloud=inventory.cloud,
-        digest=production.digest,
-        home=inventory.home,
-        inventory=inventory,
-        hosts=production.hosts,
-        stanzas={host: sorted(stanzas, key=lambda stanza: stanza == copy.service)},
-        note=production.note,
-    )
+    return production.open_restore_service(copy.service, {host: sorted(stanzas, key=lambda one: one == copy.service)})
 
 
 def _list_backups(service: RestoreService, host: str) -> tuple[list[BaseBackup], WalHead]:
     backups = [BaseBackup(**one) for one in service.run_tool(host, "scratch", "backups", *service.stanzas[host])]
     newest = service.run_tool(host, "scratch", "newest", *service.stanzas[host])
     if not backups or not newest:
-        raise GateRefused(
-            Text(f"the repository has no backup of {service.name}", f"该备份库没有 {service.name} 的备份"),
-            code="test-failover-source-missing",
-            where=host,
-            fix=Text("wait for the first backup, or use --source replica", "请等待首次备份，或使用 --source replica"),
-        )
+        raise build_no_backup_error(service.name, host)
     return backups, WalHead(newest["segment"], newest["forks"])

@@ -1,0 +1,31 @@
+"""Gives a tested application empty caches on its own test server, as it would find them after a takeover."""
+
+from __future__ import annotations
+
+from operations.isolated_failover.plan import PlannedTestServer
+from operations.isolated_failover.roles import RoleRunner, build_application_variables
+from topology.derived.applications import DeclaredApplication
+
+TIMEOUT_S = 120.0
+# The program is the server when it is called by that name.
+START = """set -e; umask 077; cat >"/run/$0.conf"; ln -sf /usr/bin/redis-check-rdb /usr/local/bin/redis-server
+exec systemd-run --unit="$0" -p DynamicUser=yes -p StandardInput="file:/run/$0.conf" /usr/local/bin/redis-server -"""
+SETTINGS = """bind 127.0.0.1
+port {port}
+save ""
+maxmemory {memory_mb}mb
+maxmemory-policy volatile-lru
+user default on >{password} ~* &* +@all -@admin
+"""
+
+
+def start_caches(application: DeclaredApplication, copy: PlannedTestServer, roles: RoleRunner) -> None:
+    """Start a server on each port where production has the proxy of a cache. Raises OutsideFailed."""
+    passwords = roles.credentials.passwords
+    variables = build_application_variables(roles.inventory.registry, roles.plan, copy, passwords)
+    ports = {need["key"]: need.get("port") for need in variables["application_needs"]}
+    for need in application.list_needs("cache"):
+        text = SETTINGS.format(
+            port=ports[need.key], memory_mb=need.spec.memory_mb, password=passwords[need.secret_name]
+        )
+        roles.hosts.runner.run(copy.name, ("sh", "-c", START, f"cache-{need.storage_name}"), TIMEOUT_S, text)

@@ -1,0 +1,112 @@
+"""Copies the applications' MySQL databases into the test network, from the DR member or from a restored backup."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack
+from typing import Any
+
+from dr_drills.evidence.isolated_failovers import CopiedData
+from dr_drills.failover.mysql import COMMAND
+from inventories.dependencies import find_dependency
+from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings import mysql
+from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
+from operations.isolated_failover.packages import REPOSITORY, read_role_packages
+from operations.isolated_failover.plan import PlannedTestServer
+from operations.isolated_failover.production import (
+    ProductionCloud,
+    build_no_backup_error,
+    build_serving_error,
+    build_undeployed_error,
+)
+from operations.isolated_failover.roles import RoleRunner
+from operations.isolated_failover.streams import build_copy_error, pipe_commands
+from operations.restore.mysql import remove_scratch, run_action
+from topology.derived.applications import ResolvedNeed
+from topology.model import Cloud
+
+DATA = mysql.DATA
+TIMEOUT_S = 120.0
+# What the role `base` does in production, and the permit with which a member serves without a second one.
+PREPARE = """set -e; systemd-sysusers --inline 'g govcloud-tls'
+chgrp govcloud-tls /etc/govcloud/tls/host.key; chmod 640 /etc/govcloud/tls/host.key
+mkdir -p /var/lib/govcloud/mysql; echo '["alone"]' >/var/lib/govcloud/mysql/permits.json"""
+
+
+def list_backup_readers(registry: HostRegistry, service: str) -> list[PlannedHost]:
+    """Return the members whose site has a server of the object store."""
+    store = find_dependency(registry.cloud, service, "object-store")
+    return [host for host in registry.of_service(service) if store and registry.of_service(store, host.site)]
+
+
+def list_packages(_cloud: Cloud, _service: str, _needs: Iterable[ResolvedNeed]) -> tuple[str, ...]:
+    return read_role_packages("mysql")
+
+
+def _run_at_source(production: ProductionCloud, copy: PlannedTestServer, action: str, **options: Any) -> Any:
+    return run_action(production.open_restore_service(copy.service, {}), copy.source_host, action, **options)
+
+
+def measure_databases(production: ProductionCloud, copy: PlannedTestServer) -> int:
+    """Return the bytes of the databases to copy. Raises GateRefused if the DR site has no usable replica or backup."""
+    if production.plan.source == "backup":
+        if not (backups := _run_at_source(production, copy, "backups")):
+            raise build_no_backup_error(copy.service, copy.source_host)
+        return int(backups[-1]["size"])
+    found = _run_at_source(production, copy, "describe")
+    if found["is_serving"]:
+        raise build_serving_error(copy)
+    names = [need.storage_name for need in production.plan.list_needs(copy.service)]
+    if missing := [name for name in names if name not in found["databases"]]:
+        raise build_undeployed_error(copy, missing[0])
+    return sum(found["databases"][name]["bytes"] for name in names)
+
+
+def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None:
+    """Start a group of one member with the production role, and with only the tested applications' accounts."""
+    registry, needs = production.inventory.registry, production.plan.list_needs(copy.service)
+    passwords = {need.storage_name: roles.credentials.passwords[need.secret_name] for need in needs}
+    variables = mysql.variables(registry, registry.by_name[copy.source_host])
+    roles.hosts.runner.run(copy.name, ("sh", "-c", PREPARE), TIMEOUT_S)
+    own = {
+        **{name: variables[name] for name in ("mysql_packages", "mysql_options")},
+        "mysql_members": [{"name": copy.name, "address": copy.address}],
+        "mysql_databases": [one for one in variables["mysql_databases"] if one["name"] in passwords],
+        "mysql_backup": {},
+        "database_passwords": {copy.service: passwords},
+        "govcloud_address": copy.address,
+        "govcloud_site_role": "active",
+        "base_repositories": [{"url": f"file://{REPOSITORY}"}],
+    }
+    roles.run_roles(copy, ["mysql"], own)
+
+
+def copy_databases(production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+    """Copy each database of a service into the test network, and yield a summary per database. Raises GovcloudError."""
+    host, inventory, is_backup = copy.source_host, production.inventory, production.plan.source == "backup"
+    origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
+    with ExitStack() as stack:
+        backup_age_s = None
+        if is_backup:
+            backup_age_s = _run_at_source(production, copy, "restore-newest")
+            stack.callback(remove_scratch, production.open_restore_service(copy.service, {}), host)
+        for need in production.plan.list_needs(copy.service):
+            name, source = need.storage_name, _run_at_source(production, copy, "describe", restored=is_backup)
+            dump = (COMMAND, "dump", json.dumps({"database": name, "restored": is_backup}))
+            load = hosts.build_command(copy.name, COMMAND, "load", json.dumps({"database": name}))
+            pipe_commands(build_root_command(*origin, dump), load, name, production.note)
+            answer = hosts.runner.run(copy.name, (COMMAND, "describe"), TIMEOUT_S).splitlines()[-1]
+            before, after = source["databases"][name], json.loads(answer)["result"]["databases"][name]
+            if after["tables"] != before["tables"]:
+                raise build_copy_error(name, f"the source had {before['tables']} tables, the copy {after['tables']}")
+            yield CopiedData(
+                application=need.application,
+                need=need.key,
+                kind="database",
+                source_host=host,
+                items=after["tables"],
+                bytes=after["bytes"],
+                age_s=backup_age_s if is_backup else source["lag_s"],
+            )
