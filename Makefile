@@ -88,7 +88,7 @@ deaths: install
 	$(BIN)/pytest -q -s tests/lab/test_controller_death.py </dev/null
 
 docs: install
-	$(BIN)/python -m topology.formats.reference >docs/topology-language.md
+	$(BIN)/python -m topology.formats.reference >docs/reference/topology-language.md
 	$(BIN)/python -m tests.docs.pages
 	$(BIN)/python -m tests.docs.drills
 	$(BIN)/python -m tests.docs.assess

@@ -12,7 +12,8 @@ GovcloudError                5  base class, never raised itself
 ├── OutcomeUnknown           6  an operation may or may not have taken effect
 └── Interrupted            130  stopped by the user; the state is consistent
 
-The class names appear in JSON output as `error.kind`, so they cannot change. docs/error-codes.md lists the codes.
+The class names appear in JSON output as `error.kind`, so they cannot change.
+docs/reference/error-codes.md lists the codes.
 """
 
 from __future__ import annotations

@@ -34,8 +34,8 @@ def _check_writes(view: DatabaseView) -> Iterator[HealthFinding]:
         if isinstance(server, Unknown) and "out of shared memory" in server.reason.en:
             yield failed(
                 host,
-                "the lock table is full, so logins and writes fail: see docs/tenants.md",
-                "锁表已满，无法登录和写入：请参阅 docs/tenants.md",
+                "the lock table is full, so logins and writes fail: see docs/concepts/postgresql.md",
+                "锁表已满，无法登录和写入：请参阅 docs/concepts/postgresql.md",
             )
         elif isinstance(metrics, Unknown):
             reason = Text(
@@ -82,8 +82,8 @@ def _check_tenants(view: DatabaseView) -> Iterator[HealthFinding]:
             action = Text("; the sessions responsible were ended", "，相关会话已被终止") if was_ended else Text("", "")
             yield warning(
                 host,
-                f"role {role} {what.en} {age:.0f} s ago{action.en}. Tell its department (docs/tenants.md)",
-                f"角色 {role} 于 {age:.0f} 秒前{what.zh}{action.zh}。请通知其所属部门（docs/tenants.md）",
+                f"role {role} {what.en} {age:.0f} s ago{action.en}. Tell its department (docs/concepts/postgresql.md)",
+                f"角色 {role} 于 {age:.0f} 秒前{what.zh}{action.zh}。请通知其所属部门（docs/concepts/postgresql.md）",
             )
 
 

@@ -1,4 +1,4 @@
-# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md
+# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/concepts/networks.md
 version: 1
 sites:
   anxi: 1

@@ -584,7 +584,7 @@ drills:
   # Losing both active sites can lose writes, so this drill has no schedule and runs only in the lab (仅限实验环境).
   lab-city-loss: {scenario: both-active-lost, level: full}
 
-# Guard rails for drills on production (生产演练约束); see docs/drill-guard-rails.md. Faults are injected only inside a
+# Guard rails for drills on production (生产演练约束); see docs/how-to/production-drills.md. Faults are injected only inside a
 # window, and no drill runs during a blackout (禁演期). These are the festivals of 2027 with the usual days around them.
 # Replace them each year with the days off that the State Council announces.
 rehearsals:

@@ -30,7 +30,7 @@ SERVED = {
 }
 DR_AHEAD = {
     Tristate.YES: Text(
-        "the DR replica has newer data than this standby (docs/recover.md#the-newest-server-is-down)",
+        "the DR replica has newer data than this standby (docs/runbooks/recover.md#the-newest-server-is-down)",
         "灾备副本的数据比该备库更新（见 docs/zh/recover.md#数据最新的服务器未运行）",
     ),
     Tristate.NO: Text("the DR replica has nothing that this standby lacks", "灾备副本没有该备库缺少的数据"),
@@ -171,8 +171,8 @@ def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> It
     if planned.needs_second_person:
         who = ", ".join(assessment.approvers)
         yield Text(
-            f"  needs approval by a second person: {who or 'no approvers are listed (docs/report.md#who-may-approve)'}",
-            f"  须第二人批准：{who or '尚无批准人（见 docs/report.md#who-may-approve）'}",
+            f"  needs approval by a second person: {who or 'none listed (docs/how-to/go-live.md#who-may-approve)'}",
+            f"  须第二人批准：{who or '尚无批准人（见 docs/how-to/go-live.md#who-may-approve）'}",
         )
     if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id in PROVE_OFF_STEPS)):
         yield Text(

@@ -1,4 +1,4 @@
-# Copy to .github/workflows/govcloud.yaml. What to set: docs/ci.md of govcloud.
+# Copy to .github/workflows/govcloud.yaml. What to set: docs/how-to/check-changes.md of govcloud.
 name: govcloud
 on: pull_request
 permissions:
@@ -20,7 +20,7 @@ jobs:
       - uses: actions/cache@v4
         with: {path: ~/.cache/pip, key: "govcloud-${{ vars.GOVCLOUD_SOURCE }}"}
       - name: install
-        run: command -v govcloud || pip install --no-compile "${GOVCLOUD_SOURCE:?set this variable, see docs/ci.md}"
+        run: command -v govcloud || pip install --no-compile "${GOVCLOUD_SOURCE:?set this variable, see docs/how-to/check-changes.md}"
       - name: judge
         run: |
           mkdir -p govcloud-report

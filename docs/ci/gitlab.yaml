@@ -1,4 +1,4 @@
-# Copy to .gitlab-ci.yml, or include it there. What to set: docs/ci.md of govcloud.
+# Copy to .gitlab-ci.yml, or include it there. What to set: docs/how-to/check-changes.md of govcloud.
 govcloud:
   image: python:3.12
   rules:
@@ -9,7 +9,7 @@ govcloud:
     PIP_CACHE_DIR: $CI_PROJECT_DIR/.cache/pip
   cache: {key: govcloud, paths: [.cache/pip]}
   script:
-    - command -v govcloud || pip install --no-compile "${GOVCLOUD_SOURCE:?set this variable, see docs/ci.md}"
+    - command -v govcloud || pip install --no-compile "${GOVCLOUD_SOURCE:?set this variable, see docs/how-to/check-changes.md}"
     - BASE=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
     - |
       mkdir -p govcloud-report

@@ -1,4 +1,4 @@
-"""Injects faults into any deployed cloud, through SSH and Nova only. docs/production-faults.md explains the design."""
+"""Injects faults into any deployed cloud, through SSH and Nova only. See docs/how-to/production-drills.md."""
 
 from __future__ import annotations
 

@@ -140,8 +140,8 @@ class ApplicationWorkload:
             return Text(en, zh)
         return Text(
             f"{en}. To delete them, its probe needs `cleanup` steps that find a record by {{mark}} "
-            "(docs/application-probes.md)",
-            f"{zh}。要删除这些记录，其探针须有按 {{mark}} 查找记录的 `cleanup` 步骤（见 docs/application-probes.md）",
+            "(docs/how-to/probes.md)",
+            f"{zh}。要删除这些记录，其探针须有按 {{mark}} 查找记录的 `cleanup` 步骤（见 docs/how-to/probes.md）",
         )
 
     def _count_transactions(self, reader: TransactionReader) -> None:

@@ -191,8 +191,8 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     "both-open": (
         Text("both databases accept clients, so nothing is replicated", "两个数据库均对客户端开放，复制已停止"),
         Text(
-            "stop the clients of one database and save its new rows; see docs/migration.md",
-            "请停止其中一个数据库的客户端并保存其新增的行，见 docs/migration.md",
+            "stop the clients of one database and save its new rows; see docs/how-to/move-data.md",
+            "请停止其中一个数据库的客户端并保存其新增的行，见 docs/how-to/move-data.md",
         ),
     ),
     "both-closed": (

@@ -113,9 +113,9 @@ def _check_database_sizes(view: ApplicationStatusView) -> Iterator[HealthFinding
             yield failed(
                 "",
                 f"the database {name} is over its size limit ({used}) and refuses writes: "
-                "raise size_gb and deploy, or free space (docs/replication.md#size-limits)",
+                "raise size_gb and deploy, or free space (docs/concepts/postgresql.md#size-limits)",
                 f"数据库 {name} 超过容量上限（{used}），已拒绝写入："
-                "请调大 size_gb 后重新部署，或释放空间（见 docs/replication.md#size-limits）",
+                "请调大 size_gb 后重新部署，或释放空间（见 docs/concepts/postgresql.md#size-limits）",
             )
 
 

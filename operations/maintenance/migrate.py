@@ -101,8 +101,8 @@ def open_databases(
     current, database, need_path = find_source_database(cloud, app)
     if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
         fix = Text(
-            "declare and deploy the target PostgreSQL service first; see docs/maintenance.md",
-            "请先声明并部署目标 PostgreSQL 服务，见 docs/maintenance.md",
+            "declare and deploy the target PostgreSQL service first; see docs/runbooks/maintenance.md",
+            "请先声明并部署目标 PostgreSQL 服务，见 docs/runbooks/maintenance.md",
         )
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)

@@ -90,7 +90,9 @@ class IsolationReport:
             what = Text(
                 "some servers could not be checked, so their isolation is unknown", "部分服务器无法检查，其隔离情况未知"
             )
-            fix = Text("see docs/network-flows.md for what the check needs", "检查所需的条件见 docs/network-flows.md")
+            fix = Text(
+                "see docs/concepts/networks.md for what the check needs", "检查所需的条件见 docs/concepts/networks.md"
+            )
             found.append(OutsideFailed(what, code="isolation-unknown", fix=fix))
         return (*found, *self.site_errors)
 

@@ -72,7 +72,7 @@ class UsageSpan(NamedTuple):
 
 
 class Caveat(NamedTuple):
-    """A warning on a bill that some usage in a period may be unbilled. docs/usage.md explains each `kind`.
+    """A warning on a bill that some usage in a period may be unbilled. docs/how-to/usage.md explains each `kind`.
 
     `subject` names the affected server or usage source, and is empty if the whole cloud is affected.
     """

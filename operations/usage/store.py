@@ -1,4 +1,4 @@
-"""The SQLite file that holds a cloud's usage. docs/usage.md describes its format.
+"""The SQLite file that holds a cloud's usage. docs/how-to/usage.md describes its format.
 
 It is outside the cloud's state directory, so recording needs neither the cloud's lock nor the state backend.
 """

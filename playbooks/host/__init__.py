@@ -1,1 +1,1 @@
-"""The one package that runs on the hosts. It imports nothing else of the project; see docs/host-package.md."""
+"""The one package that runs on the hosts. It imports nothing else of the project; see docs/how-to/deploy.md."""

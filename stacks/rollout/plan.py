@@ -277,8 +277,9 @@ def _address_change_error(moved: list[AffectedServers]) -> GateRefused:
         ),
         code="server-address-change",
         fix=Text(
-            "restore the address ledger file, or add the current addresses under its `servers` key (docs/addresses.md)",
-            "请恢复地址台账，或在台账的 `servers` 下写入其现有地址（docs/addresses.md）",
+            "restore the address ledger file, or add the current addresses under its `servers` key "
+            "(docs/concepts/networks.md)",
+            "请恢复地址台账，或在台账的 `servers` 下写入其现有地址（docs/concepts/networks.md）",
         ),
     )
 

@@ -1,4 +1,4 @@
-"""Renders the table in docs/assess.md that compares predictions with drills; `python -m tests.docs.assess` writes it."""
+"""Renders the table in docs/how-to/check-changes.md that compares predictions with drills; `python -m tests.docs.assess` writes it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from topology.planning.cluster_state import ClusterState, ObservedNode, Observed
 from topology.planning.plan import build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind
 
-PAGE = ROOT / "docs" / "assess.md"
+PAGE = ROOT / "docs/how-to/check-changes.md"
 PART = re.compile(r"<!-- made: measured -->\n.*?<!-- /made -->", re.DOTALL)
 FILE = Path(ROOT / "topology" / "quanzhou.yaml")
 CITY, DR = ("donghai", "anxi"), "changle"

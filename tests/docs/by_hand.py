@@ -11,7 +11,7 @@ from tests.house.sources import ROOT
 if TYPE_CHECKING:
     from pathlib import Path
 
-PAGE = ROOT / "docs" / "manual-recovery.md"
+PAGE = ROOT / "docs/runbooks/manual-recovery.md"
 CHINESE_PAGE = ROOT / "docs" / "zh" / "manual-recovery.md"
 HEADING = re.compile(r"^## (.+)$", re.MULTILINE)
 BLOCK = re.compile(r"^```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)

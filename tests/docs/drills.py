@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 DOCS = ROOT / "docs"
-REFERENCE_PAGE = DOCS / "drill-reference.md"
-PAGES = (REFERENCE_PAGE, DOCS / "recover.md", DOCS / "zh" / "recover.md", by_hand.PAGE, by_hand.CHINESE_PAGE)
+REFERENCE_PAGE = DOCS / "reference/drills.md"
+PAGES = (REFERENCE_PAGE, DOCS / "runbooks/recover.md", DOCS / "zh" / "recover.md", by_hand.PAGE, by_hand.CHINESE_PAGE)
 GENERATED_PART = re.compile(r"<!-- made: (\w+) -->\n.*?<!-- /made -->", re.DOTALL)
 ALLOWED_OUTAGE = {"none": "none", "tier": "within the RTO", "healed": "until the faults are healed"}
 ALLOWED_DATA_LOSS = {"none": "none", "tier": "within the RPO"}

@@ -1,4 +1,4 @@
-"""Renders the table in docs/examples.md; `python -m tests.docs.examples` writes it."""
+"""Renders the table in docs/reference/examples.md; `python -m tests.docs.examples` writes it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
 from topology.review.context import ReviewContext
 
-PAGE = ROOT / "docs" / "examples.md"
+PAGE = ROOT / "docs/reference/examples.md"
 PART = re.compile(r"<!-- made: clouds -->\n.*?<!-- /made -->", re.DOTALL)
 CLOUDS = {
     "quanzhou.yaml": "Two active sites in one city and a DR site, with a comment on every section",

@@ -1,4 +1,4 @@
-"""docs/assess.md shows the current predictions, and they agree with the measured drills."""
+"""docs/how-to/check-changes.md shows the current predictions, and they agree with the measured drills."""
 
 from __future__ import annotations
 

@@ -39,10 +39,12 @@ def test_generated_parts_are_in_the_language_of_their_page() -> None:
             assert bool(CHINESE.search(part[0])) == (page.parent.name == "zh"), (page, part[1])
 
 
-@pytest.mark.parametrize("name", ["tutorial.md", "recover.md"])
-def test_chinese_page_has_the_same_govcloud_commands(name: str) -> None:
+@pytest.mark.parametrize(
+    "names", [("tutorials/first-drill.md", "zh/tutorial.md"), ("runbooks/recover.md", "zh/recover.md")]
+)
+def test_chinese_page_has_the_same_govcloud_commands(names: tuple[str, str]) -> None:
     """A command that changes in the English page must change in its translation too."""
-    english, chinese = (list(examples((folder / name).read_text(encoding="utf-8"))) for folder in (DOCS, DOCS / "zh"))
+    english, chinese = (list(examples((DOCS / name).read_text(encoding="utf-8"))) for name in names)
 
     assert english
     assert chinese == english

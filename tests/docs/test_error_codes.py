@@ -1,4 +1,4 @@
-"""Every error has a code, and docs/error-codes.md lists exactly the codes in use with their exit codes."""
+"""Every error has a code, and docs/reference/error-codes.md lists exactly the codes in use with their exit codes."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_error_built_without_a_code_is_found() -> None:
 
 def test_documented_codes_are_the_codes_in_use() -> None:
     """A code that is renamed or removed, or whose exit code changes, fails here until the page changes too."""
-    rows = TABLE_ROW.findall((ROOT / "docs" / "error-codes.md").read_text(encoding="utf-8"))
+    rows = TABLE_ROW.findall((ROOT / "docs/reference/error-codes.md").read_text(encoding="utf-8"))
     documented = {code: set(map(int, exit_codes.split(","))) for code, exit_codes in rows}
     used = find_used_codes()
 

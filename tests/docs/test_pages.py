@@ -63,8 +63,8 @@ def test_help_texts_in_page_are_the_real_ones(page: Path) -> None:
 
 
 def test_command_page_taken_whole_shows_every_command() -> None:
-    """docs/cli.md shows the help of every command."""
-    shown = shown_help(text_of(ROOT / "docs" / "cli.md"))
+    """docs/reference/cli.md shows the help of every command."""
+    shown = shown_help(text_of(ROOT / "docs/reference/cli.md"))
 
     assert {f"govcloud {name} --help" for name in commands()} - set(shown) == set()
 
@@ -95,12 +95,12 @@ def test_settings_in_code_are_in_operations_page() -> None:
     """Every GOVCLOUD_ variable the code reads is documented, and no other is."""
     code = {name for source in modules() if source.package != "tests" for name in SETTING.findall(source.text)}
 
-    assert set(SETTING.findall(text_of(ROOT / "docs" / "operations.md"))) == code
+    assert set(SETTING.findall(text_of(ROOT / "docs/runbooks/troubleshooting.md"))) == code
 
 
 def test_exit_codes_in_operations_page_are_those_of_failures() -> None:
     """The table of exit codes names every failure with its code."""
-    rows = re.findall(r"^\| (\d+) \| ([\w, `]+) \|", text_of(ROOT / "docs" / "operations.md"), re.MULTILINE)
+    rows = re.findall(r"^\| (\d+) \| ([\w, `]+) \|", text_of(ROOT / "docs/runbooks/troubleshooting.md"), re.MULTILINE)
     documented = {name.strip(" `"): int(code) for code, names in rows for name in names.split(",") if name.strip(" `-")}
     kinds = {
         name: kind.exit_code
@@ -113,7 +113,7 @@ def test_exit_codes_in_operations_page_are_those_of_failures() -> None:
 
 def test_index_links_to_every_page() -> None:
     """No page can be found only by listing the directory."""
-    linked = {(ROOT / "docs" / link).resolve() for link in LINK.findall(text_of(ROOT / "docs" / "index.md"))}
+    linked = {(ROOT / "docs" / link).resolve() for link in LINK.findall(text_of(ROOT / "docs/index.md"))}
 
     assert {page.name for page in set(pages()) - linked} == {"README.md", "index.md"}
 
@@ -139,7 +139,7 @@ def test_source_files_named_in_page_exist(page: Path) -> None:
 
 def test_python_api_example_runs(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
     """The example loads Quanzhou."""
-    (example,) = re.findall(r"```python\n(.*?)```", text_of(ROOT / "docs" / "python-api.md"), re.DOTALL)
+    (example,) = re.findall(r"```python\n(.*?)```", text_of(ROOT / "docs/how-to/check-changes.md"), re.DOTALL)
     monkeypatch.chdir(ROOT)
     exec(example, {})
 

@@ -1,4 +1,4 @@
-"""docs/status.md lists the health rules and smoke tests that the code defines."""
+"""docs/how-to/monitoring.md lists the health rules and smoke tests that the code defines."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from health.smoke_tests.verify import SMOKE_TESTS
 from health.status.report import RULES
 
-PAGE = Path(__file__).parents[2] / "docs" / "status.md"
+PAGE = Path(__file__).parents[2] / "docs/how-to/monitoring.md"
 
 
 def test_status_page_lists_every_rule_and_smoke_test() -> None:

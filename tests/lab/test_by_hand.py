@@ -1,4 +1,4 @@
-"""Runs the commands of docs/manual-recovery.md verbatim against a deployed cloud with real faults."""
+"""Runs the commands of docs/runbooks/manual-recovery.md verbatim against a deployed cloud with real faults."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Upgrading a cloud from Debian 12 to 13, with the next PostgreSQL and etcd, as docs/maintenance.md describes."""
+"""Upgrading a cloud from Debian 12 to 13, with the next PostgreSQL and etcd, as docs/runbooks/maintenance.md describes."""
 
 from __future__ import annotations
 

@@ -58,7 +58,7 @@ def test_every_review_rule_has_a_boundary_case() -> None:
 
 @pytest.mark.parametrize("path", list_shipped_topologies(), ids=lambda path: path.stem)
 def test_shipped_topology_passes_the_review(path: Path) -> None:
-    """The only findings are the warnings for unreplicated volumes, in the examples that docs/examples.md names."""
+    """The only findings are the warnings for unreplicated volumes, in the examples that docs/reference/examples.md names."""
     has_volumes = path.stem in {"guizhou", "jinan", "ouhai", "zhoushan"}
 
     assert {finding.id for finding in validate([path]).findings} == ({"T575"} if has_volumes else set())

@@ -20,10 +20,12 @@ DEPTH_LIMIT = 4
 _ROOT = ("ledger",)
 RESTORE_HINT = Text("restore the file from version control", "请从版本库恢复该文件")
 _MERGE_HINT = Text(
-    "if a merge left <<<<<<< markers, keep the lines of both sides and delete the markers (docs/addresses.md)",
-    "若合并留下 <<<<<<< 标记，请保留双方的行并删除标记（docs/addresses.md）",
+    "if a merge left <<<<<<< markers, keep the lines of both sides and delete the markers (docs/concepts/networks.md)",
+    "若合并留下 <<<<<<< 标记，请保留双方的行并删除标记（docs/concepts/networks.md）",
 )
-_HEAD = "# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/addresses.md\n"
+_HEAD = (
+    "# Address ledger (地址台账), kept by govcloud: commit it with its topology. Merging: docs/concepts/networks.md\n"
+)
 _NUMBER = re.compile(r"0|[1-9][0-9]{0,8}")
 _SERVER = r"([a-z0-9-]+/){3}(application\.)?[a-z0-9-]+/[0-9]+"
 _SECTIONS: dict[str, tuple[str, ...]] = {

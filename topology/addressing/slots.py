@@ -25,8 +25,9 @@ LONGEST_EDGE_PREFIX = 26
 _BOTH = Text("the address ledger lists this name both as in use and as retired", "该名称同时处于停用和在用状态")
 _UNDO_MERGE = Text("delete the line under `retired`", "请删除 retired 下的这一行")
 _REASSIGN_HINT = Text(
-    "after a merge, delete the line of the entry that is not deployed yet; it gets a new number (docs/addresses.md)",
-    "合并后出现时：删除尚未建设者的那一行，它将得到新编号（docs/addresses.md）",
+    "after a merge, delete the line of the entry that is not deployed yet; it gets a new number "
+    "(docs/concepts/networks.md)",
+    "合并后出现时：删除尚未建设者的那一行，它将得到新编号（docs/concepts/networks.md）",
 )
 _ZONE_SHRUNK_HINT = Text(
     "revert the change that made the zones smaller, or delete this line, which changes its subnets",

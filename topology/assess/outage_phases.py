@@ -70,7 +70,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     ),
     STALL_DETECTION: PhaseDescription(
         Text("the stall watch waits for a write to complete", "停滞监视等待写入完成"),
-        Text("its fixed time limit (docs/failover.md)", "其固定时限（docs/failover.md）"),
+        Text("its fixed time limit (docs/concepts/postgresql.md)", "其固定时限（docs/concepts/postgresql.md）"),
     ),
     STALL_HANDOVER: PhaseDescription(
         Text("the synchronous standby is given the lease and is promoted", "同步备库获得租约并提升为主库"),
@@ -98,7 +98,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     INSTANCE_LEASE: PhaseDescription(
         Text("the lease of the application's single instance expires", "应用唯一实例的租约到期"),
         Text(
-            "the lease of `run: one` (docs/application-runtime.md)", "`run: one` 的租约（docs/application-runtime.md）"
+            "the lease of `run: one` (docs/how-to/applications.md)", "`run: one` 的租约（docs/how-to/applications.md）"
         ),
     ),
     PROGRAM_START: PhaseDescription(
@@ -110,7 +110,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     ),
 }
 _STEP_SOURCE = Text(
-    "the planner's step durations (docs/drill-reference.md)", "规划器的步骤时长（docs/drill-reference.md）"
+    "the planner's step durations (docs/reference/drills.md)", "规划器的步骤时长（docs/reference/drills.md）"
 )
 _RULES = {rule.id: rule for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
 

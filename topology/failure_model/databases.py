@@ -1,4 +1,4 @@
-"""Models how a Patroni cluster reacts to failures by itself, based on measurements (docs/replication.md)."""
+"""Models how a Patroni cluster reacts to failures by itself, based on measurements (docs/concepts/postgresql.md)."""
 
 from __future__ import annotations
 

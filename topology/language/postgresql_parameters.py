@@ -33,7 +33,8 @@ TUNABLE = re.compile(
 )
 CHOICES = {"shared_preload_libraries": ("pg_stat_statements",), "huge_pages": ("try", "off")}
 _REMOVE = Text(
-    "remove the parameter; docs/replication.md lists what can be set", "请删除；可设置的参数见 docs/replication.md"
+    "remove the parameter; docs/concepts/postgresql.md lists what can be set",
+    "请删除；可设置的参数见 docs/concepts/postgresql.md",
 )
 _REASONS = (
     ("max_connections", Text("it is derived from the service's `connections` key", "它由 `connections` 决定")),

@@ -36,8 +36,8 @@ _HOST_PARAMETER = re.compile(r"\$\{?[0-9@*]")
 _PLACEHOLDER = re.compile(r"(?:\$\{?|[{<%])(?:host|hostname|server|name|node)\b|^%[sh]$|^\{\}$", re.IGNORECASE)
 _WRAPPER_FIX = Text(
     "use a script that takes the host name as its last argument and controls that server's BMC or PDU "
-    "(docs/fencing.md)",
-    "请使用以主机名为最后一个参数、并控制该服务器 BMC 或 PDU 的脚本（见 docs/fencing.md）",
+    "(docs/concepts/postgresql.md)",
+    "请使用以主机名为最后一个参数、并控制该服务器 BMC 或 PDU 的脚本（见 docs/concepts/postgresql.md）",
 )
 
 

@@ -7,7 +7,7 @@
 # 整个政务云写在一个文件里：先改，再用上面三条命令校验、起实验环境、部署。
 #
 # Names are a-z, 0-9 and -, and start with a letter. Only titles (title) are free text. Sizes are in GiB, durations
-# have a unit (30s, 15m, 4h, 7d). docs/topology-language.md describes every key; `govcloud schema` prints a JSON Schema
+# have a unit (30s, 15m, 4h, 7d). docs/reference/topology-language.md describes every key; `govcloud schema` prints a JSON Schema
 # for editor completion.
 cloud: @NAME@
 title: {zh: 示范政务云, en: A government cloud to start from}
@@ -157,7 +157,7 @@ services:
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.
 # With many departments, turn this file into a folder and put each department in its own file under departments/.
 # These applications are only servers, so nothing replicates their data. `govcloud app add` adds one with a replicated
-# database; see docs/applications.md. 以下应用只有服务器，数据没有副本；可用 govcloud app add 添加带数据库的应用。
+# database; see docs/how-to/applications.md. 以下应用只有服务器，数据没有副本；可用 govcloud app add 添加带数据库的应用。
 # 部门即租户；部门很多时可改用文件夹，在 departments/ 下每个部门一个文件。
 departments:
   data-bureau:
@@ -188,7 +188,7 @@ drills:
   # monthly-test-failover: {scenario: test-failover, schedule: "Wed *-*-8..14 20:00"}
 
 # Drills inject faults outside a lab only with this section, inside a window, outside the blackouts, and if each service
-# and application that they affect lists the kind of drill under `drills.allow`. See docs/drill-guard-rails.md.
+# and application that they affect lists the kind of drill under `drills.allow`. See docs/how-to/production-drills.md.
 # Replace the blackouts each year with the days off that the State Council announces.
 # 仅当有本节、处于时间窗口内且不在禁演期，并且受影响的服务与应用均在 drills.allow 中许可时，才会向生产环境注入故障。
 # 请每年按国务院公布的放假安排更新禁演期。

@@ -166,8 +166,8 @@ def _check_enabled(cloud: Cloud) -> Iterator[GateRefused]:
             code="rehearsals-not-enabled",
             where=cloud.name,
             fix=Text(
-                "add a `rehearsals` section to the topology (docs/drill-guard-rails.md), or run the drill in a lab",
-                "请在拓扑中添加 `rehearsals`（见 docs/drill-guard-rails.md），或在实验环境中执行该演练",
+                "add `rehearsals` to the topology (docs/how-to/production-drills.md), or run the drill in a lab",
+                "请在拓扑中添加 `rehearsals`（见 docs/how-to/production-drills.md），或在实验环境中执行该演练",
             ),
         )
 

@@ -1,7 +1,7 @@
 """The lease that lets only one host at a time run a single-instance application (`run: one`).
 
 Every time in this module is a reading of this host's own CLOCK_BOOTTIME. No time is stored or compared between hosts.
-docs/application-runtime.md explains why the lease is safe.
+docs/how-to/applications.md explains why the lease is safe.
 """
 
 from __future__ import annotations

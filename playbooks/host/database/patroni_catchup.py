@@ -188,7 +188,8 @@ class Upstream:
         text = sql(f"TIMELINE_HISTORY {timeline}", server).partition("|")[2] if timeline != "1" else ""
         history_now = WalHistory(system, int(timeline), parse_lsn(end), parse_forks(text))
         if not may_be_replaced_by(history_now, self.ask):
-            reason = "this standby was left unchanged: it may have rows that its upstream lacks (docs/replication.md)"
+            reason = "this standby was left unchanged: it may have rows that its upstream lacks "
+            reason += "(docs/concepts/postgresql.md)"
             if not patroni_discard.read_refusal():
                 patroni_discard.record_refusal({"error": reason})
             raise Refused(reason)

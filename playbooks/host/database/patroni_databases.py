@@ -151,7 +151,7 @@ def _require_free_names(connection: Connection, names: list[str], roles: Mapping
         if not is_ours or owners.get(name, name) != name:
             raise NameTaken(
                 f"a role or database named {name} exists, but govcloud did not create it. Give the need another"
-                " `name`, or hand the database over (docs/replication.md, application databases)"
+                " `name`, or hand the database over (docs/concepts/postgresql.md, application databases)"
             )
 
 

@@ -1,6 +1,6 @@
 """The rules that keep a node that missed a promotion from becoming the primary. patroni_guard.py applies them.
 
-There is no I/O and no clock here. The safety argument is in docs/fencing.md.
+There is no I/O and no clock here. The safety argument is in docs/concepts/postgresql.md.
 """
 
 from __future__ import annotations

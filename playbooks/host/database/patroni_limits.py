@@ -62,7 +62,9 @@ SELECT coalesce(sum((pg_relation_size(relid) + pg_indexes_size(relid))::float * 
                 0)::bigint
 FROM pg_stat_all_tables WHERE n_dead_tup > 0
 """
-SIZE_FIX = "raise size_gb in the topology and run 'govcloud deploy', or free space (docs/replication.md, size limits)"
+SIZE_FIX = (
+    "raise size_gb in the topology and run 'govcloud deploy', or free space (docs/concepts/postgresql.md, size limits)"
+)
 
 
 class SizeState(IntEnum):

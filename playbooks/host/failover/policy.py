@@ -1,6 +1,6 @@
 """Decides whether the lease of an unreachable or stalled primary is handed over, and builds the etcd transaction.
 
-There is no I/O and no clock here. The safety argument is in docs/fencing.md.
+There is no I/O and no clock here. The safety argument is in docs/concepts/postgresql.md.
 """
 
 from __future__ import annotations

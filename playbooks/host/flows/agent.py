@@ -1,7 +1,7 @@
 """The daemon that runs a Patroni cluster's data flows on its primary, and exports their state as Prometheus metrics.
 
 A data flow replicates chosen tables from a source database to a target database. In the flow_* modules, "flow" always
-means a data flow. See docs/data-flows.md.
+means a data flow. See docs/how-to/move-data.md.
 """
 
 from __future__ import annotations

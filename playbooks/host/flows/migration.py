@@ -1,7 +1,7 @@
 """Migrates one database of a wave (a group of databases that move together) by logical replication.
 
 Clients can connect to at most one of the old and the new database. That one is "open", and a data flow replicates it to
-the "closed" one. docs/migration.md explains why no row is lost.
+the "closed" one. docs/how-to/move-data.md explains why no row is lost.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Keeps the target of one data flow equal to its source. docs/data-flows.md explains why no row is lost.
+"""Keeps the target of one data flow equal to its source. docs/how-to/move-data.md explains why no row is lost.
 
 Nothing is remembered between calls: each one takes the flow's lock at the target and reads the records again.
 """

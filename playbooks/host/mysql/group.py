@@ -1,6 +1,6 @@
 """Decides from the members' statuses whether a member may serve clients, and what it must do next. It has no I/O.
 
-MySQL elects the primary. docs/mysql.md explains why these decisions lose no acknowledged write.
+MySQL elects the primary. docs/concepts/mysql.md explains why these decisions lose no acknowledged write.
 """
 
 from __future__ import annotations

@@ -247,7 +247,7 @@ def add_needed_services(path: Path, example: Path) -> None:
 
 @pytest.mark.parametrize("example", sorted(ROOT.glob("examples/*/application.yaml")), ids=lambda path: path.parent.name)
 def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path, example: Path) -> None:
-    """The first steps of docs/applications.md work."""
+    """The first steps of docs/how-to/applications.md work."""
     path = write_template(tmp_path / "mycity")[0]
     add_needed_services(path, example)
 
@@ -261,8 +261,11 @@ def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path
 
 
 def test_entries_in_the_manual_are_valid(run: Run, tmp_path: Path) -> None:
-    """The entries and files that docs/applications.md shows validate in a new topology, and are protected."""
-    path, page = write_template(tmp_path / "mycity")[0], (ROOT / "docs/applications.md").read_text(encoding="utf-8")
+    """The entries and files that docs/how-to/applications.md shows validate in a new topology, and are protected."""
+    path, page = (
+        write_template(tmp_path / "mycity")[0],
+        (ROOT / "docs/how-to/applications.md").read_text(encoding="utf-8"),
+    )
     entries = re.findall(r"```yaml\ndepartments:\n  health:\n    applications:\n(.*?)```", page, re.DOTALL)
     write_files(path.parent, dict(re.findall(r"`(apps/\S+)`:\n\n```\w+\n(.*?)```", page, re.DOTALL)))
     write_files(

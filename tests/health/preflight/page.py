@@ -1,4 +1,4 @@
-"""Renders the table of checks in docs/preflight.md; `python -m tests.health.preflight.page` writes it."""
+"""Renders the table of checks in docs/how-to/deploy.md; `python -m tests.health.preflight.page` writes it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from health.preflight.checks.operator_access import TRIAL_CHECKS
 from health.preflight.registry import CHECKS, QUICK_CHECKS
 from tests.house.sources import ROOT
 
-PAGE = ROOT / "docs" / "preflight.md"
+PAGE = ROOT / "docs/how-to/deploy.md"
 HEAD = "| Check | Subject | Requirement | Runs before every deployment |\n| --- | --- | --- | --- |\n"
 TABLE = re.compile(re.escape(HEAD) + r"(?:\|.*\n)+")
 

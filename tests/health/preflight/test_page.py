@@ -1,4 +1,4 @@
-"""docs/preflight.md lists the checks that the code defines."""
+"""docs/how-to/deploy.md lists the checks that the code defines."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests that the rules, example ledger and numbers in docs/addresses.md match the code."""
+"""Tests that the rules, example ledger and numbers in docs/concepts/networks.md match the code."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from topology.load import load_cloud
 from topology.validate import validate
 
 ROOT = Path(__file__).parents[3]
-PAGE = (ROOT / "docs" / "addresses.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/concepts/networks.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("rule", LEDGER_RULES, ids=lambda rule: rule.id)
@@ -26,9 +26,9 @@ def test_page_lists_rule_with_its_reason(rule: ValidationRule) -> None:
 
 def test_page_example_ledger_is_valid() -> None:
     """The YAML example parses as a ledger."""
-    (example,) = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
+    example, *_ = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
 
-    assert ledger_text.parse_ledger(example, "docs/addresses.md")[0].retired_departments == {"tobacco": 77}
+    assert ledger_text.parse_ledger(example, "docs/concepts/networks.md")[0].retired_departments == {"tobacco": 77}
 
 
 def test_page_shows_the_addresses_of_quanzhou() -> None:

@@ -17,12 +17,12 @@ from topology.language.text_rules import TEXT_RULES
 from topology.review.acceptance import ACCEPTANCE_RULES
 from topology.review.run import REVIEW_RULES
 
-PAGE = ROOT / "docs" / "topology-language.md"
+PAGE = ROOT / "docs/reference/topology-language.md"
 
 
 @pytest.mark.slow
 def test_reference_page_is_up_to_date() -> None:
-    """After changing the model, run `python -m topology.formats.reference > docs/topology-language.md`."""
+    """After changing the model, run `python -m topology.formats.reference > docs/reference/topology-language.md`."""
     assert PAGE.read_text(encoding="utf-8") == render_reference()
 
 
