@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import socket
 import socketserver
 import subprocess
@@ -12,13 +11,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict, replace
 from functools import partial
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 from pathlib import Path
 from ssl import PROTOCOL_TLS_SERVER, SSLContext
 from typing import Any
 
 import pymysql
 
+from playbooks.host.files import hold_lock
 from playbooks.host.mysql import accounts, group, member
 from playbooks.host.mysql.backup import BACKUP_RECORD
 from playbooks.host.mysql.group import Action, Decision, MemberStatus
@@ -37,6 +37,7 @@ from playbooks.host.mysql.settings import (
 )
 from playbooks.host.paths import TLS
 from playbooks.host.stall import SAMPLE_SECONDS, Volume
+from playbooks.host.status_http import REQUEST_TIMEOUT_S, create_status_handler
 from playbooks.host.systemd import notify_ready, notify_watchdog, systemctl
 
 QUIET_INTERVAL_S, BUSY_INTERVAL_S, UPKEEP_INTERVAL_S = 0.5, 0.1, 15.0
@@ -123,7 +124,7 @@ class Agent:
         situation = (own.members, own.primary, own.is_serving, own.permits, own.is_held, own.list_silent())
         if situation == self._settled:
             return BUSY_INTERVAL_S * 2
-        with member.lock_membership():
+        with hold_lock(member.LOCK):
             own = self.status
             if own.state != group.STOPPED:  # the command may have changed things since the last reading
                 own = replace(own, **_read_records(), **member.read_server(self._actor, self._settings)[0])
@@ -233,26 +234,16 @@ def _repeat(round_: Callable[[], float]) -> None:
 
 
 def _create_servers(agent: Agent, address: str) -> list[socketserver.BaseServer]:
-    class StatusHandler(BaseHTTPRequestHandler):
-        timeout = 10
-
-        def do_GET(self) -> None:
-            status = agent.status
-            body = json.dumps(asdict(status)).encode()
-            self.send_response(503 if self.path == "/primary" and not status.is_serving else 200)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, *_: object) -> None:
-            """Log nothing, because the status is polled."""
+    def describe(path: str) -> tuple[int, object]:
+        status = agent.status
+        return 503 if path == "/primary" and not status.is_serving else 200, asdict(status)
 
     class StatusServer(ThreadingHTTPServer):
         request_queue_size = 64
 
         def finish_request(self, request: Any, client_address: Any) -> None:
             context = SSLContext(PROTOCOL_TLS_SERVER)  # the certificate may have been renewed
-            request.settimeout(StatusHandler.timeout)
+            request.settimeout(REQUEST_TIMEOUT_S)
             with suppress(OSError):
                 context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
                 with context.wrap_socket(request, server_side=True) as secured:
@@ -266,7 +257,8 @@ def _create_servers(agent: Agent, address: str) -> list[socketserver.BaseServer]
     class CheckServer(socketserver.TCPServer):
         allow_reuse_address, request_queue_size = True, 64
 
-    return [StatusServer((address, STATUS_PORT), StatusHandler), CheckServer((address, CHECK_PORT), CheckHandler)]
+    status = StatusServer((address, STATUS_PORT), create_status_handler(describe))
+    return [status, CheckServer((address, CHECK_PORT), CheckHandler)]
 
 
 def main() -> None:

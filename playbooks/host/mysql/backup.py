@@ -5,24 +5,23 @@ A snapshot of the logs holds all that the server still has, so a restore needs o
 
 from __future__ import annotations
 
-import fcntl
-import http.client
 import json
 import os
 import shutil
 import time
 from base64 import b64decode, b64encode
-from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from playbooks.host.files import hold_lock
 from playbooks.host.mysql.accounts import read_sizes
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.server import Server, run_program
 from playbooks.host.mysql.settings import DATA, HOME, RUNTIME, STATE, WORK, Settings, ToolFailed, write_record
 from playbooks.host.paths import TLS
-from playbooks.host.tls import create_tls_context
+from playbooks.host.status_http import fetch_status
 
 BACKUP_RECORD = STATE / "backup.json"
 BASE, LOGS = "base", "logs"
@@ -107,16 +106,12 @@ class Repository:
 
 
 def _is_store_ready(server: str) -> bool:
-    connection = http.client.HTTPSConnection(server, timeout=3, context=create_tls_context())
-    with closing(connection), suppress(OSError, http.client.HTTPException):
-        connection.request("GET", "/_status")
-        return connection.getresponse().status == http.client.OK
-    return False
+    return fetch_status(server, "/_status", 3) is not None
 
 
 def back_up(server: Server, settings: Settings) -> list[Snapshot]:
     """Store the binary logs, and a copy of the data if the last is a day old or unusable. Return all snapshots."""
-    with _lock_backups():
+    with hold_lock(RUNTIME / "backup.lock"):
         repository = Repository(settings)
         if not (snapshots := repository.list_snapshots()):
             with suppress(ToolFailed):  # an interrupted first backup has already created it
@@ -160,10 +155,3 @@ def require_room(size: int) -> None:
         raise ToolFailed(
             "space", f"{HOME} has {free >> 20} MiB free, but {(size + RESERVE_BYTES) >> 20} MiB are needed"
         )
-
-
-@contextmanager
-def _lock_backups() -> Iterator[None]:
-    with (RUNTIME / "backup.lock").open("a") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        yield

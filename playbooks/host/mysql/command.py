@@ -20,6 +20,7 @@ from typing import Any
 
 import pymysql
 
+from playbooks.host.files import hold_lock
 from playbooks.host.mysql import accounts, copies, group, install, member, restore
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
@@ -73,7 +74,7 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
         if not may_be_primary:
             return False
         successor = next(name for name in settings.members if name != settings.name)
-        with member.lock_membership(), Server() as server:
+        with hold_lock(member.LOCK), Server() as server:
             member.hand_over(server, settings.members[successor])
     systemctl("restart", UNIT)
     time.sleep(1)  # until the agent has seen the restarted server
@@ -83,7 +84,7 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
 
 def become_primary(settings: Settings) -> None:
     """Move the primary to this member without losing a write."""
-    with member.lock_membership(), Server() as server:
+    with hold_lock(member.LOCK), Server() as server:
         if settings.is_dr:
             write_record(member.PERMITS, [group.AT_DR])
         member.hand_over(server, settings.members[settings.name])
@@ -105,7 +106,7 @@ def release(_settings: Settings) -> None:
 
 def take_over(settings: Settings) -> None:
     """Let this member form a group of its own. The other two must be off, and writes that only they have are lost."""
-    with member.lock_membership(), Server() as server:
+    with hold_lock(member.LOCK), Server() as server:
         if group.ALONE in read_record(member.PERMITS, []) and read_record(member.LAST_VIEW, []) == [settings.name]:
             return
         server.run("STOP GROUP_REPLICATION")

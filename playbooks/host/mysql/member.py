@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import fcntl
-import http.client
 import json
 import shutil
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
 from typing import Any
 
 import pymysql
@@ -28,10 +25,12 @@ from playbooks.host.mysql.settings import (
     read_record,
     write_record,
 )
-from playbooks.host.tls import create_tls_context
+from playbooks.host.status_http import fetch_status
 
 LAST_VIEW, PERMITS, HOLD, SAVED = (STATE / f"{name}.json" for name in ("last-view", "permits", "hold", "saved"))
 WAS_RUNNING = RUNTIME / "was-running"
+LOCK = RUNTIME / "membership.lock"
+"""Keeps the agent and the command from changing the membership at the same time."""
 RECOVERY_USER = "govcloud_recovery"
 PEER_TIMEOUT_S = 1.5
 HANDOVER_WAIT_S = 5
@@ -68,26 +67,12 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
 
 def ask_agents(addresses: Mapping[str, str]) -> dict[str, MemberStatus]:
     """Return the status of each of these members whose agent answers."""
-    context = create_tls_context()
-
-    def ask(address: str) -> MemberStatus | None:
-        connection = http.client.HTTPSConnection(address, STATUS_PORT, timeout=PEER_TIMEOUT_S, context=context)
-        with closing(connection), suppress(OSError, http.client.HTTPException, ValueError):
-            connection.request("GET", "/status")
-            return MemberStatus.from_document(json.load(connection.getresponse()))
-        return None
-
     with ThreadPoolExecutor() as pool:
-        return {status.name: status for status in pool.map(ask, addresses.values()) if status}
-
-
-@contextmanager
-def lock_membership() -> Iterator[None]:
-    """Keep the agent and the command from changing the membership at the same time."""
-    RUNTIME.mkdir(exist_ok=True)
-    with (RUNTIME / "membership.lock").open("a") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        yield
+        bodies = pool.map(
+            lambda one: fetch_status(f"{one}:{STATUS_PORT}", "/status", PEER_TIMEOUT_S), addresses.values()
+        )
+    statuses = (MemberStatus.from_document(json.loads(body)) for body in bodies if body)
+    return {status.name: status for status in statuses}
 
 
 def start_group(server: Server, own: MemberStatus) -> None:

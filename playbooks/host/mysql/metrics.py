@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping
 
+from playbooks.host.files import replace_text
 from playbooks.host.mysql.accounts import DatabaseSize
 from playbooks.host.mysql.group import ONLINE, MemberStatus
 from playbooks.host.mysql.settings import Settings
@@ -12,9 +13,7 @@ from playbooks.host.paths import METRICS_FOLDER
 
 
 def write_metrics(own: MemberStatus, settings: Settings, sizes: Mapping[str, DatabaseSize]) -> None:
-    path = METRICS_FOLDER / "govcloud_mysql.prom"
-    path.with_suffix(".new").write_text("".join(_list_lines(own, settings, sizes)), encoding="utf-8")
-    path.with_suffix(".new").replace(path)
+    replace_text(METRICS_FOLDER / "govcloud_mysql.prom", "".join(_list_lines(own, settings, sizes)))
 
 
 def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, DatabaseSize]) -> Iterator[str]:

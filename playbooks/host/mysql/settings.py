@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.files import flush_path
+
 SETTINGS = Path("/etc/govcloud/mysql/settings.json")
 CONFIGURATION = SETTINGS.with_name("my.cnf")
 PROGRAM = Path("/opt/govcloud/mysql")
@@ -76,8 +78,4 @@ def write_record(path: Path, value: Any) -> None:
         file.flush()
         os.fsync(file.fileno())
     draft.replace(path)
-    folder = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(folder)
-    finally:
-        os.close(folder)
+    flush_path(path.parent)

@@ -6,19 +6,18 @@ promote its own servers: the applications then run here, and cannot work without
 
 from __future__ import annotations
 
-import http.client
-import json
 import shutil
 import socketserver
 import subprocess
 import threading
 import time
-from contextlib import closing, suppress
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from contextlib import suppress
+from http.server import ThreadingHTTPServer
 from typing import Any
 
 import redis
 
+from playbooks.host.files import replace_text
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.redis.caches import (
     CHECK_PORT,
@@ -30,8 +29,8 @@ from playbooks.host.redis.caches import (
     load_settings,
     read_opinion,
 )
+from playbooks.host.status_http import create_status_handler, fetch_status
 from playbooks.host.systemd import notify_ready, notify_watchdog, systemctl
-from playbooks.host.tls import create_tls_context
 
 INTERVAL_S, STALE_S, ALONE_S, METRICS_S = 0.4, 3.0, 10.0, 15.0
 SENTINEL_OPTIONS = {"down-after-milliseconds": 3000, "failover-timeout": 5000, "auth-user": PLATFORM_USER}
@@ -125,32 +124,14 @@ class Agent:
             for cache in self._settings.ports
         )
         with suppress(OSError):
-            path.with_suffix(".new").write_text("".join(lines), encoding="utf-8")
-            path.with_suffix(".new").replace(path)
+            replace_text(path, "".join(lines))
 
 
 def _is_database_serving(address: str) -> bool:
-    connection = http.client.HTTPSConnection(address, STATUS_PORT, timeout=1, context=create_tls_context())
-    with closing(connection), suppress(OSError, http.client.HTTPException):
-        connection.request("GET", "/primary")
-        return connection.getresponse().status == http.client.OK
-    return False
+    return fetch_status(f"{address}:{STATUS_PORT}", "/primary", 1) is not None
 
 
 def _create_servers(agent: Agent, settings: Settings) -> list[socketserver.BaseServer]:
-    class StatusHandler(BaseHTTPRequestHandler):
-        timeout = 10
-
-        def do_GET(self) -> None:
-            body = json.dumps(dict.fromkeys(settings.ports) | agent.read_states()).encode()
-            self.send_response(200)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, *_: object) -> None:
-            """Log nothing, because the status is polled."""
-
     class CheckHandler(socketserver.StreamRequestHandler):
         timeout = 2
 
@@ -162,7 +143,8 @@ def _create_servers(agent: Agent, settings: Settings) -> list[socketserver.BaseS
     class CheckServer(socketserver.ThreadingTCPServer):
         allow_reuse_address, daemon_threads, request_queue_size = True, True, 256
 
-    status = ThreadingHTTPServer((settings.address, STATUS_PORT), StatusHandler)
+    handler = create_status_handler(lambda _: (200, dict.fromkeys(settings.ports) | agent.read_states()))
+    status = ThreadingHTTPServer((settings.address, STATUS_PORT), handler)
     return [status, CheckServer((settings.address, CHECK_PORT), CheckHandler)]
 
 
