@@ -10,6 +10,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -20,6 +21,7 @@ import pytest
 
 from govcloud.polling import wait_until
 from lab.layout import resolve_layout
+from playbooks.host.files import replace_text
 from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.mysql_city import (
     ARCHIVE,
@@ -59,6 +61,13 @@ DELIMITER ;;
 /*!50003 CREATE*/ /*!50017 DEFINER=`root`@`localhost`*/ /*!50003 TRIGGER mark BEFORE INSERT ON sys_log FOR EACH ROW SET NEW.text = CONCAT(NEW.text, '!') */;;
 DELIMITER ;
 -- Dump completed on 2024-01-01
+"""
+BACK_UP_WITH_SHORT_DAYS = """
+import sys
+sys.path.insert(0, "/usr/local/lib/govcloud")
+from playbooks.host.mysql import backup, server, settings
+backup.DAY_S = 0.01
+print(*(one.id for one in backup.back_up(server.Server(), settings.load_settings())))
 """
 
 
@@ -273,6 +282,16 @@ def test_one_table_is_restored_with_its_trigger_and_exact_numbers(city: Applicat
     assert query(city, ARCHIVE, "SELECT id FROM cases") == [(1,)]
 
 
+def test_expired_backups_are_deleted_and_the_rest_restores(city: ApplicationCity) -> None:
+    """Each backup runs with a day of 10 ms, so it makes a copy, and all before the newest one has expired."""
+    primary = name_member(wait_for_group(city))
+    query(city, ARCHIVE, "CREATE TABLE IF NOT EXISTS ledger (id char(16) PRIMARY KEY)")
+    first, second = (city.run_on(primary, "python3", "-c", BACK_UP_WITH_SHORT_DAYS).split() for _ in range(2))
+    assert len(second) == 2
+    assert set(first).isdisjoint(second)
+    assert city.run("restore", "--rehearse", "--service", SERVICE, "--json").document["copies"]
+
+
 def can_insert(city: ApplicationCity) -> bool:
     try:
         query(city, ARCHIVE, "INSERT INTO small VALUES (UUID())")
@@ -305,9 +324,13 @@ def test_renewing_all_secrets_loses_no_write(city: ApplicationCity) -> None:
     """A new CA and new certificates reach the members one at a time. An application's password is rotated apart."""
     wait_for_group(city)
     before = city.read_values(ARCHIVE)[0]["db"]
-    with keep_writing(city) as ledger:
+    with keep_writing(city) as ledger, ThreadPoolExecutor() as pool:
         began = time.monotonic()
-        city.run("secrets renew", "authority", "passwords", "--yes")
+        renewal = pool.submit(city.run, "secrets renew", "authority", "passwords", "--yes")
+        while wait([renewal], 2).not_done:  # the client trusts what the hosts trust, as a managed application does
+            replace_text(city.ca_file, city.run_on(name_member("north"), "cat", "/etc/govcloud/tls/ca.crt"))
+        renewal.result()
+        ledger.wait_for_write(30)
         print(f"longest pause {ledger.find_longest_gap(began):.1f} s")
     city.run("app secret", ARCHIVE, "db", "--rotate", "--yes")
     city.deploy()
