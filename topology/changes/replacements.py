@@ -12,7 +12,6 @@ from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import get_kind_spec
 from topology.language.source import read_head
 from topology.model import RELEASES, Image
-from topology.model.mysql import MysqlSettings
 
 _LFS_POINTER = b"version https://git-lfs"
 _MIGRATE = Text(
@@ -24,7 +23,7 @@ _MIGRATE = Text(
 def find_replacements(change: TopologyChange) -> Iterator[Harm]:
     """Yield a warning for each resource that a topology change re-creates, or that cannot be changed in place."""
     yield from _find_changed_kinds(change)
-    yield from _find_changed_mysql(change)
+    yield from _find_refused_settings(change)
     yield from _find_site_changes(change)
     for pair in change.workloads:
         if pair.keeps_servers:
@@ -150,19 +149,10 @@ def _find_incompatible_images(change: TopologyChange, pair: WorkloadChange) -> I
         yield Harm(REFUSED_CHANGE, path, message)
 
 
-def _find_changed_mysql(change: TopologyChange) -> Iterator[Harm]:
-    """Yield a warning for each setting of a MySQL service on which its stored data depends."""
+def _find_refused_settings(change: TopologyChange) -> Iterator[Harm]:
     for name, old, new in change.pair_services():
-        was, now, path = old.mysql or MysqlSettings(), new.mysql or MysqlSettings(), ("services", name, "mysql")
-        for key in ("lower_case_table_names", "time_zone"):
-            if getattr(was, key) != getattr(now, key):
-                message = Text(
-                    f"the data of {name} was written with another {key}", f"{name} 的数据是按另一 {key} 写入的"
-                )
-                yield Harm(REFUSED_CHANGE, (*path, key), message, Text("keep the earlier value", "请保留原值"))
-        if was.archive and not now.archive:
-            message = Text(f"{name} would return to the old default build", f"{name} 将退回较旧的默认构建")
-            yield Harm(REFUSED_CHANGE, (*path, "archive"), message, Text("keep the archive", "请保留该压缩包"))
+        for problem in get_kind_spec(old.kind).find_refused_changes(name, old, new):
+            yield Harm(REFUSED_CHANGE, problem.path, problem.message, problem.fix)
 
 
 def _find_switched_dependencies(change: TopologyChange) -> Iterator[Harm]:

@@ -66,6 +66,11 @@ class ResolvedNeed:
         return self.spec.service
 
     @property
+    def provider(self) -> str | None:
+        """The name of the service that the application logs in to. Unlike `service`, it can be that of a cache."""
+        return self.spec.provider
+
+    @property
     def storage_name(self) -> str:
         """The name of the PostgreSQL database and its owner role, or of the S3 account, created for this dependency.
 

@@ -13,7 +13,7 @@ from topology.kind_names import SERVICE_KIND_NAMES
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from topology.diagnostics.rules import TopologyCheck
+    from topology.diagnostics.rules import Problem, TopologyCheck
     from topology.failure_model.failure_state import ServerSlot
     from topology.failure_model.hosts import HostGroup
     from topology.failure_model.services import FailureModel
@@ -72,9 +72,10 @@ class ServiceKindSpec:
     `ingress_at` returns the rules that a service of any kind needs because the cloud has services of this kind.
     `shape` returns the failure model. Without one, a service survives while any server is left, and `down` is the
     reason given for its outage. Drills measure the kinds with `drilled`. `checks` find errors that prevent deployment;
-    `reviews` find risky design choices.
+    `reviews` find risky design choices. `find_refused_changes` finds what a deployed service cannot change to.
 
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
+    `elects_in_group` means that its servers elect the primary among themselves, without etcd.
     `replicates_data` means that `shape` models a live copy of its data at other sites. Without that, a kind with
     `keeps_data` meets no GB/T requirement on replication.
 
@@ -91,11 +92,13 @@ class ServiceKindSpec:
     keeps_data: bool = False
     replicates_data: bool = False
     is_database: bool = False
+    elects_in_group: bool = False
     drilled: bool = False
     shape: Callable[[Cloud, str], tuple[FailureModel, Mapping[ServerSlot, HostGroup]]] | None = None
     down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
     checks: tuple[TopologyCheck, ...] = ()
     reviews: tuple[ReviewRule, ...] = ()
+    find_refused_changes: Callable[[str, Service, Service], Iterable[Problem]] = lambda _name, _old, _new: ()
     keys: tuple[str, ...] = ()
     downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()
     name_account: Callable[[str], str] = str

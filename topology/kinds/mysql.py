@@ -15,7 +15,7 @@ from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import EtcdModel, ServerSlot
 from topology.failure_model.hosts import HostGroup, get_placement, group_hosts
-from topology.model import Cloud, SiteRole
+from topology.model import Cloud, Service, SiteRole
 from topology.model.applications import Artifact
 from topology.model.mysql import MysqlSettings
 from topology.model.mysql_packages import CHANNEL, PACKAGES
@@ -115,6 +115,18 @@ def _find_short_rto(context: ReviewContext) -> Iterator[Problem]:
             yield Problem(("tiers", service.tier or "", "rto"), message, fix)
 
 
+def _find_refused_changes(name: str, old: Service, new: Service) -> Iterator[Problem]:
+    """Yield a problem for each changed setting on which the stored data depends."""
+    was, now, path = old.mysql or MysqlSettings(), new.mysql or MysqlSettings(), ("services", name, "mysql")
+    for key in ("lower_case_table_names", "time_zone"):
+        if getattr(was, key) != getattr(now, key):
+            message = Text(f"the data of {name} was written with another {key}", f"{name} 的数据是按另一 {key} 写入的")
+            yield Problem((*path, key), message, Text("keep the earlier value", "请保留原值"))
+    if was.archive and not now.archive:
+        message = Text(f"{name} would return to the old default build", f"{name} 将退回较旧的默认构建")
+        yield Problem((*path, "archive"), message, Text("keep the archive", "请保留该压缩包"))
+
+
 def _build_failure_model(cloud: Cloud, name: str) -> tuple[DatabaseModel, Mapping[ServerSlot, HostGroup]]:
     city, dr = (get_placement(cloud, cloud.services[name], role) for role in (SiteRole.ACTIVE, SiteRole.DR))
     model = DatabaseModel(city, dr, EtcdModel((*city, *dr)), sync=True, strict=True, lease_s=0, group_kind=NAME)
@@ -156,6 +168,8 @@ KIND = ServiceKindSpec(
     keeps_data=True,
     replicates_data=True,
     is_database=True,
+    elects_in_group=True,
+    find_refused_changes=_find_refused_changes,
     database_port=PORT,
     internal_ports=(GROUP_PORT, STATUS_PORT, CHECK_PORT),
     backs_up_over_s3=True,

@@ -21,7 +21,7 @@ MEMORY_FACTOR, SYSTEM_MEMORY_MIB = 2, 256
 
 def list_caches(cloud: Cloud, service: str) -> list[tuple[DeclaredApplication, ResolvedNeed]]:
     needs = ((one, need) for one in list_applications(cloud) for need in one.list_needs("cache"))
-    return [(one, need) for one, need in needs if need.spec.cache == service]
+    return [(one, need) for one, need in needs if need.provider == service]
 
 
 def compute_port(need: ResolvedNeed) -> int:

@@ -310,7 +310,7 @@ class Cloud(Strict):
 
     def _derive_service(self, department: str, application: Application) -> Service:
         template = self.templates[application.template]
-        holders = (need.service or need.cache for need in application.needs.values())
+        holders = (need.provider for need in application.needs.values())
         counts = {site: self.count_instances(application, site) for site in self.sites_of(department)}
         return Service.model_construct(
             kind=MANAGED_APPLICATION,

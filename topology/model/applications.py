@@ -63,6 +63,11 @@ class Need(Strict):
         """The name of the database or object store service that provides this resource."""
         return self.database or self.bucket or self.store
 
+    @property
+    def provider(self) -> str | None:
+        """The name of the service that the application logs in to. Unlike `service`, it can be that of a cache."""
+        return self.service or self.cache
+
 
 class Artifact(Strict):
     """A file that a managed application installs outside Debian packages, such as a Java archive.

@@ -5,11 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from govcloud.text import Text
+from topology.derived.service_kind import get_kind_spec
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.planning import predicates
 from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.steps import Condition, PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
-GROUP_KINDS = frozenset({"mysql"})
+GROUP_KINDS = frozenset(name for name in SERVICE_KIND_NAMES if get_kind_spec(name).elects_in_group)
 """The kinds of database that take the steps of `group_rules`."""
 ALL_KINDS = StepRule.kinds | GROUP_KINDS
 
