@@ -1,8 +1,9 @@
-"""`govcloud app load`: load existing files into a folder or bucket, or a dump into a MySQL database."""
+"""`govcloud app load`: load existing files into a folder or bucket, or a dump into a database."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -20,19 +21,6 @@ PROBLEMS = {
         "未保存：名称须为 UTF-8 且少于 1,024 字节，文件须为普通文件且不超过 5 GiB",
     ),
 }
-FINDINGS = {
-    "engine": Text(
-        "converted to InnoDB, because only that engine is replicated", "已转换为 InnoDB，因为只有该引擎会被复制"
-    ),
-    "key": Text("given an invisible primary key, which replication needs", "将添加复制所需的不可见主键"),
-    "definer": Text("definers replaced by the application's account", "定义者已替换为应用的账户"),
-    "charset": Text("kept in a character set other than utf8mb4", "保留 utf8mb4 以外的字符集"),
-    "collation": Text(
-        "MariaDB's collations replaced by MySQL's nearest", "MariaDB 的排序规则已替换为 MySQL 中最接近的"
-    ),
-    "encoding": Text("the file is read in the encoding that it declares", "按文件声明的编码读取"),
-    "event": Text("events not loaded; declare them as the program's jobs", "事件不会载入；请将其声明为程序的定时任务"),
-}
 
 
 def load_data(
@@ -40,22 +28,24 @@ def load_data(
 ) -> int:
     from commands.restore import finish_report, require_confirmation, show_applied_changes
     from operations.load_files import load_files
-    from operations.restore.mysql_dumps import find_mysql_need, load_dump
+    from operations.restore.dumps import find_dump_target, load_dump
+    from operations.restore.engines import load_engine
     from operations.restore.service import open_application
 
     found: dict[str, list[str]] = {}
 
-    def review(findings: Mapping[str, list[str]], report: RestoreReport) -> None:
+    def review(labels: Mapping[str, Text], findings: Mapping[str, list[str]], report: RestoreReport) -> None:
         found.update(findings)
         for kind, names in findings.items():
-            console.say(Text(*(f"{text}: {make_printable(', '.join(names))}" for text in FINDINGS[kind])))
+            console.say(Text(*(f"{text}: {make_printable(', '.join(names))}" for text in labels[kind])))
         if report.changes:
             require_confirmation(console, Text("Load the dump? (yes/no)", "载入该转储文件？（yes/no）"), yes=yes)
 
     with open_application(path, name, "", console.note) as application:
-        if (database := find_mysql_need(application, need)) is None:
+        if (database := find_dump_target(application, need)) is None:
             return _show_loaded_files(console, load_files(application, need, source), source)
-        report = load_dump(application, database, source, approval, review)
+        labels = load_engine(application.cloud, str(database.service)).DUMP_FINDINGS
+        report = load_dump(application, database, source, approval, partial(review, labels))
     show_applied_changes(console, report)
     return finish_report(console, report, findings=found)
 

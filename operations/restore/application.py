@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC
 from hashlib import sha256
 from typing import Any
@@ -14,6 +14,7 @@ from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.locks import hold_cloud_lock
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from operations.restore.engines import load_engine
 from operations.restore.files import (
     ApplicationData,
     FileAccount,
@@ -24,7 +25,7 @@ from operations.restore.files import (
 from operations.restore.plan import BaseBackup
 from operations.restore.report import RestoreReport, locate_restore_lock, record_restore_run
 from operations.restore.request import RestoreRequest
-from operations.restore.run import approve_changes, compare_database
+from operations.restore.run import approve_changes
 from operations.restore.service import RestoreService, build_choice_error
 from topology.derived.applications import find_application
 
@@ -69,10 +70,11 @@ def list_restore_points(
         data = select_data(service, "")[0]
         accounts, backups = list(data.accounts), dict[str, list[BaseBackup] | Unknown]()
         for name in (names := dict(data.databases)):
-            found = _list_backups(service.select_database(name))
+            database = service.select_database(name)
+            found = database.engine.list_backups(database)
             backups |= {f"{name}: {host}" if len(names) > 1 else host: own for host, own in found.items()}
     else:
-        accounts, backups = list_service_accounts(service.cloud, service.name), _list_backups(service)
+        accounts, backups = list_service_accounts(service.cloud, service.name), service.engine.list_backups(service)
     tool, histories = FileTool(service), dict[FileAccount, dict[str, Any] | None]()
     for account in accounts:
         try:
@@ -81,10 +83,6 @@ def list_restore_points(
             histories[account] = None
             service.note(Text(error.say("en"), error.say("zh")))
     return backups, histories
-
-
-def _list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:
-    return dict(service.engine.list_backups(service)) if service.engine else service.list_backups()
 
 
 def restore_application(
@@ -103,8 +101,8 @@ def restore_application(
             for name in sorted({name for name, _ in data.databases}):
                 stack.enter_context(hold_cloud_lock(locate_restore_lock(service.home, name), "restore"))
             databases = [
-                compare_database(service.select_database(name), replace(request, database=database), report, stack)
-                for name, database in _group_databases(service, data)
+                one.engine.compare_databases(one, names, request, report, stack)
+                for one, names in _group_databases(service, data)
             ]
             if report.changes:
                 parts = [[one.account.name, one.options] for one in files] + [one.digest for one in databases]
@@ -126,23 +124,20 @@ def restore_application(
     return report
 
 
-def _group_databases(service: RestoreService, data: ApplicationData) -> list[tuple[str, str]]:
+def _group_databases(service: RestoreService, data: ApplicationData) -> list[tuple[RestoreService, list[str]]]:
     """Return the restores of databases. An engine with one temporary server restores all of its own at once."""
     groups: dict[tuple[str, str], list[str]] = {}
     for name, database in data.databases:
-        groups.setdefault((name, "" if service.select_database(name).engine else database), []).append(database)
-    return [(name, ",".join(databases)) for (name, _), databases in groups.items()]
+        is_shared = load_engine(service.cloud, name).SHARES_SCRATCH
+        groups.setdefault((name, "" if is_shared else database), []).append(database)
+    return [(service.select_database(name), databases) for (name, _), databases in groups.items()]
 
 
 def _flush_caches(service: RestoreService) -> None:
     """Empty the application's caches, which describe the data that has just been replaced."""
     application = find_application(service.cloud, service.name)
     for need in application.list_needs("cache") if application else ():
-        for host in service.inventory.registry.of_service(str(need.spec.cache)):
-            try:
-                service.hosts.run(host.name, ("/usr/local/sbin/govcloud-redis", "flush", need.storage_name), 20)
-            except GovcloudError as error:
-                service.note(Text(error.say("en"), error.say("zh")))
+        load_engine(service.cloud, str(need.provider)).flush_cache(service, need)
 
 
 def _compare(

@@ -6,7 +6,7 @@ import json
 import math
 import shlex
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from functools import partial
@@ -26,6 +26,20 @@ from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
 from operations.restore.transfer import start_process
 from topology.derived.applications import list_needs_of_service
 
+SHARES_SCRATCH = REBUILDS_BY_RESTORE = LOADS_DUMPS = True
+DUMP_FINDINGS = {
+    "engine": Text(
+        "converted to InnoDB, because only that engine is replicated", "已转换为 InnoDB，因为只有该引擎会被复制"
+    ),
+    "key": Text("given an invisible primary key, which replication needs", "将添加复制所需的不可见主键"),
+    "definer": Text("definers replaced by the application's account", "定义者已替换为应用的账户"),
+    "charset": Text("kept in a character set other than utf8mb4", "保留 utf8mb4 以外的字符集"),
+    "collation": Text(
+        "MariaDB's collations replaced by MySQL's nearest", "MariaDB 的排序规则已替换为 MySQL 中最接近的"
+    ),
+    "encoding": Text("the file is read in the encoding that it declares", "按文件声明的编码读取"),
+    "event": Text("events not loaded; declare them as the program's jobs", "事件不会载入；请将其声明为程序的定时任务"),
+}
 SCRATCH_CLIENT = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/var/lib/mysql/work/scratch/mysql.sock")
 
 
@@ -116,13 +130,13 @@ def _list_databases(service: RestoreService) -> list[str]:
     return [need.storage_name for need in list_needs_of_service(service.cloud, service.name)]
 
 
-def compare_database(
-    service: RestoreService, request: RestoreRequest, report: RestoreReport, stack: ExitStack
+def compare_databases(
+    service: RestoreService, names: Sequence[str], request: RestoreRequest, report: RestoreReport, stack: ExitStack
 ) -> ComparedDatabase:
     """Restore into a temporary server that lasts as long as `stack`, and record the comparison and the plan."""
     began, host = time.monotonic(), find_primary(service)
     service.note(Text(f"{host}: restoring into a temporary server", f"{host}：正在恢复到临时实例"))
-    databases = request.database.split(",") if request.database else _list_databases(service)
+    databases = list(names) or _list_databases(service)
     result = run_action(service, host, "compare", at=request.at.timestamp(), databases=databases)
     if request.keep:
         ssh, *rest = service.build_ssh_command(host, *SCRATCH_CLIENT)
@@ -135,12 +149,23 @@ def compare_database(
                 name: {one: stats for one, stats in tables.items() if one == request.table}
                 for name, tables in result[side].items()
             }
-    result["restored"] = select_requested(result["restored"], request.database, request.table)
+    result["restored"] = select_requested(result["restored"], ",".join(names), request.table)
     report.copies.append(_describe_copy(host, result, request.at, began))
-    return plan_replacement(service, host, result, request.at, report, request.table)
+    return _plan_replacement(service, host, result, request.at, report, request.table)
 
 
-def plan_replacement(
+def compare_dump(
+    service: RestoreService, database: str, dump: Iterable[bytes], report: RestoreReport, stack: ExitStack
+) -> tuple[ComparedDatabase, dict[str, list[str]]]:
+    """Try a mysqldump file in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
+    host = find_primary(service)
+    service.note(Text(f"{host}: trying the dump in a temporary server", f"{host}：正在临时实例中试载入"))
+    result = run_action(service, host, "inspect-dump", dump, database=database)
+    stack.callback(remove_scratch, service, host)
+    return _plan_replacement(service, host, result, datetime.fromtimestamp(0, UTC), report), result["findings"]
+
+
+def _plan_replacement(
     service: RestoreService, host: str, result: Mapping[str, Any], at: datetime, report: RestoreReport, table: str = ""
 ) -> ComparedDatabase:
     """Record the changes that make the live databases match those of the temporary server."""

@@ -7,10 +7,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed
-from govcloud.text import Text
-from operations.restore.service import RestoreService
-
 
 @dataclass(frozen=True)
 class RestoreRequest:
@@ -35,13 +31,3 @@ class ComparedDatabase:
 
     digest: str | None
     put_back: Callable[[], None]
-
-
-def build_no_primary_error(service: RestoreService) -> OutsideFailed:
-    fix = Text(
-        f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
-        f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",
-    )
-    return OutsideFailed(
-        Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
-    )

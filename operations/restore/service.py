@@ -23,11 +23,12 @@ from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.settings.backup import list_wal_archives
+from operations.restore.engines import load_engine
 from operations.restore.plan import BaseBackup
 from playbooks.controller.readiness import ssh_command
 from topology.addressing.ledger import load_address_plan
 from topology.derived.applications import find_application
-from topology.derived.service_kind import import_kind_module, list_databases
+from topology.derived.service_kind import get_kind_spec, list_databases
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
@@ -58,19 +59,17 @@ class RestoreService:
     stanzas: dict[str, list[str]]
     note: NoteCallback
     repository: str = ""
-
-    @property
-    def is_application(self) -> bool:
-        return not (self.stanzas or self.engine)
+    is_application: bool = False
 
     @property
     def engine(self) -> Any:
-        """The module of this package for a database kind that restores on its own hosts, and otherwise None."""
-        return _find_engine(self.cloud, self.name)
+        """The module of this package for the kind of this database service. An application has none."""
+        return load_engine(self.cloud, self.name)
 
     def select_database(self, name: str) -> RestoreService:
         """Return the same access for a database service. Raises InputInvalid or WrongUsage without a repository."""
-        return replace(self, name=name, stanzas=_find_stanzas(self.inventory.registry, name, self.repository))
+        stanzas = _find_stanzas(self.inventory.registry, name, self.repository)
+        return replace(self, name=name, stanzas=stanzas, is_application=False)
 
     @property
     def fleet(self) -> Fleet:
@@ -148,7 +147,9 @@ def open_application(path: Path, name: str, repository: str, note: NoteCallback)
     cloud = cloud_of(reading)
     hosts, application = build_host_registry(cloud, load_address_plan(cloud, path)), find_application(cloud, name)
     with _connect(path, reading.digest, hosts, note) as service:
-        yield replace(service, name=application.current_name if application else name, repository=repository)
+        yield replace(
+            service, name=application.current_name if application else name, repository=repository, is_application=True
+        )
 
 
 @contextmanager
@@ -162,14 +163,9 @@ def _connect(path: Path, digest: str, hosts: HostRegistry, note: NoteCallback) -
         yield RestoreService("", path, hosts.cloud, digest, home, inventory, ssh, {}, note)
 
 
-def _find_engine(cloud: Cloud, name: str) -> Any:
-    service = list_databases(cloud).get(name)
-    return import_kind_module(__package__, service.kind) if service and service.kind != "postgresql" else None
-
-
 def _find_stanzas(hosts: HostRegistry, name: str, repository: str) -> dict[str, list[str]]:
     stanzas: dict[str, list[str]] = {}
-    if _find_engine(hosts.cloud, name):
+    if get_kind_spec(hosts.cloud.services[name].kind).backs_up_over_s3:
         return stanzas
     for host, stanza in sorted(list_wal_archives(hosts, name), key=lambda pair: pair[1] == name):
         stanzas.setdefault(host, []).append(stanza)

@@ -15,7 +15,7 @@ import pytest
 from dr_drills.evidence.approvals.approval import sign_approval
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.home import get_state_directory
-from operations.restore import application, run
+from operations.restore import application, postgresql, run
 from operations.restore.report import RestoreReport
 from operations.restore.scratch import ScratchCopy
 from tests.inventories import clouds
@@ -45,7 +45,7 @@ class Hosts:
 
     def select_database(self, name: str) -> Any:
         tools = {"run_tool": lambda host, *_, **__: survey(checksum=host), "build_tool_command": lambda *argv: argv}
-        return SimpleNamespace(name=name, note=print, engine=None, find_primary=lambda: "primary", **tools)
+        return SimpleNamespace(name=name, note=print, engine=postgresql, find_primary=lambda: "primary", **tools)
 
     def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         self.steps.append(f"{argv[3]} {host}")
@@ -69,9 +69,9 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
     monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
-    monkeypatch.setattr(run, "flush_wal", lambda *_: None)
-    monkeypatch.setattr(run, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
-    monkeypatch.setattr(run, "transfer_dump", lambda *_: made.steps.append("database") or [])
+    monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: None)
+    monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
+    monkeypatch.setattr(postgresql, "transfer_dump", lambda *_: made.steps.append("database") or [])
     return made
 
 

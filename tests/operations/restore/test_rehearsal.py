@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from govcloud.errors import AnswerNo
-from operations.restore import rehearsal
+from operations.restore import postgresql, rehearsal
 from operations.restore.plan import BaseBackup
 from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
 from tests.playbooks.host.programs import write_programs
@@ -25,7 +25,7 @@ class LocalService:
     """A `RestoreService` whose primary and repository are this machine. `restores` counts the restored clusters."""
 
     name, cloud, home, stanzas = "db", None, None, {"store": ["db"]}
-    engine = None
+    engine = postgresql
     fleet = SimpleNamespace(get_host=lambda _: SimpleNamespace(backup=SimpleNamespace(stanza="db")))
     inventory = SimpleNamespace(registry=SimpleNamespace(of_kind=lambda _: ()))
 
@@ -105,7 +105,7 @@ def test_one_restore_verifies_every_changing_database(service: LocalService, mon
 
 def test_copy_that_does_not_advance_fails_the_rehearsal(service: LocalService, monkeypatch: pytest.MonkeyPatch) -> None:
     """The later databases then lack rows."""
-    monkeypatch.setattr(rehearsal, "advance_scratch_copy", lambda *_: None)
+    monkeypatch.setattr(postgresql, "advance_scratch_copy", lambda *_: None)
 
     with pytest.raises(AnswerNo):
         rehearse(service, monkeypatch)

@@ -11,7 +11,7 @@ import pytest
 from dr_drills.evidence.approvals.approval import sign_approval
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.home import get_state_directory
-from operations.restore import run
+from operations.restore import postgresql, run
 from operations.restore.scratch import ScratchCopy
 from tests.inventories import clouds
 from tests.lab.serve.approvers import create_approvers
@@ -22,15 +22,17 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     """Nothing is loaded without an approval, with the operator's own, or with one that was already used."""
     cloud, path, loaded = clouds.hosts().cloud, tmp_path / "city.yaml", []
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
-    service = SimpleNamespace(name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, engine=None)
+    service = SimpleNamespace(
+        name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, engine=postgresql
+    )
     service.find_primary, service.build_tool_command = lambda: "primary", lambda *args: args
     service.run_tool = lambda host, *_, **__: survey(checksum=host)
     service.inventory = SimpleNamespace(registry=clouds.hosts())
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    monkeypatch.setattr(run, "flush_wal", lambda *_: None)
-    monkeypatch.setattr(run, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
-    monkeypatch.setattr(run, "transfer_dump", lambda *args: loaded.append(args) or [])
+    monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: None)
+    monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
+    monkeypatch.setattr(postgresql, "transfer_dump", lambda *args: loaded.append(args) or [])
     request = run.RestoreRequest(AT, table="t", put_back=True)
     path.touch()
     unsigned = run.run_restore(service, request, print, print)

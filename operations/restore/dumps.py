@@ -1,4 +1,4 @@
-"""Loads a mysqldump file into an application's MySQL database, after trying it in a temporary server."""
+"""Loads a dump into an application's database, after trying it in a temporary server."""
 
 from __future__ import annotations
 
@@ -6,12 +6,11 @@ import gzip
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack
-from datetime import UTC, datetime
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from operations.restore import mysql
+from operations.restore.engines import load_engine
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.run import require_second_person
 from operations.restore.service import RestoreService
@@ -20,10 +19,13 @@ from topology.derived.applications import ResolvedNeed, find_application
 CHUNK_BYTES = 1 << 20
 
 
-def find_mysql_need(service: RestoreService, key: str) -> ResolvedNeed | None:
+def find_dump_target(service: RestoreService, key: str) -> ResolvedNeed | None:
+    """Return the application's need of this name if it is a database whose engine loads dumps."""
     application = find_application(service.cloud, service.name)
     needs = application.list_needs("database") if application else ()
-    return next((one for one in needs if one.key == key and one.service in service.cloud.of_kind("mysql")), None)
+    return next(
+        (one for one in needs if one.key == key and load_engine(service.cloud, str(one.service)).LOADS_DUMPS), None
+    )
 
 
 def load_dump(
@@ -39,13 +41,11 @@ def load_dump(
     """
     service = application.select_database(str(need.service))
     with record_restore_run(service, "restore") as report, ExitStack() as stack:
-        host = mysql.find_primary(service)
-        service.note(Text(f"{host}: trying the dump in a temporary server", f"{host}：正在临时实例中试载入"))
-        result = mysql.run_action(service, host, "inspect-dump", _read_chunks(source), database=need.storage_name)
-        stack.callback(mysql.remove_scratch, service, host)
-        compared = mysql.plan_replacement(service, host, result, datetime.fromtimestamp(0, UTC), report)
+        compared, findings = service.engine.compare_dump(
+            service, need.storage_name, _read_chunks(source), report, stack
+        )
         report.plan_sha256 = compared.digest
-        review(result["findings"], report)
+        review(findings, report)
         if any(change["second_person"] for change in report.changes):
             used = report.read_used_approvals()
             report.record_approval(require_second_person(service, str(compared.digest), approval, "", used))

@@ -1,0 +1,252 @@
+"""Restores of a PostgreSQL service. A backup repository's host does the work in a temporary instance."""
+
+from __future__ import annotations
+
+import shlex
+import time
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.parallel import NoAnswer, Unknown
+from govcloud.text import Text
+from operations.restore import rebuild
+from operations.restore.plan import (
+    MAINTENANCE_DATABASE,
+    BaseBackup,
+    DatabaseStats,
+    RestoreChange,
+    TableStats,
+    WalHead,
+    compare_tables,
+    compute_plan_digest,
+    plan_changes,
+    plan_rehearsal_load,
+    select_requested,
+)
+from operations.restore.progress import show_progress
+from operations.restore.report import RestoredCopy, RestoreReport
+from operations.restore.request import ComparedDatabase, RestoreRequest
+from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
+from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
+from operations.restore.transfer import transfer_dump
+
+SHARES_SCRATCH = REBUILDS_BY_RESTORE = LOADS_DUMPS = False
+CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和，已读取：")
+rebuild_cluster = rebuild.rebuild_cluster
+list_backups = RestoreService.list_backups
+
+
+@dataclass(frozen=True)
+class DatabaseChecksums:
+    """The table checksums of a live database at the time `at`, against which a restore rehearsal is compared."""
+
+    database: str
+    at: datetime
+    tables: TableStats
+
+
+def compare_databases(
+    service: RestoreService, names: Sequence[str], request: RestoreRequest, report: RestoreReport, stack: ExitStack
+) -> ComparedDatabase:
+    """Restore into a temporary instance that lasts as long as `stack`, and record the comparison and the plan."""
+    (database,) = names or ("",)
+    began, primary = time.monotonic(), service.find_primary()
+    if primary is None and request.put_back:
+        raise _build_no_primary_error(service)
+    scratch = _open_first_scratch_copy(service, request, _flush_wal(service, primary) if primary else None, stack)
+    service.note(Text("comparing with the live data", "正在与现网数据比对"))
+    wanted = database, request.table
+    restored = select_requested(_collect_table_stats(service, scratch.host, scratch.socket, *wanted), *wanted)
+    live = _collect_table_stats(service, primary, "", *wanted) if primary else None
+    report.copies.append(_build_copy_result(scratch, request.at, began, restored, live))
+    if request.keep:
+        psql = ("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-h", scratch.socket)
+        ssh, *rest = service.build_ssh_command(
+            scratch.host, *psql, min(restored, key=lambda name: name == MAINTENANCE_DATABASE)
+        )
+        report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
+    todo = _plan_put_back(service, request, restored, live)
+    entries: list[dict[str, Any]] = [
+        {"action": change.action, "database": change.database, "table": request.table or None}
+        | {"second_person": change.overwrites, "state": "not-done", "kept": []}
+        for change in todo
+    ]
+    report.changes += entries
+    digest = compute_plan_digest(service.name, request.at, todo) if todo else None
+    return ComparedDatabase(digest, partial(_put_back, service, scratch, list(zip(todo, entries, strict=True)), report))
+
+
+def _open_first_scratch_copy(
+    service: RestoreService, request: RestoreRequest, head: WalHead | None, stack: ExitStack
+) -> ScratchCopy:
+    """Restore into a temporary PostgreSQL instance, trying each backup repository until one succeeds."""
+    failed: GovcloudError | None = None
+    found = service.list_backups()
+    for host, backups in (
+        {host: repository_backups for host, repository_backups in found.items() if repository_backups != []} or found
+    ).items():
+        if failed:
+            service.note(Text(failed.say("en"), failed.say("zh")))
+        try:
+            return stack.enter_context(open_scratch_copy(service, host, backups, request.at, head, keep=request.keep))
+        except (OutsideFailed, InputInvalid) as error:
+            failed = error
+    assert failed
+    raise failed
+
+
+def _plan_put_back(
+    service: RestoreService, request: RestoreRequest, restored: DatabaseStats, live: DatabaseStats | None
+) -> list[RestoreChange]:
+    if live is None:
+        what = Text(
+            "the backup was restored but not compared, because no primary is reachable", "已恢复但未比对：主库不可达"
+        )
+        raise OutcomeUnknown(what, code="restore-not-compared")
+    try:
+        return plan_changes(restored, live, request.table)
+    except GateRefused as error:
+        if request.put_back:
+            raise
+        service.note(Text(error.say("en"), error.say("zh")))
+        return []
+
+
+def _put_back(
+    service: RestoreService,
+    scratch: ScratchCopy,
+    changes: list[tuple[RestoreChange, dict[str, Any]]],
+    report: RestoreReport,
+) -> None:
+    if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
+        raise _build_no_primary_error(service)
+    for change, entry in changes:
+        service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
+        source = scratch.socket, change.database
+        request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
+        if not entry["table"]:
+            request |= _describe_database(service, scratch, change.database) | {"keeps_leases": True}
+        tables = change.tables if entry["table"] else ()
+        dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action, *tables)
+        entry["state"] = "unknown"
+        report.save()
+        try:
+            entry["kept"] = transfer_dump(
+                dump, service.build_tool_command(primary, "load", "load"), request, service.note
+            )
+        except (OutsideFailed, KeyboardInterrupt):
+            entry["state"] = "not-done"
+            raise
+        entry["state"] = "done"
+
+
+def _describe_database(service: RestoreService, scratch: ScratchCopy, database: str) -> dict[str, Any]:
+    """Return a restored database's definition and extensions, which must be created before its dump is loaded."""
+    source = scratch.socket, database
+    return {verb: service.run_tool(scratch.host, "scratch", verb, *source) for verb in ("definition", "extensions")}
+
+
+def _flush_wal(service: RestoreService, primary: str) -> WalHead:
+    return WalHead(**service.run_tool(primary, "tables", "flush"))
+
+
+def _collect_table_stats(service: RestoreService, host: str, socket: str, database: str, table: str) -> DatabaseStats:
+    return dict(_compute_checksums(service, host, socket, "survey", socket, database, table))
+
+
+def _compute_checksums(service: RestoreService, host: str, socket: str, *argv: str) -> Any:
+    with show_progress(service.note, host, CHECKSUMMING, partial(service.run_tool, host, "tables", "progress", socket)):
+        return service.run_tool(host, "tables", *argv, seconds=LONG_TASK_TIMEOUT_S)
+
+
+def _build_copy_result(
+    scratch: ScratchCopy, at: datetime, began: float, restored: DatabaseStats, live: DatabaseStats | None
+) -> RestoredCopy:
+    seconds = round(time.monotonic() - began, 1)
+    return RestoredCopy(scratch.host, scratch.backup, at.isoformat(), seconds, compare_tables(restored, live))
+
+
+def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
+    """Checksum the live databases, restore that state from every repository, and record the comparisons."""
+    if (primary := service.find_primary()) is None:
+        raise _build_no_primary_error(service)
+    stanza = service.fleet.get_host(primary).backup.stanza
+    backups = {host: own for host, own in service.list_backups().items() if stanza in service.stanzas[host]}
+    if marks := _checksum_databases(service, primary, report):
+        head = _flush_wal(service, primary)
+        for host, repository_backups in backups.items():
+            try:
+                _verify_repository(service, host, repository_backups, marks, head, report)
+            except (OutsideFailed, InputInvalid) as error:
+                report.record_error(error)
+
+
+def _checksum_databases(service: RestoreService, primary: str, report: RestoreReport) -> list[DatabaseChecksums]:
+    """Compute the table checksums of each non-empty database. A failure is recorded, and the others continue."""
+    marks = []
+    for database in service.run_tool(primary, "tables", "databases"):
+        try:
+            marked, tables = _compute_checksums(service, primary, "", "mark", database)
+        except NoAnswer:
+            raise
+        except OutsideFailed as error:
+            report.record_error(error)
+        else:
+            marks += [DatabaseChecksums(database, datetime.fromisoformat(marked), tables)] if tables else []
+    return marks
+
+
+def _verify_repository(
+    service: RestoreService,
+    host: str,
+    backups: list[BaseBackup] | Unknown,
+    marks: list[DatabaseChecksums],
+    head: WalHead,
+    report: RestoreReport,
+) -> None:
+    """Restore the cluster from one repository, and compare each database with its checksums as of their time."""
+    began, compared = time.monotonic(), {table.database for copy in report.copies for table in copy.tables}
+    with open_scratch_copy(service, host, backups, marks[0].at, head, pauses=len(marks) > 1) as scratch:
+        for mark in marks:
+            if mark is not marks[0]:
+                began = time.monotonic()
+                advance_scratch_copy(service, scratch, mark.at)
+            restored = {mark.database: {}, **_collect_table_stats(service, host, scratch.socket, mark.database, "")}
+            report.copies.append(
+                copy := _build_copy_result(scratch, mark.at, began, restored, {mark.database: mark.tables})
+            )
+            if mark.database not in compared:  # the dump is the same at every repository
+                try:
+                    copy.loaded = _rehearse_load(service, scratch, mark.database, restored)
+                except OutsideFailed as error:
+                    report.record_error(error)
+
+
+def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str, restored: DatabaseStats) -> str:
+    """Load a dump into a temporary database on the primary, as --put-back would. Return "database" or "sample".
+
+    The load runs the database's own functions as a superuser, so it must not happen on the shared repository host.
+    """
+    if (primary := service.find_primary()) is None:
+        raise _build_no_primary_error(service)
+    service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
+    change, source = plan_rehearsal_load(database, restored[database]), (scratch.socket, database)
+    request = asdict(change) | _describe_database(service, scratch, database)
+    dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action)
+    transfer_dump(dump, service.build_tool_command(primary, "load", "load"), request, service.note)
+    return change.action.removeprefix("rehearse-")
+
+
+def _build_no_primary_error(service: RestoreService) -> OutsideFailed:
+    fix = Text(
+        f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
+        f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",
+    )
+    return OutsideFailed(
+        Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
+    )

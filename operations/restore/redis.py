@@ -1,0 +1,19 @@
+"""What a restore does to a Redis cache, which has no backup."""
+
+from __future__ import annotations
+
+from govcloud.errors import GovcloudError
+from govcloud.text import Text
+from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
+from topology.derived.applications import ResolvedNeed
+
+
+def flush_cache(service: RestoreService, need: ResolvedNeed) -> None:
+    """Empty a cache. Every host is asked, because any may have the primary; one that fails is only reported."""
+    for host in service.inventory.registry.of_service(str(need.provider)):
+        try:
+            service.hosts.run(
+                host.name, ("/usr/local/sbin/govcloud-redis", "flush", need.storage_name), QUERY_TIMEOUT_S
+            )
+        except GovcloudError as error:
+            service.note(Text(error.say("en"), error.say("zh")))
