@@ -5,24 +5,21 @@ from __future__ import annotations
 import http.client
 import math
 import socket
-import ssl
-import struct
 import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 
-from playbooks.host.applications.databases import open_records
+from playbooks.host.applications.databases import ENGINES, open_records
 from playbooks.host.applications.proxy import ProxyControl, backend_name
 from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable
-from playbooks.host.applications.settings import LOOPBACK, Instance, Need, Settings
+from playbooks.host.applications.settings import LOOPBACK, Instance, Need, Settings, create_unverified_context
 
 HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
 TOLERATED_FAILURES = 1
 """The number of consecutive failures that are ignored for a check that was passing."""
 DATABASE_INTERVAL_S, DATABASE_GRACE_S = 5.0, 10.0
 """The grace period is longer than a fast failover or a switchover, during which all instances stay in service."""
-SSL_REQUEST = struct.pack("!II", 8, 80877103)
 
 
 def find_readiness_problem(instance: Instance) -> str:
@@ -52,14 +49,8 @@ def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:
     if not instance.tls:
         return http.client.HTTPConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout)
     # The program's own certificate cannot be verified, and the connection never leaves the host.
-    context = _create_unverified_context()
+    context = create_unverified_context()
     return http.client.HTTPSConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout, context=context)
-
-
-def _create_unverified_context() -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    return context
 
 
 def is_database_reachable(port: int, engine: str = Need.engine) -> bool:
@@ -67,16 +58,9 @@ def is_database_reachable(port: int, engine: str = Need.engine) -> bool:
 
     The check does not log in, so it sends no secret and works when the application has used up its connections.
     """
-    answer = b""
     with suppress(OSError), socket.create_connection((LOOPBACK, port), TIMEOUT_S) as connection:
-        if engine == "mysql":  # it speaks first
-            return bool(connection.recv(1024))
-        connection.sendall(SSL_REQUEST)
-        if (answer := connection.recv(1)) == b"S":
-            # PostgreSQL would log a handshake that is abandoned.
-            with _create_unverified_context().wrap_socket(connection) as session:
-                session.unwrap()
-    return bool(answer)
+        return ENGINES[engine].is_server_responding(connection)
+    return False
 
 
 class DatabaseWatch:

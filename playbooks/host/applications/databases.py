@@ -1,10 +1,12 @@
-"""Opens the coordination records of an application in whichever engine its database has."""
+"""The database engines that an application's host can use."""
 
 from __future__ import annotations
 
+import socket
 from typing import Protocol
 
-from playbooks.host.applications.records import PostgresRecords, RecordStore, build_conninfo
+from playbooks.host.applications import mysql, postgresql
+from playbooks.host.applications.records import RecordStore
 from playbooks.host.applications.settings import Need, Settings
 
 
@@ -14,11 +16,23 @@ class DatabaseRecords(RecordStore, Protocol):
     def close(self) -> None: ...
 
 
+class DatabaseEngine(Protocol):
+    """The interface of the module that is named after a kind of database."""
+
+    def open_records(self, settings: Settings, need: Need, table: str) -> DatabaseRecords: ...
+
+    def describe_login(self, need: Need, password: str) -> dict[str, str]:
+        """Return the template values that depend on the engine."""
+
+    def is_server_responding(self, connection: socket.socket) -> bool:
+        """Return whether the server answers on a new connection, without logging in. Raises OSError."""
+
+
+ENGINES: dict[str, DatabaseEngine] = {"mysql": mysql, "postgresql": postgresql}
+"""They are not found by name, because only a change to a module that an import statement names restarts the agent."""
+
+
 def open_records(settings: Settings, table: str = "coordination", need: Need | None = None) -> DatabaseRecords:
     """Return the records in one of the application's databases, by default the first."""
     need = need or settings.list_needs("database")[0]
-    if need.engine == "mysql":
-        from playbooks.host.applications.mysql_records import MysqlRecords  # noqa: PLC0415 - other hosts lack its driver
-
-        return MysqlRecords(need, settings.secrets[need.key], table)
-    return PostgresRecords(build_conninfo(settings, need), table)
+    return ENGINES[need.engine].open_records(settings, need, table)

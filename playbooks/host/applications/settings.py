@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import platform
+import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -218,3 +219,10 @@ def parse_settings(document: Mapping[str, Any]) -> Settings:
 
 def load_settings(path: Path) -> Settings:
     return parse_settings(json.loads(path.read_text(encoding="utf-8")))
+
+
+def create_unverified_context() -> ssl.SSLContext:
+    """Return a TLS context for a check that sends no secret."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from typing import Any
-from urllib.parse import quote
 
+from playbooks.host.applications.databases import ENGINES
 from playbooks.host.applications.reporting import InstallFailed
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, REGION, Need, Settings
 from playbooks.host.folder_protocol import BUCKET
-
-SSL_MODE = "verify-full"
 
 
 def build_template_values(settings: Settings) -> dict[str, Any]:
@@ -36,27 +34,9 @@ def build_template_values(settings: Settings) -> dict[str, Any]:
 
 def _describe_need(need: Need, secret: str) -> Any:
     endpoint = f"{LOOPBACK}:{need.port}"
-    if need.engine == "mysql":
-        login = {"host": LOOPBACK, "port": need.port, "name": need.name, "user": need.user, "password": secret}
-        return login | {
-            "sslmode": "VERIFY_IDENTITY",
-            "sslrootcert": CA_FILE,
-            "url": f"mysql://{need.user}:{quote(secret, safe='')}@{endpoint}/{need.name}",
-            "jdbc_url": f"jdbc:mysql://{endpoint}/{need.name}?sslMode=REQUIRED",
-        }
     if need.kind == "database":
-        location = f"{endpoint}/{need.name}?sslmode={SSL_MODE}&sslrootcert={CA_FILE}"
-        return {
-            "host": LOOPBACK,
-            "port": need.port,
-            "name": need.name,
-            "user": need.name,
-            "password": secret,
-            "sslmode": SSL_MODE,
-            "sslrootcert": CA_FILE,
-            "url": f"postgresql://{need.name}:{quote(secret, safe='')}@{location}",
-            "jdbc_url": f"jdbc:postgresql://{location}",
-        }
+        login = {"host": LOOPBACK, "port": need.port, "name": need.name}
+        return login | ENGINES[need.engine].describe_login(need, secret)
     if need.kind == "bucket":
         return {
             "endpoint": f"https://{endpoint}",

@@ -1,0 +1,34 @@
+"""How an application's host uses MySQL. Every such host imports this module, even one without PyMySQL."""
+
+from __future__ import annotations
+
+import socket
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+from playbooks.host.applications.settings import CA_FILE, LOOPBACK, Need, Settings
+
+if TYPE_CHECKING:
+    from playbooks.host.applications.mysql_records import MysqlRecords
+
+
+def open_records(settings: Settings, need: Need, table: str) -> MysqlRecords:
+    from playbooks.host.applications.mysql_records import MysqlRecords  # noqa: PLC0415 - other hosts lack its driver
+
+    return MysqlRecords(need, settings.secrets[need.key], table)
+
+
+def describe_login(need: Need, password: str) -> dict[str, str]:
+    location = f"{LOOPBACK}:{need.port}/{need.name}"
+    return {
+        "user": need.user,
+        "password": password,
+        "sslmode": "VERIFY_IDENTITY",
+        "sslrootcert": CA_FILE,
+        "url": f"mysql://{need.user}:{quote(password, safe='')}@{location}",
+        "jdbc_url": f"jdbc:mysql://{location}?sslMode=REQUIRED",
+    }
+
+
+def is_server_responding(connection: socket.socket) -> bool:
+    return bool(connection.recv(1024))  # The server speaks first.
