@@ -23,10 +23,10 @@ from threading import Lock, Thread
 from typing import Any
 
 Record = dict[str, Any]
-"""A fault on this host: `id`, `key`, `owner`, `lease_s`, `deadline`, `timer`, `renewal`, `action` and `units`."""
+"""A fault on this host: `id`, `key`, `owner`, `lease_s`, `deadline`, `timer`, `renewal`, `action`, `units`, `homes`."""
 RunTool = Callable[[Sequence[str], str], "subprocess.CompletedProcess[str]"]
 UNIT_PREFIX = "govcloud-fault-"
-DATABASE_UNIT, DATABASE_VOLUME, MYSQL_VOLUME = "patroni.service", "var/lib/postgresql", "var/lib/mysql"
+DATABASE_UNIT = "patroni.service"
 BOOT_CHECK_MARKER = "run/patroni/started"
 """A marker file. If it is missing, as after a boot, Patroni starts only after a check that no site took over."""
 PLAN_STOP_DROP_IN = "etc/systemd/system/patroni.service.d/govcloud-stopped.conf"
@@ -140,7 +140,7 @@ class HostFaults:
 
     def _apply_action(self, record: Record) -> None:
         action, units = record["action"], record["units"]
-        if action == "stall" and not self._control_volume(FIFREEZE):
+        if action == "stall" and not self._control_volume(record, FIFREEZE):
             self._write({**record, "action": "", "units": {}})  # The undo must not end a freeze for a snapshot.
             raise FaultRefused("the database's directory is not a volume of its own, or is already frozen")
         if action in {"stop", "kill"} and DATABASE_UNIT in units:
@@ -152,9 +152,10 @@ class HostFaults:
         if action in {"stop", "kill"}:  # It fails for a transient unit that is gone; `inspect` judges the result.
             self._run(("systemctl", "stop", "--no-block", "--", *units), "")
 
-    def _control_volume(self, request: int) -> bool:
+    def _control_volume(self, record: Record, request: int) -> bool:
         """Freeze or thaw the database's volume, but never a system disk. Return whether that changed its state."""
-        path = self._root / (MYSQL_VOLUME if (self._root / MYSQL_VOLUME).exists() else DATABASE_VOLUME)
+        unit = next(iter(record["units"]))  # A host runs one database.
+        path = self._root / record["homes"][unit].lstrip("/")
         system = {folder.stat().st_dev for folder in path.parents}
         with _open_folder(path) as volume:
             device = os.fstat(volume).st_dev  # A subvolume of the root disk has the major number 0.
@@ -179,7 +180,7 @@ class HostFaults:
             raise FaultRefused("the timer that ends the fault was removed")
         if record["action"] in {"kill", "freeze-all"} and self._list_unaffected(record):
             self._apply_action(record)  # On a host that is really off or frozen, systemd could not restart anything.
-        if record["action"] == "stall" and self._control_volume(FIFREEZE):
+        if record["action"] == "stall" and record["units"] and self._control_volume(record, FIFREEZE):
             self._undo(record)
             raise FaultRefused("someone thawed the volume")
         if record["action"] == "stop" and (started := self._list_started(record)):
@@ -231,7 +232,7 @@ class HostFaults:
         if record["action"] in {"freeze", "freeze-all"}:
             self._signal(record, signal.SIGCONT)
         elif record["action"] == "stall" and record["units"]:
-            self._control_volume(FITHAW)
+            self._control_volume(record, FITHAW)
         elif record["units"]:
             self._run(("systemctl", "reset-failed", "--", *record["units"]), "")
             now = self._read_units(list(record["units"]))

@@ -26,6 +26,7 @@ from inventories.fences import site_networks
 from inventories.fleet import Fleet
 from inventories.loading import LoadedInventory
 from topology.derived.production_faults import find_fault_support
+from topology.derived.service_units import DATABASE_HOMES
 
 T = TypeVar("T")
 LOGIN_TIMEOUT_S = 30.0
@@ -230,6 +231,7 @@ class HostFaultInjector:
             "owner": self._owner,
             "lease_s": lease_s,
             "action": effect.action,
+            "homes": DATABASE_HOMES,
             "renewal": render_renewal(fault_id, lease_s) if effect.cut else "",
         }
         self._sessions.call(

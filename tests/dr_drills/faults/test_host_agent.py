@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -13,9 +14,10 @@ import pytest
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_DROP_IN
 from dr_drills.faults import host_agent
 from dr_drills.faults.effects import HOST_EFFECTS
-from dr_drills.faults.host_agent import BOOT_CHECK_MARKER, PLAN_STOP_DROP_IN, FaultRefused
+from dr_drills.faults.host_agent import BOOT_CHECK_MARKER, PLAN_STOP_DROP_IN, FaultRefused, Record
 from govcloud.polling import wait_until
 from tests.dr_drills.faults.simulated_host import CONNECTION, SimulatedHost
+from topology.derived.service_units import DATABASE_HOMES
 
 PATRONI, LEASE_S = "patroni.service", 100.0
 PROCESS_FAULTS = [fault for fault, effect in HOST_EFFECTS.items() if effect.action not in {"", "stall"}]
@@ -38,7 +40,15 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def set_fault(host: SimulatedHost, fault: str, owner: str = "us", connection: str = CONNECTION) -> None:
     effect = HOST_EFFECTS[fault]
-    record = {"id": fault, "key": [fault], "owner": owner, "lease_s": LEASE_S, "action": effect.action, "renewal": ""}
+    record: Record = {
+        "id": fault,
+        "key": [fault],
+        "owner": owner,
+        "lease_s": LEASE_S,
+        "action": effect.action,
+        "renewal": "",
+    }
+    record |= {"homes": DATABASE_HOMES}
     host.ask("set", record=record, connection=connection, rules="", patterns=effect.units, program="")
     assert wait_until(lambda: not host.ask("inspect", fault_id=fault)["pending"], 5.0, 0.01)
 
@@ -193,3 +203,16 @@ def test_conflicting_or_pointless_faults_are_refused(host: SimulatedHost) -> Non
     host.stop(PATRONI)
     with pytest.raises(FaultRefused):
         set_fault(host, "stop-database")
+
+
+@pytest.mark.parametrize("unit", DATABASE_HOMES)
+def test_stall_looks_at_the_directory_of_the_running_database(
+    tmp_path: Path, unit: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Only that directory exists here. It is not a volume, so nothing is frozen."""
+    monkeypatch.setattr("fcntl.ioctl", lambda *_: pytest.fail("the test machine's disk would be frozen"))
+    (tmp_path / DATABASE_HOMES[unit].lstrip("/")).mkdir(parents=True)
+    with closing(SimulatedHost(tmp_path)) as made:
+        made.start(unit)
+        with pytest.raises(FaultRefused, match="not a volume"):
+            set_fault(made, "disk-stall")

@@ -11,13 +11,14 @@ from types import SimpleNamespace
 import pytest
 
 from dr_drills.faults import host_agent
-from dr_drills.faults.host_agent import DATABASE_VOLUME, FaultRefused
+from dr_drills.faults.host_agent import FaultRefused
 from lab.commands import run_command
 from tests.dr_drills.faults.simulated_host import SimulatedHost
 from tests.dr_drills.faults.test_host_agent import LEASE_S, PATRONI, set_fault
 from tests.lab.hosts.test_disk_faults import mount_scratch_disk
 
 pytestmark = pytest.mark.slow
+DATABASE_VOLUME = "var/lib/postgresql"
 
 
 @pytest.fixture
