@@ -28,7 +28,7 @@ Acquire::Languages "none";
 APT::Install-Recommends "false";
 APT::Periodic::Enable "0";
 """
-BASE_PACKAGES, CACHE_PACKAGES = ("ca-certificates", "nftables"), ("redis-tools",)
+BASE_PACKAGES = ("ca-certificates", "nftables")
 _SIMULATED_INSTALL = re.compile(r"^Inst (\S+?)(?::\w+)? (?:\[\S+\] )?\((\S+) ", re.MULTILINE)
 
 
@@ -87,7 +87,8 @@ def _list_installation_steps(
         own = [BASE_PACKAGES, read_role_packages("object_store")]
     else:
         application = next(one for one in plan.applications if one.name == copy.service)
-        program, caches = application.spec.program, CACHE_PACKAGES if application.list_needs("cache") else ()
+        engines = (load_engine(cloud, str(need.spec.cache)) for need in application.list_needs("cache"))
+        program, caches = application.spec.program, dict.fromkeys(name for one in engines for name in one.PACKAGES)
         own = [(*BASE_PACKAGES, *caches), read_role_packages("application"), tuple(program.packages if program else ())]
     return [*filter(None, own), *([read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
 

@@ -13,7 +13,6 @@ from threading import Event
 from dr_drills.evidence.isolated_failovers import IsolatedApplicationResult
 from dr_drills.evidence.journal.event import EventKind
 from govcloud.errors import AnswerNo, OutsideFailed
-from operations.isolated_failover.caches import start_caches
 from operations.isolated_failover.credentials import IsolatedCredentials
 from operations.isolated_failover.engines import load_engine
 from operations.isolated_failover.hosts import IsolatedHosts, call_concurrently, open_isolated_hosts
@@ -96,7 +95,8 @@ class IsolatedNetwork:
         age_s = None if None in ages else max(filter(None, ages), default=0.0 if ages else None)
         result = IsolatedApplicationResult(name=application.name, address=copy.address, data_age_s=age_s)
         try:
-            start_caches(application, copy, self.roles)
+            for need in application.list_needs("cache"):
+                load_engine(self.test.production.cloud, str(need.spec.cache)).start_cache(need, copy, self.roles)
             self.roles.start_application(copy)
         except OutsideFailed as error:
             result.verdict, result.reason = "fail", error_to_stored_message(error)

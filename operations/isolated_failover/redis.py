@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.roles import RoleRunner, build_application_variables
-from topology.derived.applications import DeclaredApplication
+from topology.derived.applications import ResolvedNeed
 
+PACKAGES = ("redis-tools",)
 TIMEOUT_S = 120.0
 # The program is the server when it is called by that name.
 START = """set -e; umask 077; cat >"/run/$0.conf"; ln -sf /usr/bin/redis-check-rdb /usr/local/bin/redis-server
@@ -19,13 +20,10 @@ user default on >{password} ~* &* +@all -@admin
 """
 
 
-def start_caches(application: DeclaredApplication, copy: PlannedTestServer, roles: RoleRunner) -> None:
-    """Start a server on each port where production has the proxy of a cache. Raises OutsideFailed."""
+def start_cache(need: ResolvedNeed, copy: PlannedTestServer, roles: RoleRunner) -> None:
+    """Start a server on the port where production has the cache's proxy. Raises OutsideFailed."""
     passwords = roles.credentials.passwords
     variables = build_application_variables(roles.inventory.registry, roles.plan, copy, passwords)
-    ports = {need["key"]: need.get("port") for need in variables["application_needs"]}
-    for need in application.list_needs("cache"):
-        text = SETTINGS.format(
-            port=ports[need.key], memory_mb=need.spec.memory_mb, password=passwords[need.secret_name]
-        )
-        roles.hosts.runner.run(copy.name, ("sh", "-c", START, f"cache-{need.storage_name}"), TIMEOUT_S, text)
+    port = next(one["port"] for one in variables["application_needs"] if one["key"] == need.key)
+    text = SETTINGS.format(port=port, memory_mb=need.spec.memory_mb, password=passwords[need.secret_name])
+    roles.hosts.runner.run(copy.name, ("sh", "-c", START, f"cache-{need.storage_name}"), TIMEOUT_S, text)
