@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar, runtime_checkable
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
@@ -32,6 +32,15 @@ class StatusView(Protocol):
 
     def document(self) -> dict[str, Any]:
         """Return the details of the status as JSON values, for machine-readable output."""
+
+
+@runtime_checkable
+class ElectingGroupView(Protocol):
+    """The status view of a database whose servers elect the primary among themselves."""
+
+    @property
+    def elected_primary(self) -> str:
+        """Return the host that serves clients, or "" if none is known to."""
 
 
 class HealthFinding(NamedTuple):

@@ -52,11 +52,15 @@ class RuleGroup(NamedTuple):
 
 @dataclass(frozen=True)
 class ServiceChecks:
-    """The health rules, smoke tests and probes of one service kind; each `health.kinds` module exports one."""
+    """The health rules, smoke tests and probes of one service kind; each `health.kinds` module exports one.
+
+    `find_primaries` returns whether each database service has a primary; None if a server that did not answer may be.
+    """
 
     rule_groups: tuple[RuleGroup, ...]
     smoke_tests: tuple[HealthRule, ...]
     probes: Callable[[Fleet, ProbeClient], Iterator[ProbeCall]] = lambda _fleet, _web: iter(())
+    find_primaries: Callable[[Fleet, Readings], dict[str, bool | None]] = lambda _fleet, _readings: {}
 
 
 def probe_hosts_running(

@@ -45,7 +45,9 @@ class Component(Enum):
     WAL_ARCHIVER = "backup_stanza"
 
 
-DATABASE_COMPONENTS = (Component.PATRONI, Component.MYSQL)
+GROUP_COMPONENTS = (Component.MYSQL,)
+"""The databases whose servers elect the primary among themselves, without Patroni and etcd."""
+DATABASE_COMPONENTS = (Component.PATRONI, *GROUP_COMPONENTS)
 
 
 @dataclass(frozen=True)

@@ -158,18 +158,18 @@ class Fleet:
 
     def patroni_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the database servers of each Patroni scope."""
-        return self._group_by(Component.PATRONI, lambda host: host.patroni.scope)
+        return self._group_by(lambda host: host.patroni.scope, Component.PATRONI)
 
-    def mysql_groups(self) -> dict[str, tuple[Host, ...]]:
-        """Return the members of each MySQL service."""
-        return self._group_by(Component.MYSQL, lambda host: host.service)
+    def group_by_service(self, *any_of: Component) -> dict[str, tuple[Host, ...]]:
+        """Return the hosts that run at least one of the components, by service."""
+        return self._group_by(lambda host: host.service, *any_of)
 
     def etcd_clusters(self) -> dict[str, tuple[Host, ...]]:
         """Return the members of each etcd cluster."""
-        return self._group_by(Component.ETCD, lambda host: host.etcd.cluster)
+        return self._group_by(lambda host: host.etcd.cluster, Component.ETCD)
 
-    def _group_by(self, component: Component, key: Callable[[Host], str]) -> dict[str, tuple[Host, ...]]:
+    def _group_by(self, key: Callable[[Host], str], *any_of: Component) -> dict[str, tuple[Host, ...]]:
         groups: dict[str, list[Host]] = {}
-        for host in self.running(component):
+        for host in self.running(*any_of):
             groups.setdefault(key(host), []).append(host)
         return {name: tuple(hosts) for name, hosts in groups.items()}

@@ -10,16 +10,14 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabPowerControl
-from dr_drills.failover.drivers import DatabaseDriver, ServiceDrivers
+from dr_drills.failover.drivers import DatabaseDriver, ServiceDrivers, load_driver_class
 from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.interfaces import PowerControl
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.failover.hosts.ssh import SshCommandRunner
-from dr_drills.failover.mysql import MysqlDriver
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
-from dr_drills.failover.postgresql import PatroniDriver
 from dr_drills.workloads.applications import ApplicationWorkload
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import InputInvalid
@@ -41,8 +39,6 @@ from topology.derived.service_kind import get_kind_spec
 from topology.load import cloud_of, read
 from topology.model import Cloud
 
-DRIVER_BUILDERS: dict[str, Callable[..., DatabaseDriver]] = {"postgresql": PatroniDriver, "mysql": MysqlDriver}
-"""The driver of each kind with `is_database`."""
 ROLE_TIMEOUT_S = 5.0
 _DEPLOY_HINT = Text("deploy it first: govcloud deploy", "请先部署：govcloud deploy")
 
@@ -157,7 +153,7 @@ def build_database_driver(
     power = LabPowerControl(connection.lab.injector, power) if connection.lab else power
     kinds = {host.service: host.kind for host in connection.fleet.hosts if get_kind_spec(host.kind).is_database}
     drivers = {
-        kind: DRIVER_BUILDERS[kind](
+        kind: load_driver_class(kind)(
             *(connection.fleet, connection.credentials, connection.observer),
             fencer=connection.fencer,
             hosts=connection.hosts,

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.cloud import CloudConnection, build_database_driver
 from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
 from dr_drills.drills.resolution import build_single_plan_scenario
 from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario, require_no_open_run
@@ -18,7 +18,7 @@ from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import get_operator_names
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
-from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss, is_dr_ahead
+from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, is_dr_ahead
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
 from health.probes.http_client import ProbeClient
@@ -204,11 +204,7 @@ def _plan_request(
 
 
 def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
-    if not connection.observer.databases.keys() >= set(services):
-        return None  # an estimate for only some of them would understate the loss
-    databases = (connection.observer.databases[name] for name in services)
-    hosts = [host for database in databases for host in database.list_hosts_at(site)]
-    return estimate_data_loss(hosts, ProbeClient(connection.credentials, QUERY_TIMEOUT_S), connection.hosts)
+    return build_database_driver(connection).estimate_data_loss(services, site)
 
 
 def _compare_with_dr(connection: CloudConnection, services: tuple[str, ...], site: str) -> dict[str, Tristate]:

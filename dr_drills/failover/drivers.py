@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from dr_drills.failover.observe.loss import DataLossEstimate, combine_estimates
 from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.failover.step import StepResult
+from topology.derived.service_kind import import_kind_module
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -32,6 +34,15 @@ class DatabaseDriver(Protocol):
 
     def watch_services(self) -> Sequence[ProgressWatch]:
         """Return one progress tracker for each database service; each detects progress on any of its servers."""
+
+    def estimate_data_loss(self, services: Sequence[str], site: str) -> DataLossEstimate | None:
+        """Estimate what these services lose if their replicas at `site` are promoted; None if that is unknown."""
+
+
+def load_driver_class(kind: str) -> Callable[..., DatabaseDriver]:
+    """Return the `DRIVER` of this package's module that is named after a kind of database."""
+    driver: Callable[..., DatabaseDriver] = import_kind_module(__package__, kind).DRIVER
+    return driver
 
 
 @dataclass(frozen=True)
@@ -58,3 +69,9 @@ class ServiceDrivers:
 
     def watch_services(self) -> Sequence[ProgressWatch]:
         return [watch for driver in self.drivers.values() for watch in driver.watch_services()]
+
+    def estimate_data_loss(self, services: Sequence[str], site: str) -> DataLossEstimate | None:
+        by_kind = {kind: [name for name in services if self.kinds[name] == kind] for kind in self.drivers}
+        return combine_estimates(
+            [self.drivers[kind].estimate_data_loss(names, site) for kind, names in by_kind.items() if names]
+        )

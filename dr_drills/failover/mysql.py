@@ -20,6 +20,7 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.probes.mysql import make_test_write, read_member
 from health.probes.step_sql import list_proxy_logins
+from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from playbooks.host.mysql.group import ONLINE, MemberStatus
 from playbooks.host.mysql.gtids import count_gtids, find_epoch
@@ -51,6 +52,10 @@ class MysqlDriver:
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
     show_progress: Callable[[Text], None] = lambda _: None
 
+    @property
+    def _groups(self) -> dict[str, tuple[Host, ...]]:
+        return self.fleet.group_by_service(Component.MYSQL)
+
     def observe_services(self) -> Mapping[str, ClusterState]:
         return self.observer.observe_unless_fresh()
 
@@ -63,7 +68,7 @@ class MysqlDriver:
             raise GateRefused(what, code="action-requirement-missing", where=service)
 
     def run_step(self, service: str, step: PlanStep, context: PlanContext) -> StepResult:
-        member = next(host for host in self.fleet.mysql_groups()[service] if host.site == step.target)
+        member = next(host for host in self._groups[service] if host.site == step.target)
         action = BoundAction(lambda _: self._act(member, step, context), True, self.watch_step(service, step))
         if step.rule is group_rules.REJOIN:
             action = replace(action, describe_success=partial(self._describe_saved, member))
@@ -72,10 +77,13 @@ class MysqlDriver:
 
     def watch_step(self, service: str, _step: PlanStep | None = None) -> ProgressWatch:
         client = ProbeClient(self.credentials, RESPONSE_TIMEOUT_S)
-        return ProgressWatch(partial(sample_progress, client, self.fleet.mysql_groups()[service]), self.show_progress)
+        return ProgressWatch(partial(sample_progress, client, self._groups[service]), self.show_progress)
 
     def watch_services(self) -> Sequence[ProgressWatch]:
-        return [self.watch_step(service) for service in self.fleet.mysql_groups()]
+        return [self.watch_step(service) for service in self._groups]
+
+    def estimate_data_loss(self, _services: Sequence[str], _site: str) -> None:
+        """Give no estimate, because a member does not report the time of its last transaction."""
 
     def _act(self, member: Host, step: PlanStep, context: PlanContext) -> None:
         evidence = self.observer.evidence.get(member.service, StepEvidence())
@@ -128,6 +136,9 @@ class MysqlDriver:
             return DONE_TEXT, {}
         count, place = saved[-1]["transactions"], f"{member.name}:{saved[-1]['path']}"
         return Text(f"{count} diverged transaction(s) are saved in {place}", f"{count} 个分叉事务已保存在 {place}"), {}
+
+
+DRIVER = MysqlDriver
 
 
 def sample_progress(client: ProbeClient, hosts: Sequence[Host]) -> ProgressSample:

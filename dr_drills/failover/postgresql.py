@@ -24,12 +24,14 @@ from dr_drills.failover.actions import (
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof
+from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss
 from dr_drills.failover.observe.observer import ClusterObserver
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
 from dr_drills.failover.step import BoundAction, StepResult, run_step
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
+from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep, StepAction
@@ -169,6 +171,10 @@ class PatroniDriver:
             for database in self.observer.databases.values()
         ]
 
+    def estimate_data_loss(self, services: Sequence[str], site: str) -> DataLossEstimate | None:
+        servers = [host for name in services for host in self.observer.databases[name].list_hosts_at(site)]
+        return estimate_data_loss(servers, ProbeClient(self.credentials, QUERY_TIMEOUT_S), self.hosts)
+
     def _build_tools(self, service: str) -> ActionTools:
         return replace(
             ActionTools.for_service(self.fleet, service, self.credentials),
@@ -179,6 +185,9 @@ class PatroniDriver:
             evidence=self.observer.evidence,
             show_progress=self.show_progress,
         )
+
+
+DRIVER = PatroniDriver
 
 
 def bind_action(tools: ActionTools, step: PlanStep, context: PlanContext) -> BoundAction:

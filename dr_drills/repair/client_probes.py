@@ -14,7 +14,6 @@ from dr_drills.workloads.database_targets import build_probe_login, build_proxy_
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.kinds.object_store import ObjectStoreView
-from health.probes import mysql
 from health.probes.application import look_up_receipt, read_health
 from health.probes.application_agent import InstanceState, describe_instance_state
 from health.probes.application_instances import ObservableApplication, list_observable_applications, read_instance
@@ -23,9 +22,10 @@ from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
 from health.status.report import HealthReport
 from inventories.applications import ApplicationInstance
-from inventories.components import Component
+from inventories.components import GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet, Host
 from stacks.budget import SITE_CONNECT_TIMEOUT_S
+from topology.derived.service_kind import import_kind_module
 from topology.planning.cluster_state import Tristate
 
 PROBE_TIMEOUT_S = 5.0
@@ -89,15 +89,13 @@ def _list_probes(
             instances = [instance for instance in apps if instance.service == service]
             impact = ClientImpact(service, "app", Tristate.UNKNOWN, Text("a test request", "测试请求"), name)
             yield impact, _list_application_routes(fleet, instances, client)
-    for name, members in fleet.mysql_groups().items():
+    for name, members in fleet.group_by_service(*GROUP_COMPONENTS).items():
         probed = members[0].probe_database
         assert probed
         impact = ClientImpact(name, probed.kind, Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
         logins = {proxy.name: build_probe_login(probed, proxy) for proxy in probed.proxies}
-        yield (
-            impact,
-            {one: partial(mysql.make_test_write, login, keys, PROBE_TIMEOUT_S) for one, login in logins.items()},
-        )
+        write = import_kind_module("health.probes", members[0].kind).make_test_write
+        yield impact, {one: partial(write, login, keys, PROBE_TIMEOUT_S) for one, login in logins.items()}
     for application in list_observable_applications(fleet):
         needs = application.deployed.databases.values() if application.deployed else ()
         first = next((need.service for need in needs), "")

@@ -46,6 +46,10 @@ class GroupView:
         return [one for one in self.members if one.is_serving]
 
     @property
+    def elected_primary(self) -> str:
+        return self.primaries[0].name if self.primaries else ""
+
+    @property
     def has_primary(self) -> bool | None:
         """None if a member that did not answer may be the primary."""
         is_unsure = any(isinstance(one, Unknown) and not one.is_refused for one in self.readings.values())
@@ -76,9 +80,13 @@ class GroupView:
 
 
 def list_group_views(fleet: Fleet, readings: Readings) -> Iterator[GroupView]:
-    for name, hosts in fleet.mysql_groups().items():
+    for name, hosts in fleet.group_by_service(Component.MYSQL).items():
         found = {host.name: readings.of(read_member)[host.name] for host in hosts}
         yield GroupView(name, found, hosts[0].mysql.has_backups)
+
+
+def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
+    return {view.name: view.has_primary for view in list_group_views(fleet, readings)}
 
 
 def _check_primary(view: GroupView) -> Iterator[HealthFinding]:
@@ -139,7 +147,7 @@ def _check_saved(view: GroupView) -> Iterator[HealthFinding]:
 
 
 def _list_write_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for name, hosts in tools.fleet.mysql_groups().items():
+    for name, hosts in tools.fleet.group_by_service(Component.MYSQL).items():
         assert hosts[0].probe_database
         for login in list_proxy_logins(hosts[0].probe_database, ""):
             yield SmokeTest("V14", name, f"{login.address}:{login.port}", partial(_verify_write, tools, login, hosts))
@@ -174,5 +182,8 @@ SMOKE_TESTS = (
     ),
 )
 KIND = ServiceChecks(
-    (RuleGroup(list_group_views, RULES),), SMOKE_TESTS, probe_hosts_running(read_member, Component.MYSQL)
+    (RuleGroup(list_group_views, RULES),),
+    SMOKE_TESTS,
+    probe_hosts_running(read_member, Component.MYSQL),
+    _find_primaries,
 )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
@@ -195,6 +195,18 @@ def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseVi
         )
 
 
+def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
+    patroni, services = readings.of(read_patroni), fleet.group_by_service(Component.PATRONI)
+    return {name: _has_primary([patroni.get(host.name) for host in hosts]) for name, hosts in services.items()}
+
+
+def _has_primary(responses: Sequence[PatroniReading | Unknown | None]) -> bool | None:
+    """Return None if the primary may be a server that did not answer, or that was not probed (None)."""
+    if any(isinstance(one, PatroniReading) and (one.role, one.state) == ("primary", "running") for one in responses):
+        return True
+    return None if any(one is None or (isinstance(one, Unknown) and not one.is_refused) for one in responses) else False
+
+
 def _find_primary(patroni: Iterable[PatroniReading]) -> PatroniReading | None:
     """Return the primary with the highest WAL position, or None if there is no primary."""
     return max(
@@ -364,4 +376,4 @@ RULES = (
     HealthRule("S18", Text("Every connection pooler serves queries.", "每个连接池均可执行查询。"), _check_poolers),
     *database_watches.RULES,
 )
-KIND = ServiceChecks((RuleGroup(list_database_views, RULES),), SMOKE_TESTS, _list_probes)
+KIND = ServiceChecks((RuleGroup(list_database_views, RULES),), SMOKE_TESTS, _list_probes, _find_primaries)

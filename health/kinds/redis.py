@@ -62,9 +62,8 @@ class CacheView:
 
 
 def list_cache_views(fleet: Fleet, readings: Readings) -> Iterator[CacheView]:
-    hosts = fleet.running(Component.REDIS)
-    for name in dict.fromkeys(host.service for host in hosts):
-        yield CacheView(name, {one.name: readings.of(read_caches)[one.name] for one in hosts if one.service == name})
+    for name, hosts in fleet.group_by_service(Component.REDIS).items():
+        yield CacheView(name, {one.name: readings.of(read_caches)[one.name] for one in hosts})
 
 
 def _check_primaries(view: CacheView) -> Iterator[HealthFinding]:
@@ -84,14 +83,12 @@ def _check_replicas(view: CacheView) -> Iterator[HealthFinding]:
 
 
 def _list_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for name in dict.fromkeys(host.service for host in tools.fleet.running(Component.REDIS)):
+    for name in tools.fleet.group_by_service(Component.REDIS):
         yield SmokeTest("V15", name, "", partial(_verify_caches, tools, name))
 
 
 def _verify_caches(tools: SmokeTestContext, name: str) -> Text:
-    view = CacheView(
-        name, {one.name: read_caches(tools.web, one.address) for one in tools.fleet.hosts if one.service == name}
-    )
+    view = CacheView(name, {one.name: read_caches(tools.web, one.address) for one in tools.fleet.hosts})
     if finding := next(iter((*_check_primaries(view), *_check_replicas(view))), None):
         raise SmokeTestFailed(*finding.message)
     return view.summary()

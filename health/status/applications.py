@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
@@ -11,7 +12,6 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import known_or_none
-from health.kinds.mysql import list_group_views
 from health.kinds.object_store import ObjectStoreView
 from health.probes.application_agent import InstanceReading, InstanceState, JobRun
 from health.probes.application_instances import (
@@ -25,12 +25,11 @@ from health.probes.application_instances import (
 from health.probes.exporter import DatabaseSize, read_host
 from health.probes.gslb import DnsReading
 from health.probes.http_client import ProbeClient
-from health.probes.patroni import PatroniReading, read_patroni
 from health.readings import Readings
-from health.service_checks import ProbeCall
+from health.service_checks import ProbeCall, load_service_checks
 from health.verdicts import Verdict
 from inventories.applications import ApplicationInstance
-from inventories.components import DATABASE_COMPONENTS, Component
+from inventories.components import DATABASE_COMPONENTS
 from inventories.fleet import Fleet
 from topology.derived.protection import Protection
 
@@ -202,7 +201,8 @@ def _read_applications(
     fleet: Fleet, readings: Readings, protection: Sequence[Protection]
 ) -> Iterator[ApplicationStatusView]:
     observable = {application.name: application for application in list_observable_applications(fleet)}
-    primaries, sizes = _find_primaries(fleet, readings), _collect_sizes(fleet, readings)
+    primaries = ChainMap(*(kind.find_primaries(fleet, readings) for kind in load_service_checks()))
+    sizes = _collect_sizes(fleet, readings)
     certificates = readings.of(read_domain_certificate)
     for one in protection:
         name, needs = one.application.name, one.application.list_needs("database")
@@ -221,21 +221,6 @@ def _read_applications(
             {need.storage_name: size for need in needs if (size := sizes.get((need.service or "", need.storage_name)))},
             {instance: certificates[instance] for instance in names if instance in certificates},
         )
-
-
-def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
-    """Return whether each database service has a primary; None if a server that did not answer may be one."""
-    responses: dict[str, list[PatroniReading | Unknown]] = {}
-    for host in fleet.running(Component.PATRONI):
-        responses.setdefault(host.service, []).append(readings.of(read_patroni).get(host.name, NOT_PROBED))
-    groups = {view.name: view.has_primary for view in list_group_views(fleet, readings)}
-    return {service: _has_primary(found) for service, found in responses.items()} | groups
-
-
-def _has_primary(responses: Sequence[PatroniReading | Unknown]) -> bool | None:
-    if any(one and (one.role, one.state) == ("primary", "running") for one in map(known_or_none, responses)):
-        return True
-    return None if any(isinstance(one, Unknown) and not one.is_refused for one in responses) else False
 
 
 def _collect_sizes(fleet: Fleet, readings: Readings) -> dict[tuple[str, str], DatabaseSize]:

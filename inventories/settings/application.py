@@ -18,9 +18,9 @@ from topology.derived.applications import (
     find_application,
     find_dns_service,
 )
-from topology.derived.service_kind import get_kind_spec
+from topology.derived.service_kind import get_kind_spec, import_kind_module
 from topology.derived.timings import DNS_CHECK_SECONDS
-from topology.kinds import object_store, redis
+from topology.kinds import object_store
 from topology.language.time_zones import add_time_zone, has_time_zone
 from topology.model import Cloud, SiteRole
 from topology.model.applications import Hook, Probe, Program
@@ -159,8 +159,8 @@ def _list_servers(
         return list_database_proxies(registry, find_dns_service(registry.cloud, application), name)
     if kind == "cache":
         need = next(one for one in application.list_needs("cache") if one.storage_name == name)
-        hosts, port = registry.of_service(str(need.spec.cache)), redis.compute_port(need)
-        return [{**host.peer, "site": host.site, "port": port} for host in hosts]
+        settings = import_kind_module(__package__, registry.cloud.services[str(need.spec.cache)].kind)
+        return list(settings.list_cache_servers(registry, need))
     if kind == "store":
         return [{**host.peer, "site": host.site, "port": object_store.PORT} for host in registry.of_service(name)]
     needed = _require_application(registry.cloud, name)

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost
+from topology.derived.applications import ResolvedNeed
 from topology.derived.service_kind import list_databases
 from topology.kinds.redis import compute_port, list_caches
 from topology.model import Cloud, SiteRole
@@ -29,7 +30,13 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     }
 
 
-def derive_passwords(cloud: Cloud, service: str, passwords: Mapping[str, str], seed: str) -> dict[str, str]:
+def list_cache_servers(registry: HostRegistry, need: ResolvedNeed) -> list[dict[str, Any]]:
+    """Return the servers among which an application's proxy finds the primary of its cache."""
+    hosts = registry.of_service(str(need.spec.cache))
+    return [{**host.peer, "site": host.site, "port": compute_port(need)} for host in hosts]
+
+
+def derive_cache_passwords(cloud: Cloud, service: str, passwords: Mapping[str, str], seed: str) -> dict[str, str]:
     """Return each cache's password, and that of the account `govcloud`, which Sentinel stores and cannot rotate."""
     own = hmac.new(seed.encode(), f"redis/{service}".encode(), "sha256").hexdigest()
     return {need.storage_name: passwords[need.secret_name] for _, need in list_caches(cloud, service)} | {

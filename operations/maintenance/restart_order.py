@@ -12,8 +12,8 @@ from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
+from health.findings import ElectingGroupView
 from health.kinds.etcd import EtcdView
-from health.kinds.mysql import GroupView
 from health.kinds.postgresql import DatabaseView
 from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import HealthReport
@@ -77,8 +77,8 @@ def extract_restart_state(report: HealthReport, fleet: Fleet, service: str) -> S
             weight |= {leader.host: 1 if view.standby else 2 for leader in view.leaders}
             if view.leaders and not view.standby:
                 primary, has_standby = view.leaders[0].host, len(view.members) > 1
-        elif isinstance(view, GroupView) and view.primaries:
-            primary, has_standby = view.primaries[0].name, True
+        elif isinstance(view, ElectingGroupView) and view.elected_primary:
+            primary, has_standby = view.elected_primary, True
             weight[primary] = 2
         elif isinstance(view, EtcdView) and view.leader:
             weight[view.leader] = max(1, weight.get(view.leader, 0))

@@ -30,6 +30,16 @@ KNOWN = frozenset(ALLOWED_IMPORTS) | {"cli", "commands", "examples", "tests"}
 COMMAND_LINE = frozenset({"cli", "commands"})
 SLOW_TO_IMPORT = frozenset({*LAYERS[2:], "lab"})
 
+CONFINED_KINDS = ("mysql", "redis")
+KIND_REGISTRIES = {
+    "playbooks/host/applications/databases.py": "the host package derives restarts from import statements",
+    "topology/derived/applications.py": "the kind of service that each need names",
+    "topology/language/alternatives.py": "what users may write instead of a kind's name",
+    "topology/language/descriptions.py": "the descriptions of the model's keys",
+    "topology/model/__init__.py": "the model's key",
+}
+"""The modules whose imports and tables, but not functions, may name those kinds, and why."""
+
 
 @dataclass(frozen=True)
 class Rule:
@@ -97,6 +107,23 @@ def relative_import(source: Source) -> Iterator[str]:
     for node in source.nodes:
         if isinstance(node, ast.ImportFrom) and node.level:
             yield f"{source.path}:{node.lineno}"
+
+
+def list_named_words(node: ast.AST) -> list[str]:
+    """Return a string literal, or the words of all that a statement imports."""
+    if isinstance(node, ast.Import | ast.ImportFrom):
+        return [word.removeprefix("py") for word in re.findall(r"[a-z]+", ast.unparse(node))]
+    return [node.value] if isinstance(node, ast.Constant) and isinstance(node.value, str) else []
+
+
+def find_leaked_kinds(source: Source) -> Iterator[str]:
+    if source.path.startswith(("tests/", "examples/", "lab/openstack/")):  # OpenStack has a MySQL of its own
+        return
+    foreign = set(CONFINED_KINDS) - set(re.findall(r"[a-z]+", source.path))
+    in_functions = (node for function in source.functions() for node in ast.walk(function))
+    for node in in_functions if source.path in KIND_REGISTRIES else source.nodes:
+        if isinstance(node, ast.stmt | ast.expr):
+            yield from (f"{source.path}:{node.lineno} names {kind}" for kind in foreign & {*list_named_words(node)})
 
 
 def endless_call(source: Source) -> Iterator[str]:
@@ -171,6 +198,12 @@ RULES: tuple[Rule, ...] = (
         "--help must be fast",
         eager_import,
         sample("from stacks.rollout.deploy import deploy\n", "cli.py"),
+    ),
+    Rule(
+        "kind-names",
+        "only a kind's own modules name it; others use import_kind_module or a capability",
+        find_leaked_kinds,
+        sample("from health.probes import mysql\n"),
     ),
     Rule("absolute", "an import reads the same everywhere", relative_import, sample("from .load import load\n")),
     Rule("timeout", "every subprocess has a timeout", endless_call, sample('subprocess.run(["ip"], check=True)\n')),

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.cloud import DRIVER_BUILDERS
+from dr_drills.failover.drivers import load_driver_class
 from playbooks.controller.plays import read_plays
-from tests.house.sources import ROOT
+from tests.house.rules import find_leaked_kinds
+from tests.house.sources import ROOT, Source
 from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.planning.plan import select_rules
@@ -62,5 +63,23 @@ def test_kind_without_files_is_told_each_of_them() -> None:
 @pytest.mark.parametrize("kind", [name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database])
 def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
     """Otherwise a drill or a recovery of a cloud with that kind would fail."""
-    assert kind in DRIVER_BUILDERS
+    assert callable(load_driver_class(kind))
     assert all(select_rules(plan, kind) for plan in PlanKind)
+
+
+@pytest.mark.parametrize(
+    ("path", "text", "is_leak"),
+    [
+        ("health/readings.py", "import pymysql", True),
+        ("health/readings.py", "from topology.model.mysql_packages import PACKAGES", True),
+        ("health/readings.py", 'cloud.of_kind("redis")', True),
+        ("health/readings.py", 'HELP = "a mysql service"', False),
+        ("health/kinds/mysql.py", "from health.probes import mysql", False),
+        ("health/kinds/redis.py", "from health.probes import mysql", True),
+        ("topology/model/__init__.py", 'KEYS = ("mysql",)', False),
+        ("topology/model/__init__.py", 'def check(kind): return kind == "mysql"', True),
+    ],
+)
+def test_kind_is_named_only_by_its_modules_and_registries(path: str, text: str, *, is_leak: bool) -> None:
+    """Prose may name it anywhere, and a registry may not hold logic about it."""
+    assert any(find_leaked_kinds(Source(path, text))) is is_leak

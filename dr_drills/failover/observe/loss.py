@@ -37,11 +37,12 @@ class DataLossEstimate:
     """An estimate of the data that the promotion of an asynchronous standby would lose.
 
     `newest` is the time of the last transaction replayed there, so only later writes can be lost. `rows_per_s` is the
-    write rate, if known.
+    write rate, if known. An estimate for several services keeps theirs in `parts`, because each lags by its own time.
     """
 
     newest: datetime
     rows_per_s: float | None = None
+    parts: tuple[DataLossEstimate, ...] = ()
 
     def seconds(self, now: datetime) -> float:
         """Return the most seconds of writes that can be lost, assuming the old primary kept writing until `now`."""
@@ -49,7 +50,21 @@ class DataLossEstimate:
 
     def rows(self, now: datetime) -> int | None:
         """Return the estimated number of lost rows, assuming that the write rate stayed the same."""
-        return None if self.rows_per_s is None else ceil(self.rows_per_s * self.seconds(now))
+        if self.rows_per_s is None:
+            return None
+        if self.parts:
+            return sum(part.rows(now) or 0 for part in self.parts)
+        return ceil(self.rows_per_s * self.seconds(now))
+
+
+def combine_estimates(estimates: Sequence[DataLossEstimate | None]) -> DataLossEstimate | None:
+    """Return the estimate for several services. What is unknown for one is unknown for all, never understated."""
+    if not estimates or None in estimates:
+        return None
+    parts = tuple(filter(None, estimates))
+    rates = [part.rows_per_s for part in parts]
+    total_rate = None if None in rates else sum(filter(None, rates))
+    return DataLossEstimate(min(part.newest for part in parts), total_rate, parts)
 
 
 def estimate_data_loss(
@@ -62,12 +77,16 @@ def estimate_data_loss(
     argv = ("sh", "-c", f"{POSTGRESQL_PATHS_SCRIPT}set -- $data/pg_wal $bin/pg_waldump; {COUNT_ROWS_SCRIPT}")
     calls = {server: partial(hosts.run, server.name, argv, QUERY_TIMEOUT_S) for server in servers} if hosts else {}
     counts = {server: one for server, one in call_parallel(calls, QUERY_TIMEOUT_S).items() if isinstance(one, str)}
-    # A demoted primary has replayed no transaction.
-    times = [statuses[server].replayed_at or parse_last_commit(counts.get(server, "")) for server in servers]
-    if None in times:
-        return None
-    rates = {server.service: parse_write_rate(counts.get(server, "")) for server in servers}.values()
-    return DataLossEstimate(min(filter(None, times)), None if None in rates else sum(filter(None, rates)))
+    by_service: dict[str, DataLossEstimate] = {}
+    for server in servers:
+        counted = counts.get(server, "")
+        # A demoted primary has replayed no transaction.
+        if (newest := statuses[server].replayed_at or parse_last_commit(counted)) is None:
+            return None
+        if other := by_service.get(server.service):  # Either standby may be the one that is promoted.
+            newest = min(newest, other.newest)
+        by_service[server.service] = DataLossEstimate(newest, parse_write_rate(counted))
+    return combine_estimates(list(by_service.values()))
 
 
 def is_dr_ahead(database: DatabaseTopology, site: str, client: ProbeClient) -> Tristate:

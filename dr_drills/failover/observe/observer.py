@@ -11,7 +11,6 @@ from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
 from dr_drills.failover.hosts.interfaces import SiteFencer
 from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
 from dr_drills.failover.observe.evidence import StepEvidence
-from dr_drills.failover.observe.groups import build_group_states
 from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members
 from dr_drills.failover.observe.nodes import WalPositions, collect_wal_positions
 from dr_drills.failover.observe.services import PatroniCluster, find_databases
@@ -21,17 +20,17 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import read_etcd
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
-from health.probes.mysql import read_member
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
 from health.readings import Readings, probe_fleet
-from inventories.components import DATABASE_COMPONENTS, Component
+from inventories.components import DATABASE_COMPONENTS, GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet
+from topology.derived.service_kind import import_kind_module
 from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 
 POLLED_COMPONENTS = (*DATABASE_COMPONENTS, Component.ETCD, Component.PROXY)
 """Only these components affect a database's state, so only their hosts are polled."""
-READERS = (read_patroni, read_member, read_etcd, read_proxy, read_host)
+READERS = (read_patroni, read_etcd, read_proxy, read_host)
 POLL_TIMEOUT_S = 1.5
 """Timeout for one poll of the database hosts. Only the first poll waits this long for an unreachable site."""
 EXTENDED_POLL_TIMEOUT_S, EXTEND_AFTER_S = 6.0, 3.0
@@ -62,6 +61,10 @@ class ClusterObserver:
     ) -> None:
         self.fleet = Fleet(fleet.running(*POLLED_COMPONENTS))
         self.databases = find_databases(self.fleet)
+        self._groups = self.fleet.group_by_service(*GROUP_COMPONENTS)
+        self._engines = {name: import_kind_module(__package__, hosts[0].kind) for name, hosts in self._groups.items()}
+        """The module with the `READER` and `build_group_state` of each database that Patroni does not manage."""
+        self._readers = {*READERS, *(engine.READER for engine in self._engines.values())}
         self.fencer, self.seconds = fencer, seconds
         self.evidence = {} if evidence is None else evidence
         self._extended_s = max(seconds, EXTENDED_POLL_TIMEOUT_S)
@@ -142,7 +145,7 @@ class ClusterObserver:
     def _poll_sources(self, seconds: float) -> Mapping[str, Any]:
         clusters = tuple(cluster for database in self.databases.values() for cluster in database.clusters)
         calls: dict[str, Callable[[], Any]] = {
-            "readings": partial(probe_fleet, self.fleet, self._client, seconds, self._poll_hosts, READERS),
+            "readings": partial(probe_fleet, self.fleet, self._client, seconds, self._poll_hosts, self._readers),
             "keys": partial(
                 read_from_all_members,
                 self._client,
@@ -182,7 +185,9 @@ class ClusterObserver:
         fences = results["fences"] if self.fencer else build_unfenced_status(self.fleet)
         fences = None if isinstance(fences, Unknown) else fences
         snapshot = PollSnapshot(readings, keys, fences, dict(self.evidence), self._before, records)
-        states = build_cluster_states(self.fleet, snapshot) | build_group_states(self.fleet, snapshot)
+        states = build_cluster_states(self.fleet, snapshot)
+        for name, hosts in self._groups.items():
+            states[name] = self._engines[name].build_group_state(self.fleet, hosts, snapshot)
         self._before = {
             name: collect_wal_positions(database, readings.of(read_patroni))
             for name, database in self.databases.items()

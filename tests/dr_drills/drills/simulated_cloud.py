@@ -140,6 +140,9 @@ class SimulatedCloud:
     def watch_services(self) -> Sequence[ProgressWatch]:
         return ()
 
+    def estimate_data_loss(self, _services: Sequence[str], _site: str) -> None:
+        """Give no estimate."""
+
     def read_markers(self) -> frozenset[str]:
         return frozenset()
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -10,12 +11,14 @@ import pytest
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.drivers import ServiceDrivers
 from dr_drills.failover.executor import PlanExecutor, PlanRequest
+from dr_drills.failover.observe.loss import DataLossEstimate
 from tests.dr_drills.drills.simulated_cloud import A_LOST, FAST, SERVICE, FakeStepResult, SimulatedCloud
 from topology.planning.cluster_state import Tristate
 from topology.planning.plan import RULES_BY_PLAN_KIND
 from topology.planning.steps import PlanKind
 
 KINDS = {"one": "postgresql", "two": "other"}
+NOW = datetime(2026, 1, 1, tzinfo=UTC)
 
 
 def fail_over(folder):
@@ -57,3 +60,22 @@ def test_kind_without_steps_does_not_count_as_recovered(tmp_path):
     """An empty plan would mean that nothing is left to do."""
     with pytest.raises(LookupError, match="other"):
         fail_over(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("services", "second", "expected"),
+    [
+        (("one", "two"), DataLossEstimate(NOW - timedelta(seconds=600), 1.0), (600, 101.0, 10 * 100 + 600 * 1)),
+        (("one", "two"), DataLossEstimate(NOW - timedelta(seconds=600)), (600, None, None)),
+        (("one", "two"), None, None),
+        (("one",), None, (10, 100.0, 1000)),
+    ],
+)
+def test_data_loss_adds_up_the_estimate_of_each_driver(services, second, expected):
+    """Each service loses rows at its own rate for its own lag, and an unknown part makes the total unknown."""
+    estimates = {"one": DataLossEstimate(NOW - timedelta(seconds=10), 100.0), "two": second}
+    driver = SimpleNamespace(estimate_data_loss=lambda names, _site: estimates[names[0]])
+
+    loss = ServiceDrivers(dict.fromkeys(KINDS.values(), driver), KINDS).estimate_data_loss(services, "c")
+
+    assert (loss and (loss.seconds(NOW), loss.rows_per_s, loss.rows(NOW))) == expected

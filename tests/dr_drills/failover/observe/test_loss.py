@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import subprocess
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 
+from dr_drills.failover.observe import loss
 from dr_drills.failover.observe.loss import COUNT_ROWS_SCRIPT, DataLossEstimate, parse_write_rate
+from inventories.fleet import Host
 from tests.dr_drills.pretence import certified
 from tests.dr_drills.workloads.server import running
 
@@ -59,3 +62,20 @@ def test_loss_is_the_rate_times_the_seconds_since_the_newest_commit():
     assert DataLossEstimate(NOW, 2.5).rows(NOW + timedelta(seconds=10)) == 25
     assert DataLossEstimate(NOW).rows(NOW + timedelta(seconds=10)) is None
     assert DataLossEstimate(NOW, 2.5).seconds(NOW - timedelta(seconds=10)) == 0
+
+
+def test_each_service_loses_rows_for_its_own_lag(monkeypatch):
+    """Two standbys of one service count once, with the greater lag."""
+    lags = (("one", 20), ("one", 10), ("two", 600))
+    statuses = {
+        Host(f"db-{lag}", "c", name, "postgresql", "", False, {}): SimpleNamespace(
+            replayed_at=NOW - timedelta(seconds=lag)
+        )
+        for name, lag in lags
+    }
+    monkeypatch.setattr(loss, "_read_statuses", lambda *_: statuses)
+    hosts = SimpleNamespace(run=lambda *_: "20 2026-01-01T00:00:00 2026-01-01T00:00:10")
+
+    found = loss.estimate_data_loss(list(statuses), None, hosts)
+
+    assert (found.seconds(NOW), found.rows_per_s, found.rows(NOW)) == (600, 4.0, 2 * 20 + 2 * 600)

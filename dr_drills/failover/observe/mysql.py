@@ -21,12 +21,10 @@ from topology.planning.cluster_state import (
     to_tristate,
 )
 
-
-def build_group_states(fleet: Fleet, snapshot: PollSnapshot) -> dict[str, ClusterState]:
-    return {name: _build_state(fleet, hosts, snapshot) for name, hosts in fleet.mysql_groups().items()}
+READER = read_member
 
 
-def _build_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapshot) -> ClusterState:
+def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapshot) -> ClusterState:
     evidence, readings = snapshot.evidence.get(hosts[0].service, StepEvidence()), snapshot.readings.of(read_member)
     members = {host.site: one for host in hosts if isinstance(one := readings.get(host.name), MemberStatus)}
     city, dr = tuple(host.site for host in hosts if host.active), next(host.site for host in hosts if not host.active)
