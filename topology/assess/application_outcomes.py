@@ -6,10 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from topology.assess import outage_phases
+from topology.assess.cache_outcomes import predict_cache_outcomes
 from topology.assess.database_outcomes import DatabaseOutcome, DataLoss, FailureOutcome, Survival
 from topology.assess.outage_phases import OutagePhase
 from topology.failure_model.failure_state import FailureState, Placement, ServerSlot
-from topology.failure_model.services import ApplicationModel, ApplicationServers
+from topology.failure_model.services import ApplicationModel, ApplicationServers, CacheModel
 
 Phases = tuple[OutagePhase, ...]
 
@@ -19,6 +20,9 @@ class _DataOutcome(NamedTuple):
 
     `usable` holds, for each entry of the model's `servers`, the sites from which all its data can be reached.
     `leader` is the site of the worst-affected data service. `moved` names the databases that have a new primary.
+
+    Caches count in `usable` and `phases`, but not in `survival`, which tells whether the data is safe.
+    `databases` has the outcomes that were combined, if there is a cache that must follow them.
     """
 
     usable: tuple[frozenset[str], ...]
@@ -28,6 +32,8 @@ class _DataOutcome(NamedTuple):
     leader: str = ""
     quorum: bool | None = None
     moved: frozenset[str] = frozenset()
+    databases: tuple[tuple[str, DatabaseOutcome], ...] = ()
+    cache_survival: Survival = Survival.UNTOUCHED
 
     def combine(self, other: DatabaseOutcome | FailureOutcome, usable: Iterable[frozenset[str]]) -> _DataOutcome:
         is_worse = (other.survival, other.loss.rank) > (self.survival, self.loss.rank)
@@ -54,8 +60,13 @@ def predict_application_outcomes(
         usable = zip(model.servers, start.usable, strict=True)
         start = start.combine(store, (sites & near if name in one.stores else sites for one, sites in usable))
     combined = {start}
-    for name, outcomes in databases.items():
-        combined = {_add_database(model, data, name, outcome, failures) for data in combined for outcome in outcomes}
+    for name in (database.name for database in model.databases):
+        combined = {
+            _add_database(model, data, name, outcome, failures) for data in combined for outcome in databases[name]
+        }
+    for index, servers in enumerate(model.servers):
+        for cache in servers.caches:
+            combined = {after for data in combined for after in _add_cache(data, index, cache, databases, failures)}
     return (_predict_outcome(model, data, failures) for data in combined)
 
 
@@ -69,7 +80,33 @@ def _add_database(
     has_moved = database.survival is Survival.PERSON or any(p.id == outage_phases.LEASE for p in database.phases)
     is_relevant = has_moved and any(one.single_start_s and name in one.databases for one in model.servers)
     combined = data.combine(database, (sites - database.fenced for sites in usable))
+    if any(one.caches for one in model.servers):
+        combined = combined._replace(databases=(*data.databases, (name, database)))
     return combined._replace(moved=data.moved | {name}) if is_relevant else combined
+
+
+def _add_cache(
+    data: _DataOutcome,
+    index: int,
+    cache: CacheModel,
+    databases: Mapping[str, Iterable[DatabaseOutcome]],
+    failures: FailureState,
+) -> Iterator[_DataOutcome]:
+    """Yield `data` combined with each outcome of a cache that the entry `index` of the model's `servers` needs."""
+    possible = {**databases, **{name: (outcome,) for name, outcome in data.databases}}
+    fenced = frozenset[str]().union(*(outcome.fenced for _, outcome in data.databases))
+    fencing = _choose_longest((), *(outcome.phases for _, outcome in data.databases if outcome.fenced))
+    is_hit_by_fence = not fenced.isdisjoint(failures.list_sites_up(cache.role, cache.servers))
+    for outcome in predict_cache_outcomes(cache, possible, failures, data.usable[index], fenced):
+        sites = data.usable[index] & _list_sites_near(outcome.serves, failures)
+        # If it is the fence that takes a server away, the cache's own phase begins only then.
+        after_fence = (*fencing, *outcome.phases[-1:]) if is_hit_by_fence else ()
+        usable = (*data.usable[:index], sites, *data.usable[index + 1 :])
+        after = data._replace(usable=usable, cache_survival=max(data.cache_survival, outcome.survival))
+        yield after
+        # Grading takes the longer wait. It cannot be chosen here, because drills can shorten that of a database.
+        if outcome.phases:
+            yield after._replace(phases=_choose_longest(outcome.phases, after_fence))
 
 
 def _list_sites_near_proxy(
@@ -140,7 +177,7 @@ def _predict_for_servers(
         and _has_failed(servers.dns.role, servers.dns.active, failures)
     )
     own = Survival.ITSELF if has_lost_server or has_lost_proxy else Survival.UNTOUCHED
-    survival = max(own, data.survival, *(other.survival for other in needed))
+    survival = max(own, data.survival, data.cache_survival, *(other.survival for other in needed))
     if not active and not (servers.is_routed or servers.is_managed):
         survival = Survival.PERSON
     waited = _choose_longest(data.phases, *(other.phases for other in needed))

@@ -8,7 +8,7 @@ from govcloud.text import Text
 from topology.assess.labels import abbreviate_titles
 from topology.assess.subjects import AssessedSubject
 from topology.derived.network_flows import list_network_flows
-from topology.failure_model.services import ApplicationModel, ObjectStoreModel
+from topology.failure_model.services import ApplicationModel, CacheModel, ObjectStoreModel
 from topology.model import Cloud
 
 
@@ -26,6 +26,11 @@ def list_not_assessed(subjects: Iterable[AssessedSubject]) -> Iterator[Text]:
         yield Text(
             f"whether {storing} applications keep data on their own volumes that their `data` key does not account for",
             f"{storing} 个应用的自有卷上是否有其 `data` 键未涵盖的数据",
+        )
+    if any(isinstance(one.failure_model, CacheModel) for one in placed):
+        yield Text(
+            "the contents of caches: a failover can lose some or all of them, and no RPO applies",
+            "缓存中的数据：切换时可能部分或全部丢失，不适用 RPO",
         )
     if any(
         one.is_graded and isinstance(one.failure_model, ObjectStoreModel) and one.failure_model.copies == 2

@@ -57,7 +57,16 @@ INSTANCE_LEASE_S = 15
 STALL_DETECTION, STALL_HANDOVER = "stall-detection", "stall-handover"
 STALL_PHASES = (OutagePhase(STALL_DETECTION, 6), OutagePhase(STALL_HANDOVER, 4))
 ELECTION_PHASES, MEMBER_LOSS_PHASES = (OutagePhase("election", 10),), (OutagePhase("member-gone", 7),)
+CACHE_ELECTION, CACHE_TAKEOVER = OutagePhase("cache-election", 6.8), OutagePhase("cache-takeover", 12)
 OUTAGE_PHASES: dict[str, PhaseDescription] = {
+    CACHE_ELECTION.id: PhaseDescription(
+        Text("the cache's hosts elect another primary", "缓存的各主机选出新主库"),
+        Text("measured (docs/benchmarks.md, n=1)", "实测（docs/benchmarks.md，1 次）"),
+    ),
+    CACHE_TAKEOVER.id: PhaseDescription(
+        Text("the cache's last host starts to serve alone", "缓存仅剩的主机开始单独提供服务"),
+        Text("its fixed wait of 10 s, and an estimated 2 s for health checks", "固定等待 10 秒，另估计健康检查 2 秒"),
+    ),
     "election": PhaseDescription(
         Text("the group expels its failed primary and elects another", "组剔除失效的主库并选出新主库"),
         Text("measured (docs/benchmarks.md, MySQL)", "实测（docs/benchmarks.md，MySQL）"),

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from topology.assess import outage_phases
 from topology.assess.application_outcomes import predict_application_outcomes
+from topology.assess.cache_outcomes import predict_cache_outcomes
 from topology.assess.database_outcomes import (
     DatabaseOutcome,
     DataLoss,
@@ -22,7 +23,15 @@ from topology.failure_model.databases import (
     predict_states_after_failures,
 )
 from topology.failure_model.failure_state import EtcdModel, FailureState, Placement, ServerSlot
-from topology.failure_model.services import ApplicationModel, AppModel, FailureModel, ObjectStoreModel, ServerPoolModel
+from topology.failure_model.services import (
+    ApplicationModel,
+    AppModel,
+    CacheModel,
+    FailureModel,
+    NeededDatabase,
+    ObjectStoreModel,
+    ServerPoolModel,
+)
 
 FailureSequence = tuple[FailureState, ...]
 """The cumulative failure state after each successive failure; a single entry if all occur at once."""
@@ -66,6 +75,9 @@ class OutcomePredictor:
                     database_outcome.phases,
                     database_outcome.quorum,
                 )
+        elif isinstance(model, CacheModel):
+            databases = self._predict_needed_databases(model.databases, path)
+            yield from predict_cache_outcomes(model, databases, path[-1], path[-1].connectivity.near)
         elif isinstance(model, ApplicationModel):
             yield from self._predict_for_application(model, path)
         else:
@@ -73,17 +85,23 @@ class OutcomePredictor:
                 yield _predict_for_app(model, database_outcome, path[-1])
 
     def _predict_for_application(self, model: ApplicationModel, path: FailureSequence) -> Iterator[FailureOutcome]:
-        databases = {
-            one.name: self._predict_database_outcomes(
-                one.model, tuple(_translate_roles(failures, dict(one.roles)) for failures in path)
-            )
-            for one in model.databases
-        }
+        watched = (database for one in model.servers for cache in one.caches for database in cache.databases)
+        databases = self._predict_needed_databases((*model.databases, *watched), path)
         stores = {
             one.name: _predict_for_object_store(one.model, _translate_roles(path[-1], {one.role: "server"}))
             for one in model.stores
         }
         return predict_application_outcomes(model, databases, stores, path[-1])
+
+    def _predict_needed_databases(
+        self, databases: Iterable[NeededDatabase], path: FailureSequence
+    ) -> dict[str, frozenset[DatabaseOutcome]]:
+        return {
+            one.name: self._predict_database_outcomes(
+                one.model, tuple(_translate_roles(failures, dict(one.roles)) for failures in path)
+            )
+            for one in databases
+        }
 
     def _predict_database_outcomes(self, database: DatabaseModel, path: FailureSequence) -> frozenset[DatabaseOutcome]:
         if (database, path) not in self._courses:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from govcloud.text import NOTHING, Text
 from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
 from topology.assess.grading import Grade, GradedOutcome
+from topology.assess.outage_phases import CACHE_ELECTION, CACHE_TAKEOVER
 from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.derived.protection import ProtectionCause, ProtectionState
 from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
@@ -27,6 +28,10 @@ _VOLUME_LOST = Text(
     "失效中心数据卷上的数据没有副本，随之丢失：未达到 RPO",
 )
 _DATA_SERVICE_DOWN = Text("a database or object store that it needs is down", "其依赖的数据库或对象存储已中断")
+_CACHE_LOSSES = {
+    CACHE_ELECTION: Text("the cache can lose its last writes", "缓存可能丢失最近的写入"),
+    CACHE_TAKEOVER: Text("the cache starts empty", "缓存将被清空"),
+}
 _PROTECTION_GAPS = {
     ProtectionCause.NO_PROBE: Text(
         "unverified: the application has no probe to verify its recovery", "未验证：没有探测能证明其已恢复"
@@ -67,6 +72,7 @@ def explain_outcome(subject: AssessedSubject, graded: GradedOutcome, tier: Tier 
     if prediction.survival is Survival.UNKNOWN:
         return _UNMEASURED
     parts = [_explain_recovery(subject, graded), _explain_program_start(prediction), lost_volume]
+    parts += (text for phase, text in _CACHE_LOSSES.items() if phase in prediction.phases)
     if prediction.loss is DataLoss.UNSENT:
         parts.append(_explain_data_loss(prediction, tier))
     if graded.late is not Tristate.NO and tier:
@@ -88,7 +94,9 @@ def _explain_outage(subject: AssessedSubject, prediction: FailureOutcome) -> Tex
     model = subject.failure_model
     if prediction.data_survival is Survival.NOT:
         return _DATA_SERVICE_DOWN
-    if isinstance(model, ApplicationModel) and not (model.servers[-1].dns or model.stores or len(model.servers) > 1):
+    if isinstance(model, ApplicationModel) and not (
+        model.servers[-1].dns or model.servers[-1].caches or model.stores or len(model.servers) > 1
+    ):
         return ServiceKindSpec().down
     return get_kind_spec(subject.kind).down
 
@@ -114,7 +122,7 @@ def _explain_recovery(subject: AssessedSubject, graded: GradedOutcome) -> Text:
     follows_primary = subject.kind != APPLICATION or prediction.data_survival is Survival.PERSON
     names = graded.leaders if graded.leaders and follows_primary else prediction.serves
     sites = " or ".join(names), "或".join(names)
-    if prediction.survival is Survival.PERSON and not follows_primary:
+    if prediction.survival is Survival.PERSON and not follows_primary and CACHE_TAKEOVER not in prediction.phases:
         return Text(
             f"only servers at {sites[0]} are left: an operator must redirect users there",
             f"仅剩 {sites[1]} 的服务器：须由人决定将用户引导至该处",

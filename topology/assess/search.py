@@ -17,7 +17,7 @@ from topology.failure_model.connectivity import ConnectivityCache
 from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import FailureState, ServerSlot
 from topology.failure_model.hosts import HostGroup
-from topology.failure_model.services import ApplicationModel, AppModel, FailureModel
+from topology.failure_model.services import ApplicationModel, AppModel, CacheModel, FailureModel
 from topology.model import Cloud
 
 FailureKey = int | HostGroup
@@ -122,4 +122,6 @@ class FailureSearch:
 
 
 def _depends_on_database(model: FailureModel) -> bool:
-    return bool(model.databases) if isinstance(model, ApplicationModel) else isinstance(model, DatabaseModel | AppModel)
+    if isinstance(model, ApplicationModel):
+        return bool(model.databases) or any(one.caches for one in model.servers)
+    return isinstance(model, DatabaseModel | AppModel | CacheModel)

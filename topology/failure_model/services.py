@@ -81,11 +81,24 @@ class NeededStore(NamedTuple):
     role: str
 
 
+class CacheModel(NamedTuple):
+    """The failure model of a cache: one server per site, of which a majority elects a primary at an `active` site.
+
+    A server that reaches no other serves alone if one of `databases` has its primary at that site.
+    """
+
+    role: str
+    servers: Placement
+    active: Placement
+    databases: tuple[NeededDatabase, ...]
+
+
 class ApplicationServers(NamedTuple):
     """The placement of one application's servers and the names of its dependencies, as part of a failure model.
 
     `needed_roles` are the roles of the servers of the applications that it needs. `single_start_s` is the time limit
     for the program's start if only one instance runs at a time (`run: one`), and otherwise None.
+    `caches` has one entry for each need, because two caches of one service can have their primaries at different sites.
     """
 
     role: str
@@ -99,6 +112,7 @@ class ApplicationServers(NamedTuple):
     is_routed: bool
     single_start_s: int | None
     has_unreplicated_volume: bool
+    caches: tuple[CacheModel, ...] = ()
 
 
 class ApplicationModel(NamedTuple):
@@ -113,4 +127,4 @@ class ApplicationModel(NamedTuple):
     stores: tuple[NeededStore, ...]
 
 
-FailureModel = DatabaseModel | EtcdModel | AppModel | ApplicationModel | ServerPoolModel | ObjectStoreModel
+FailureModel = DatabaseModel | EtcdModel | AppModel | ApplicationModel | ServerPoolModel | ObjectStoreModel | CacheModel

@@ -22,7 +22,15 @@ from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import Placement, ServerSlot
 from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
-from topology.failure_model.services import ApplicationModel, ApplicationServers, DnsModel, NeededDatabase, NeededStore
+from topology.failure_model.services import (
+    ApplicationModel,
+    ApplicationServers,
+    CacheModel,
+    DnsModel,
+    FailureModel,
+    NeededDatabase,
+    NeededStore,
+)
 from topology.kinds.object_store import build_replica_model
 from topology.model import Cloud, SiteRole
 
@@ -40,6 +48,7 @@ class ApplicationModelBuilder:
     def __init__(self, cloud: Cloud) -> None:
         self._cloud = cloud
         self._databases: dict[str, tuple[NeededDatabase, HostGroups]] = {}
+        self._caches: dict[str, tuple[FailureModel, Mapping[ServerSlot, HostGroup]]] = {}
 
     def build(self, application: DeclaredApplication) -> tuple[ApplicationModel, Mapping[ServerSlot, HostGroup]]:
         """Return an application's failure model, and the groups of hosts on which it depends."""
@@ -76,21 +85,23 @@ class ApplicationModelBuilder:
 
     def _add_database(self, name: str, hosts: HostGroups) -> NeededDatabase:
         if name not in self._databases:
-            shape = get_kind_spec(self._cloud.services[name].kind).shape
-            assert shape
-            model, groups = shape(self._cloud, name)
-            assert isinstance(model, DatabaseModel)
-            roles = tuple({_build_role(group.service): slot.role for slot, group in groups.items()}.items())
-            renamed = {slot._replace(role=_build_role(group.service)): group for slot, group in groups.items()}
-            self._databases[name] = NeededDatabase(name, model, roles), renamed
+            self._databases[name] = build_needed_database(self._cloud, name)
         database, renamed = self._databases[name]
         hosts |= renamed
         return database
 
     def _add_store(self, name: str, hosts: HostGroups) -> NeededStore:
         model = build_replica_model(self._cloud, name)
-        hosts |= group_hosts(_build_role(name), name, model.servers)
-        return NeededStore(name, model, _build_role(name))
+        hosts |= group_hosts(build_role(name), name, model.servers)
+        return NeededStore(name, model, build_role(name))
+
+    def _add_cache(self, name: str, hosts: HostGroups) -> CacheModel:
+        if name not in self._caches:
+            self._caches[name] = _build_service_model(self._cloud, name)
+        model, groups = self._caches[name]
+        assert isinstance(model, CacheModel)
+        hosts |= groups
+        return model
 
     def _add_dns(self, application: DeclaredApplication, hosts: HostGroups) -> DnsModel | None:
         """Return the model of the application's DNS servers and database proxies, or None if it uses neither."""
@@ -102,12 +113,12 @@ class ApplicationModelBuilder:
         if name is None:
             return None
         service, servers = self._cloud.services[name], get_full_placement(self._cloud, name)
-        hosts |= group_hosts(_build_role(name), name, servers)
+        hosts |= group_hosts(build_role(name), name, servers)
         active = get_placement(self._cloud, service, SiteRole.ACTIVE)
-        return DnsModel(_build_role(name), servers, active, service.ttl + DNS_CHECK_SECONDS)
+        return DnsModel(build_role(name), servers, active, service.ttl + DNS_CHECK_SECONDS)
 
     def _add_servers(self, application: DeclaredApplication, hosts: HostGroups, *, is_own: bool) -> ApplicationServers:
-        spec, role = application.spec, OWN_SERVERS if is_own else _build_role(application.name)
+        spec, role = application.spec, OWN_SERVERS if is_own else build_role(application.name)
         active, dr = (
             self._count_servers_by_site(application, SiteRole.ACTIVE),
             self._count_servers_by_site(application, SiteRole.DR),
@@ -124,11 +135,12 @@ class ApplicationModelBuilder:
             dns=self._add_dns(application, hosts),
             databases=_list_services(application, is_database=True),
             stores=_list_services(application, is_database=False),
-            needed_roles=tuple(map(_build_role, _list_needed(application))),
+            needed_roles=tuple(map(build_role, _list_needed(application))),
             is_managed=application.is_managed,
             is_routed=application.is_routed,
             single_start_s=spec.program.start_timeout if spec.program and spec.run == "one" else None,
             has_unreplicated_volume=spec.data is None and self._cloud.templates[spec.template].volume_gb > 0,
+            caches=tuple(self._add_cache(need.cache, hosts) for need in spec.needs.values() if need.cache),
         )
 
     def _count_servers_by_site(self, application: DeclaredApplication, role: SiteRole) -> Placement:
@@ -136,7 +148,22 @@ class ApplicationModelBuilder:
         return tuple((site, count) for site in sites if (count := self._cloud.count_instances(application.spec, site)))
 
 
-def _build_role(owner: str) -> str:
+def _build_service_model(cloud: Cloud, name: str) -> tuple[FailureModel, Mapping[ServerSlot, HostGroup]]:
+    shape = get_kind_spec(cloud.services[name].kind).shape
+    assert shape
+    return shape(cloud, name)
+
+
+def build_needed_database(cloud: Cloud, name: str) -> tuple[NeededDatabase, HostGroups]:
+    """Return a database as a part of another failure model, and its hosts under their roles in that model."""
+    model, groups = _build_service_model(cloud, name)
+    assert isinstance(model, DatabaseModel)
+    roles = tuple({build_role(group.service): slot.role for slot, group in groups.items()}.items())
+    renamed = {slot._replace(role=build_role(group.service)): group for slot, group in groups.items()}
+    return NeededDatabase(name, model, roles), renamed
+
+
+def build_role(owner: str) -> str:
     return f"{OWN_SERVERS} of {owner}"
 
 

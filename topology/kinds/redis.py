@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from zlib import crc32
 
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.applications import DeclaredApplication, ResolvedNeed, list_applications
-from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule, ServiceKindSpec, is_database
+from topology.derived.service_kind import (
+    MANAGEMENT,
+    SERVICE,
+    KindIngressRule,
+    ServiceKindSpec,
+    is_database,
+    list_databases,
+)
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
+from topology.failure_model.failure_state import ServerSlot
+from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
+from topology.failure_model.services import CacheModel
+from topology.kinds.application import build_needed_database, build_role
 from topology.model import Cloud, SiteRole
 
 NAME = "redis"
@@ -27,6 +38,20 @@ def list_caches(cloud: Cloud, service: str) -> list[tuple[DeclaredApplication, R
 def compute_port(need: ResolvedNeed) -> int:
     """Return a cache's port. It depends only on the name, so that adding or removing a cache moves no other."""
     return FIRST_PORT + crc32(need.storage_name.encode()) % (LAST_PORT - FIRST_PORT + 1)
+
+
+def list_watched_databases(cloud: Cloud, service: str) -> list[str]:
+    """Return the databases whose primary lets a lone host serve: those of the caches' applications, or else all."""
+    used = {need.service for one, _ in list_caches(cloud, service) for need in one.list_needs("database")}
+    return [name for name in list_databases(cloud) if name in used or not used]
+
+
+def _build_failure_model(cloud: Cloud, name: str) -> tuple[CacheModel, Mapping[ServerSlot, HostGroup]]:
+    servers, active = get_full_placement(cloud, name), get_placement(cloud, cloud.services[name], SiteRole.ACTIVE)
+    databases = dict(build_needed_database(cloud, one) for one in list_watched_databases(cloud, name))
+    watched = {slot: group for groups in databases.values() for slot, group in groups.items()}
+    model = CacheModel(build_role(name), servers, active, tuple(databases))
+    return model, group_hosts(model.role, name, servers) | watched
 
 
 def _find_wrong_placement(cloud: Cloud) -> Iterator[Problem]:
@@ -80,6 +105,11 @@ KIND = ServiceKindSpec(
     internal_ports=(SENTINEL_PORT, STATUS_PORT),
     ingress_of=_list_ingress,
     ingress_at=_list_database_ingress,
+    shape=_build_failure_model,
+    down=Text(
+        "too few hosts reach each other to elect a primary, and none is left at the site of a database's primary",
+        "互通的主机不足以选出主库，且数据库主库所在的中心没有剩余的缓存主机",
+    ),
     checks=(
         TopologyCheck(
             ValidationRule(
