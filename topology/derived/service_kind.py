@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal
 
 from govcloud.text import Text
+from topology.derived.backup_space import BackupSpace, estimate_backup_space
 from topology.kind_names import SERVICE_KIND_NAMES
 
 if TYPE_CHECKING:
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
     from topology.failure_model.failure_state import ServerSlot
     from topology.failure_model.hosts import HostGroup
     from topology.failure_model.services import FailureModel
-    from topology.model import Cloud, Service
+    from topology.model import Cloud, Service, Tier
     from topology.model.applications import Artifact
     from topology.review.context import ReviewRule
 
@@ -82,7 +83,7 @@ class ServiceKindSpec:
     `keys` are the keys of a service that have an effect only for some kinds. `downloads` returns the files that a
     service's hosts need besides Debian's packages. `name_account` returns the account that owns a database.
     `describe_login` returns the user and URLs for a database's host, port, name and password, unless they are libpq's.
-    `internal_ports` are closed to the servers of applications.
+    `internal_ports` are closed to the servers of applications. `estimate_backups` sizes the backups of a volume.
     """
 
     needs: tuple[ServiceDependency, ...] = ()
@@ -105,6 +106,7 @@ class ServiceKindSpec:
     database_port: int = 0
     internal_ports: tuple[int, ...] = ()
     backs_up_over_s3: bool = False
+    estimate_backups: Callable[[int, Tier | None], BackupSpace] = estimate_backup_space
     describe_login: Callable[[Mapping[str, Any]], dict[str, Any]] | None = None
 
 

@@ -9,13 +9,14 @@ from typing import Any
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.applications import list_applications
+from topology.derived.backup_space import COMPRESSION, DAILY_WAL_SHARE, DEFAULT_DAYS, BackupSpace
 from topology.derived.data_flows import list_data_flows
 from topology.derived.service_kind import MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import EtcdModel, ServerSlot
 from topology.failure_model.hosts import HostGroup, get_placement, group_hosts
-from topology.model import Cloud, Service, SiteRole
+from topology.model import Cloud, Service, SiteRole, Tier
 from topology.model.applications import Artifact
 from topology.model.mysql import MysqlSettings
 from topology.model.mysql_packages import CHANNEL, PACKAGES
@@ -24,6 +25,9 @@ from topology.review.context import ReviewContext, error_rule
 NAME = "mysql"
 PORT, GROUP_PORT, STATUS_PORT, CHECK_PORT = 3306, 33061, 8008, 8009
 MAX_ACCOUNT_LENGTH, MIN_RAM_GB, MIN_RTO = 32, 2, 30
+DATA_SHARE = 0.5
+"""The most data that a volume can hold, because a backup is first copied on that volume."""
+BINARY_LOG_DAYS = 3
 SYSTEM_DATABASES = frozenset({"mysql", "sys", "information_schema", "performance_schema", "root"})
 
 
@@ -127,6 +131,18 @@ def _find_refused_changes(name: str, old: Service, new: Service) -> Iterator[Pro
         yield Problem((*path, "archive"), message, Text("keep the archive", "请保留该压缩包"))
 
 
+def _estimate_backups(volume_gb: int, tier: Tier | None) -> BackupSpace:
+    """Estimate the peak, when the daily copy is stored and the oldest has not expired yet.
+
+    Scattered writes change most of restic's chunks, so the copies are assumed to share none. A restore needs no
+    space in the object store, because it runs on the primary's host.
+    """
+    days, full = (tier and tier.backup_days) or DEFAULT_DAYS, volume_gb * DATA_SHARE / COMPRESSION
+    # The oldest snapshot has the logs of the days before it, and after a failover so has the new primary's first.
+    log_days = days + 1 + 2 * BINARY_LOG_DAYS
+    return BackupSpace(fulls=(days + 2) * full, changes=0, wal=log_days * DAILY_WAL_SHARE * full, scratch=0)
+
+
 def _build_failure_model(cloud: Cloud, name: str) -> tuple[DatabaseModel, Mapping[ServerSlot, HostGroup]]:
     city, dr = (get_placement(cloud, cloud.services[name], role) for role in (SiteRole.ACTIVE, SiteRole.DR))
     model = DatabaseModel(city, dr, EtcdModel((*city, *dr)), sync=True, strict=True, lease_s=0, group_kind=NAME)
@@ -173,6 +189,7 @@ KIND = ServiceKindSpec(
     database_port=PORT,
     internal_ports=(GROUP_PORT, STATUS_PORT, CHECK_PORT),
     backs_up_over_s3=True,
+    estimate_backups=_estimate_backups,
     describe_login=_describe_login,
     drilled=True,
     shape=_build_failure_model,

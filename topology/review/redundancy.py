@@ -8,12 +8,12 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived.applications import list_needs_of_service
 from topology.derived.backup_sites import explain_no_backup_site, find_backup_sites
-from topology.derived.backup_space import estimate_backup_space, estimate_volume_gb
+from topology.derived.backup_space import BackupSpace, estimate_volume_gb
 from topology.derived.dependencies import list_dependencies
 from topology.derived.history import compute_store_capacity_gb, list_history_limits
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Path, Problem
-from topology.model import Tier
+from topology.model import Service, Tier
 from topology.model.values import duration
 from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule
 
@@ -210,6 +210,10 @@ def _find_undersized_stores(context: ReviewContext) -> Iterator[Problem]:
             yield Problem(("services", store), message, Text("raise volume_gb", "请增大 volume_gb"))
 
 
+def _estimate_backups(context: ReviewContext, database: Service) -> BackupSpace:
+    return get_kind_spec(database.kind).estimate_backups(get_data_capacity_gb(database), context.tier(database.tier))
+
+
 def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
     """Yield a problem for each object store too small to keep database backups for their whole retention period.
 
@@ -221,7 +225,7 @@ def _find_stores_below_estimate(context: ReviewContext) -> Iterator[Problem]:
             [services[name] for name in stores if stores[name] == store],
             get_data_capacity_gb(services[store]),
         )
-        estimates = [estimate_backup_space(get_data_capacity_gb(one), context.tier(one.tier)) for one in databases]
+        estimates = [_estimate_backups(context, one) for one in databases]
         fulls, changes = sum(one.fulls for one in estimates), sum(one.changes for one in estimates)
         wal, scratch = sum(one.wal for one in estimates), max(one.scratch for one in estimates)
         kept = fulls + changes + wal
@@ -247,7 +251,7 @@ def _find_stores_without_space_for_files(context: ReviewContext) -> Iterator[Pro
     cloud, stores = context.cloud, _map_backup_stores(context)
     for name, store in cloud.of_kind("object-store").items():
         databases = (cloud.services[one] for one in stores if stores[one] == name)
-        estimates = [estimate_backup_space(get_data_capacity_gb(one), context.tier(one.tier)) for one in databases]
+        estimates = [_estimate_backups(context, one) for one in databases]
         kept = sum(one.fulls + one.changes + one.wal for one in estimates)
         scratch = max((one.scratch for one in estimates), default=0)
         size, capacity = get_data_capacity_gb(store), compute_store_capacity_gb(store)
