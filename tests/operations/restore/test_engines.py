@@ -1,0 +1,80 @@
+"""A restore reaches each kind of service through its module. The hosts' programs are replaced by their answers."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from commands.restore import rebuild_cluster
+from govcloud.home import get_state_directory
+from inventories.hosts import build_host_registry
+from operations.restore import application, dumps, mysql, postgresql
+from operations.restore.request import ComparedDatabase, RestoreRequest
+from operations.restore.service import RestoreService
+from tests.operations.restore.test_plan import AT
+from tests.topology import protection_town as town
+from topology.addressing.ledger import load_address_plan
+from topology.load import load_cloud
+
+TABLES = {"t": {"rows": 1, "checksum": "1", "columns": []}}
+
+
+@pytest.fixture
+def permits(tmp_path, monkeypatch) -> RestoreService:
+    """An application with a cache and two databases of each engine. `hosts.actions` lists what MySQL's host did."""
+    placed = {
+        "department": "platform",
+        "placement": town.EVERY_SITE,
+        "flavor": {"vcpus": 2, "ram_gb": 4, "disk_gb": 10},
+    }
+    services = {
+        "services.content": {**placed, "kind": "mysql", "sync": "city"},
+        "services.caches": {**placed, "kind": "redis"},
+    }
+    needs = {
+        key: {"database": "db" if key[0] == "p" else "content", "name": key} for key in ("pg1", "my1", "pg2", "my2")
+    }
+    path = town.write_cloud(tmp_path, services, permits={**town.MANAGED, "needs": {**needs, "s": {"cache": "caches"}}})
+    cloud, hosts = load_cloud(path), Mock(actions=[])
+
+    def run_action(_service, _host, action, _content=(), **options):
+        names = options.get("databases") or [options.get("database")]
+        hosts.actions.append(" ".join(filter(None, (action, *names))))
+        compared = {"restored": dict.fromkeys(names, TABLES), "live": {}, "backup": "1", "findings": {"key": ["t"]}}
+        return {"put-back": [], "lost-history": 1.0}.get(action, compared)
+
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
+    monkeypatch.setattr(mysql, "find_primary", lambda _: "primary")
+    monkeypatch.setattr(mysql, "run_action", run_action)
+    monkeypatch.setattr(postgresql, "compare_databases", Mock(return_value=ComparedDatabase(None, print)))
+    inventory = SimpleNamespace(registry=build_host_registry(cloud, load_address_plan(cloud, path)))
+    home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
+    return RestoreService("land-permits", path, cloud, "0" * 64, home, inventory, hosts, {}, print, is_application=True)
+
+
+@pytest.mark.parametrize(("put_back", "flushes"), [(False, 0), (True, 3)])
+def test_an_application_is_restored_from_both_engines(permits, put_back, flushes) -> None:
+    """MySQL has one temporary server for all its databases. Only replaced data empties the cache."""
+    report = application.restore_application(permits, RestoreRequest(AT, put_back=put_back), print, print)
+
+    assert report.errors == []
+    assert [call.args[1] for call in postgresql.compare_databases.mock_calls] == [["pg1"], ["pg2"]]
+    assert permits.hosts.actions == ["compare my1 my2", *["put-back my1", "put-back my2"] * put_back, "remove-scratch"]
+    assert [call.args[1][1:] for call in permits.hosts.run.mock_calls] == [("flush", "land_permits_s")] * flushes
+
+
+def test_a_dump_is_loaded_only_by_an_engine_that_can(permits) -> None:
+    """Any other need is left to the loading of files."""
+    assert dumps.find_dump_target(permits, "pg1") is dumps.find_dump_target(permits, "s") is None
+    dumps.load_dump(permits, dumps.find_dump_target(permits, "my2"), permits.path, None, review := Mock())
+
+    assert review.call_args.args[0] == {"key": ["t"]}
+    assert permits.hosts.actions == ["inspect-dump my2", "put-back my2", "remove-scratch"]
+
+
+def test_mysql_is_rebuilt_by_restoring_all_its_databases(permits) -> None:
+    """The time is the last that the backups have."""
+    assert rebuild_cluster(Mock(), permits.select_database("content"), None, None, yes=True) == 0
+    assert permits.hosts.actions[:4] == ["lost-history", "compare my1 my2", "put-back my1", "put-back my2"]
