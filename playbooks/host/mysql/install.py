@@ -8,7 +8,7 @@ import zipfile
 from hashlib import sha256
 from pathlib import Path
 
-from playbooks.host.applications.artifacts import download_artifact
+from playbooks.host.applications.download import download_artifact
 from playbooks.host.applications.reporting import InstallFailed
 from playbooks.host.applications.settings import Artifact
 from playbooks.host.mysql.server import build_command, run_program

@@ -23,6 +23,8 @@ from tests.house.rules import KNOWN
 from tests.house.sources import ROOT, tracked
 from tests.house.test_imports import imported
 
+DEBIAN_LIBRARIES = {"applications": ("jinja2", "psycopg", "pymysql"), "mysql": ("pymysql",), "redis": ("redis",)}
+
 
 @pytest.fixture
 def copy(tmp_path, monkeypatch):
@@ -69,10 +71,8 @@ def test_programs_of_the_system_interpreter_need_no_library():
     for name, (interpreter, module) in PROGRAMS.items():
         texts = (files[one.replace(".", "/") + ".py"] for one in list_needed_modules(f"{PACKAGE}.{module}"))
         libraries = {one.split(".")[0] for text in texts for one in list_imports(text)} - sys.stdlib_module_names
-        assert interpreter != SYSTEM or libraries <= {
-            "playbooks",
-            {"mysql": "pymysql", "redis": "redis"}.get(module.split(".")[0]),
-        }, name
+        allowed = {"playbooks", *DEBIAN_LIBRARIES.get(module.split(".")[0], ())}
+        assert not interpreter.startswith(SYSTEM) or libraries <= allowed, name
 
 
 def test_every_program_that_is_named_by_its_path_exists():
