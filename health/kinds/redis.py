@@ -16,7 +16,7 @@ from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_ho
 from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from inventories.components import Component
-from inventories.fleet import Fleet
+from inventories.fleet import Fleet, Host
 from topology.kinds.redis import STATUS_PORT
 
 CacheStates = Mapping[str, Mapping[str, bool] | None]
@@ -83,12 +83,12 @@ def _check_replicas(view: CacheView) -> Iterator[HealthFinding]:
 
 
 def _list_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for name in tools.fleet.group_by_service(Component.REDIS):
-        yield SmokeTest("V15", name, "", partial(_verify_caches, tools, name))
+    for name, hosts in tools.fleet.group_by_service(Component.REDIS).items():
+        yield SmokeTest("V15", name, "", partial(_verify_caches, tools, name, hosts))
 
 
-def _verify_caches(tools: SmokeTestContext, name: str) -> Text:
-    view = CacheView(name, {one.name: read_caches(tools.web, one.address) for one in tools.fleet.hosts})
+def _verify_caches(tools: SmokeTestContext, name: str, hosts: tuple[Host, ...]) -> Text:
+    view = CacheView(name, {one.name: read_caches(tools.web, one.address) for one in hosts})
     if finding := next(iter((*_check_primaries(view), *_check_replicas(view))), None):
         raise SmokeTestFailed(*finding.message)
     return view.summary()
