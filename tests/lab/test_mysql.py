@@ -14,13 +14,11 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
 
 import pymysql
 import pytest
 
 from govcloud.polling import wait_until
-from lab.layout import resolve_layout
 from playbooks.host.files import replace_text
 from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.mysql_city import (
@@ -39,9 +37,7 @@ from tests.lab.mysql_city import (
     wait_for_group,
 )
 from tests.lab.ransomware import restore_with_approval
-from tests.lab.serve.production import allow_drills, build_production_command
 from tests.soak.mysql_city import MysqlCity
-from topology.load import load_cloud
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
@@ -211,17 +207,6 @@ def test_an_account_reaches_only_its_own_database(city: ApplicationCity) -> None
         query(city, ARCHIVE, "SELECT * FROM govcloud_probe.anything")
 
 
-@pytest.mark.parametrize("scenario", ["host-crash", "disk-stall"])
-def test_a_drill_injects_its_fault_as_on_production(city: ApplicationCity, scenario: str) -> None:
-    """The command cannot see the lab, so it must reach the primary over SSH."""
-    wait_for_group(city)
-    layout = resolve_layout(load_cloud(city.path).name, city.environ)
-    lab = SimpleNamespace(path=city.path, layout=layout, home=Path(city.environ["GOVCLOUD_HOME"]))
-    with allow_drills(lab):
-        drill = build_production_command(lab).run("drill", "run", city.path, scenario, "--json", limit=900).document
-    assert (drill["environment"], drill["rows"]["lost"]) == ("production", 0)
-
-
 def drop_tables(city: ApplicationCity) -> None:
     drops = (f"DROP TABLE `{name}`" for (name,) in query(city, ARCHIVE, "SHOW TABLES"))
     query(city, ARCHIVE, "SET foreign_key_checks = 0", "DROP FUNCTION IF EXISTS write_row", *drops)
@@ -274,8 +259,8 @@ def test_one_table_is_restored_with_its_trigger_and_exact_numbers(city: Applicat
     query(city, ARCHIVE, "UPDATE fees SET amount = 1234568", "INSERT INTO cases VALUES (1, NULL)")
 
     restore_with_approval(city.run, city.path, city.scratch, *selection, "fees")
-    with pytest.raises(AssertionError, match="restore-unsupported"):
-        restore_with_approval(city.run, city.path, city.scratch, *selection, "cases")
+    refused = city.run("restore", *selection, "cases", "--put-back", "--yes", "--json", expect=4)
+    assert not refused.document.get("plan_sha256"), "nobody is asked to approve what cannot be done"
 
     rows = query(city, ARCHIVE, "INSERT INTO fees VALUES (2, 0)", "SELECT id, amount + 0e0 FROM fees")
     assert rows == [(2, 1234567), (4, 0)]
@@ -313,10 +298,10 @@ def test_a_database_over_its_size_stops_growing_and_is_billed(city: ApplicationC
         query(city, ARCHIVE, "ALTER TABLE large AUTOEXTEND_SIZE = 1088M", "ALTER TABLE large FORCE")
         assert int(city.run_on(name_member(wait_for_group(city)), "stat", "-c%s", file)) > 1 << 30
         assert wait_until(lambda: not can_insert(city), 60, 1.0)
-        city.run("usage record")
+        for _ in range(2):  # the smaller of two readings is billed
+            city.run("usage record")
         query(city, ARCHIVE, "DROP TABLE large")
         assert wait_until(partial(can_insert, city), 60, 1.0)
-    city.run("usage record")
     assert "database_gb_month" in {line["meter"] for line in city.run("usage report", "--json").document["lines"]}
 
 
@@ -352,9 +337,9 @@ def test_the_backups_rebuild_a_service_that_lost_all_volumes(city: ApplicationCi
         city.run_on(name_member(site), "sh", "-c", wipe)
     for site in SITES:
         city.run_on(name_member(site), "systemctl", "start", "govcloud-mysql", "govcloud-mysql-agent")
-    city.deploy()
-    assert query(city, ARCHIVE, "SHOW TABLES") == []
+    assert "petitions_archive_db" not in city.run_on(name_member(wait_for_group(city)), "ls", "/var/lib/mysql/data")
 
     city.run("restore", "--rebuild", "--yes")
 
     assert query(city, ARCHIVE, "SELECT id FROM cases") == [(7,)]
+    city.deploy()

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import asdict
 from typing import Any
 
-from playbooks.host.mysql import backup, scratch, tables
+from playbooks.host.mysql import accounts, backup, scratch, tables
 from playbooks.host.mysql.dumps import load_dump
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.member import ask_agents
@@ -60,13 +60,15 @@ def _survey(server: Server, names: list[str]) -> Document:
     return {name: tables.survey_database(server, name) for name in names if name in present}
 
 
-def compare(settings: Settings, at: float, databases: list[str]) -> Document:
+def compare(settings: Settings, at: float, databases: list[str], table_to_replace: str = "") -> Document:
     """Restore a time into the temporary server, and return the checksums of its databases and of the live ones."""
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, scratch.remove_on_failure():
         snapshots = backup.Repository(settings).list_snapshots()
         if not any(one.kind == backup.LOGS and one.at >= at for one in snapshots):
             snapshots = backup.back_up(live, settings)
         label = scratch.restore_time(settings, snapshots, at)
+        for database in databases:
+            tables.require_no_foreign_keys(live, restored, database, table_to_replace)
         return {"backup": label, "restored": _survey(restored, databases), "live": _survey(live, databases)}
 
 
@@ -110,6 +112,7 @@ def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
     if not _is_serving(settings):
         raise ToolFailed("moved", "this server is no longer the primary")
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
+        accounts.apply_accounts(live, settings)  # members that lost their volumes have none
         return tables.replace_database(live, restored, _find_database(settings, database), table)
 
 

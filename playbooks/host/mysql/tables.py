@@ -79,14 +79,19 @@ def _read_programs(server: Server, database: str, table: str = "") -> list[tuple
     return programs
 
 
+def require_no_foreign_keys(live: Server, scratch: Server, database: str, table: str) -> None:
+    """Raise ToolFailed if `table` cannot be replaced alone, because a foreign key would follow its renaming."""
+    if table and any(server.run(READ_FOREIGN_KEYS, database, table) for server in (live, scratch)):
+        raise ToolFailed("foreign-key", table)
+
+
 def replace_database(live: Server, scratch: Server, database: Database, table: str = "") -> list[str]:
     """Load the temporary server's database, or one of its tables, beside the live one, and swap them in one statement.
 
     Return the name of the database that keeps the replaced tables, if there were any. Raises ToolFailed.
     """
     name, programs = database.name, _read_programs(scratch, database.name, table)
-    if table and any(server.run(READ_FOREIGN_KEYS, name, table) for server in (live, scratch)):
-        raise ToolFailed("foreign-key", table)  # a foreign key would follow the renamed table
+    require_no_foreign_keys(live, scratch, name, table)
     if foreign := [program for _, program, definer, _, _ in programs if definer != f"{database.user}@%"]:
         raise ToolFailed("load", f"{foreign[0]} is defined by another account than {database.user}")
     new = [table] if table else list_tables(scratch, name)
