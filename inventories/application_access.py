@@ -89,7 +89,7 @@ def set_application_secret(
     application = _require_application(loaded, name)
     resolved = _require_secret_need(application, need)
     _require_usable_value(resolved, value)
-    services = {application.name, resolved.service or resolved.spec.cache or application.name}
+    services = {application.name, resolved.provider or application.name}
     return store_secret(loaded, resolved.secret_name, value or generate_secret(resolved), services, note)
 
 
@@ -230,7 +230,7 @@ def _require_usable_value(need: ResolvedNeed, value: str | None) -> None:
             "govcloud cannot generate a secret that is declared as `given`", "govcloud 无法生成 `given` 类型的密钥"
         )
         fix = Text("supply the new value", "请提供新的值")
-    elif need.service or need.spec.cache:
+    elif need.provider:
         if LOGIN_PASSWORD.fullmatch(value):
             return
         what = Text("the value is not usable as a password or S3 secret key", "该值不能用作密码或 S3 密钥")

@@ -42,7 +42,7 @@ def generate_missing_secrets(cloud: Cloud, known: Mapping[str, str]) -> dict[str
 
 
 def _is_missing(need: ResolvedNeed, value: str | None) -> bool:
-    if need.service or need.spec.cache:
+    if need.provider:
         # The need may have been a given secret earlier, whose value is arbitrary text.
         return not LOGIN_PASSWORD.fullmatch(value or "")
     return need.spec.secret == "generated" and not value  # noqa: S105 - the kind of the secret, not its value

@@ -8,8 +8,7 @@ from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.applications import ResolvedNeed
-from topology.derived.service_kind import list_databases
-from topology.kinds.redis import compute_port, list_caches
+from topology.kinds.redis import compute_port, list_caches, list_watched_databases
 from topology.model import Cloud, SiteRole
 
 ROLES = ("redis",)
@@ -17,8 +16,7 @@ ROLES = ("redis",)
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     caches = list_caches(registry.cloud, host.service)
-    used = {need.service for application, _ in caches for need in application.list_needs("database")}
-    databases = [name for name in list_databases(registry.cloud) if name in used] or list_databases(registry.cloud)
+    databases = list_watched_databases(registry.cloud, host.service)
     members = (one for role in (SiteRole.ACTIVE, SiteRole.DR) for one in registry.of_site_role(host.service, role))
     return {
         "redis_members": [member.address for member in members],

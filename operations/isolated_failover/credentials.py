@@ -29,7 +29,7 @@ def create_credentials(cloud: Cloud, plan: IsolatedFailoverPlan, production: Map
     """
     now, passwords = datetime.now(UTC), {}
     for need in (need for application in plan.applications for need in application.list_needs()):
-        if need.service or need.spec.cache:
+        if need.provider:
             passwords[need.secret_name] = generate_password()
         elif need.kind == "secret" and need.secret_name in production:
             passwords[need.secret_name] = production[need.secret_name]
