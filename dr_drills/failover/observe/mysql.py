@@ -80,6 +80,7 @@ def _build_node(member: MemberStatus | None, is_online: bool, is_off: bool) -> O
 
 def _list_newest_sites(members: Mapping[str, MemberStatus], city: Sequence[str]) -> frozenset[str]:
     """Return the active sites that the group can elect or, without a group, those with the newest data."""
-    electable = frozenset(site for site in city if site in members and members[site].has_majority)
+    if grouped := {site: one for site, one in members.items() if one.has_majority}:
+        return frozenset(site for site in city if site in grouped and grouped[site].state == ONLINE)
     newest = max((members[site].recency for site in city if site in members), default=None)
-    return electable or frozenset(site for site in city if site in members and members[site].recency == newest)
+    return frozenset(site for site in city if site in members and members[site].recency == newest)
