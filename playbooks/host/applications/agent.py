@@ -13,7 +13,13 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from playbooks.host.applications.checks import BackgroundCheck, DatabaseWatch, find_missing_need, find_readiness_problem
+from playbooks.host.applications.checks import (
+    BackgroundCheck,
+    PrimaryWatch,
+    find_missing_need,
+    find_readiness_problem,
+    find_unreachable_primary,
+)
 from playbooks.host.applications.coordinator import Coordinator, LeaseView
 from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.fence import take_agent_lock
@@ -94,8 +100,8 @@ def _build_supervised_host(
     """Start the background checks, and return the supervisor's interfaces to systemd, HAProxy and the lease."""
     proxy = ProxyControl(paths.proxy_socket)
     # A single instance has no other address for its clients, and loses its lease together with the database.
-    databases = DatabaseWatch([] if settings.is_single_instance else settings.list_needs("database"))
-    readiness = BackgroundCheck(lambda: databases.find_problem() or find_readiness_problem(settings.instance))
+    primaries = PrimaryWatch(lambda: "" if settings.is_single_instance else find_unreachable_primary(settings, proxy))
+    readiness = BackgroundCheck(lambda: primaries.find_problem() or find_readiness_problem(settings.instance))
     needs = BackgroundCheck(partial(find_missing_need, settings, proxy))
     for check in (readiness, needs):
         _start_thread(partial(check.run, stop))

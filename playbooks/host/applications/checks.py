@@ -7,7 +7,7 @@ import math
 import socket
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import closing, suppress
 
 from playbooks.host.applications.databases import ENGINES, open_records
@@ -63,25 +63,34 @@ def is_database_reachable(port: int, engine: str = Need.engine) -> bool:
     return False
 
 
-class DatabaseWatch:
+def find_unreachable_primary(settings: Settings, proxy: ProxyControl) -> str:
+    """Return a message naming a database or cache whose primary this host cannot reach, or ""."""
+    for need in {one.port: one for one in settings.list_needs("database")}.values():
+        if not is_database_reachable(need.port, need.engine):
+            return f"this host cannot reach the database {need.name}"
+    for upstream in settings.upstreams:
+        if upstream.kind == "cache" and backend_name(upstream) not in proxy.list_reachable_backends():
+            return f"this host cannot reach the cache {upstream.name}"
+    return ""
+
+
+class PrimaryWatch:
     """Notices that this host has lost its path to a primary, which the program's readiness path may not show.
 
     In a partition between the active sites, DNS would otherwise keep sending clients to the site without the primary.
     """
 
-    def __init__(self, needs: Sequence[Need], clock: Callable[[], float] = time.monotonic) -> None:
-        self._needs, self._clock = {need.port: need for need in needs}, clock
+    def __init__(self, find_unreachable: Callable[[], str], clock: Callable[[], float] = time.monotonic) -> None:
+        self._find_unreachable, self._clock = find_unreachable, clock
         self._due_at, self._failing_since = 0.0, math.inf
 
     def find_problem(self) -> str:
-        """Return a message if a database has been unreachable for DATABASE_GRACE_S, else ""."""
+        """Return a message if a primary has been unreachable for DATABASE_GRACE_S, else ""."""
         if (now := self._clock()) < self._due_at:
             return ""
-        for port, need in self._needs.items():
-            if not is_database_reachable(port, need.engine):
-                self._failing_since = min(self._failing_since, now)
-                is_lost = self._clock() - self._failing_since >= DATABASE_GRACE_S
-                return f"this host cannot reach the database {need.name}" if is_lost else ""
+        if problem := self._find_unreachable():
+            self._failing_since = min(self._failing_since, now)
+            return problem if self._clock() - self._failing_since >= DATABASE_GRACE_S else ""
         self._due_at, self._failing_since = now + DATABASE_INTERVAL_S, math.inf
         return ""
 

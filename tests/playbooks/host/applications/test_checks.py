@@ -1,4 +1,4 @@
-"""An instance notices that it has lost the path to its database."""
+"""An instance notices that it has lost the path to its database or cache."""
 
 from __future__ import annotations
 
@@ -10,7 +10,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from playbooks.host.applications.checks import DATABASE_GRACE_S, DATABASE_INTERVAL_S, DatabaseWatch
+from playbooks.host.applications.checks import (
+    DATABASE_GRACE_S,
+    DATABASE_INTERVAL_S,
+    PrimaryWatch,
+    find_unreachable_primary,
+)
+from playbooks.host.applications.proxy import backend_name
 from tests.playbooks.host.applications.hosts import build_settings
 
 
@@ -39,7 +45,8 @@ def proxy(shared_pair):
 def test_only_a_lasting_loss_of_the_database_is_reported(proxy):
     """Two short outages do not add up, and the first success ends the problem."""
     (need,), clock = build_settings().list_needs("database"), SimpleNamespace(now=0.0)
-    watch = DatabaseWatch([replace(need, port=proxy.port)], lambda: clock.now)
+    settings = replace(build_settings(), needs=(replace(need, port=proxy.port),))
+    watch = PrimaryWatch(lambda: find_unreachable_primary(settings, None), lambda: clock.now)
 
     def check_after(seconds, *, is_cut):
         clock.now, proxy.is_cut = clock.now + seconds, is_cut
@@ -51,3 +58,15 @@ def test_only_a_lasting_loss_of_the_database_is_reported(proxy):
         assert check_after(DATABASE_GRACE_S - 1, is_cut=True) == ""
     assert need.name in check_after(1, is_cut=True)
     assert check_after(0, is_cut=False) == ""
+
+
+def test_a_cache_without_a_healthy_server_is_unreachable():
+    """Other upstreams, such as an object store, have a server at every site and do not count."""
+    settings, healthy = build_settings(), set()
+    cache = replace(settings.upstreams[0], kind="cache", name="sessions")
+    settings = replace(settings, needs=(), upstreams=(*settings.upstreams, cache))
+    control = SimpleNamespace(list_reachable_backends=lambda: healthy)
+
+    assert "sessions" in find_unreachable_primary(settings, control)
+    healthy.add(backend_name(cache))
+    assert find_unreachable_primary(settings, control) == ""
