@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
 from dr_drills.failover.actions import fence, servers
 from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof, StepEvidence, VerifiedWrite
+from dr_drills.failover.observe.loss import DataLossEstimate, combine_estimates
 from dr_drills.failover.observe.observer import ClusterObserver
 from dr_drills.failover.observe.progress import RESPONSE_TIMEOUT_S, ProgressSample, ProgressWatch
 from dr_drills.failover.step import DONE_TEXT, BoundAction, StepResult, run_step
@@ -82,8 +84,17 @@ class MysqlDriver:
     def watch_services(self) -> Sequence[ProgressWatch]:
         return [self.watch_step(service) for service in self._groups]
 
-    def estimate_data_loss(self, _services: Sequence[str], _site: str) -> None:
-        """Give no estimate, because a member does not report the time of its last transaction."""
+    def estimate_data_loss(self, services: Sequence[str], site: str) -> DataLossEstimate | None:
+        members = (self._read_member(host) for name in services for host in self._groups[name] if host.site == site)
+        times = (one.applied_at for one in members)
+        return combine_estimates([DataLossEstimate(datetime.fromtimestamp(at, UTC)) if at else None for at in times])
+
+    def _read_member(self, member: Host) -> MemberStatus:
+        """Return a member's status, which is empty if its agent does not answer."""
+        try:
+            return read_member(ProbeClient(self.credentials, RESPONSE_TIMEOUT_S), member.address)
+        except NoAnswer:
+            return MemberStatus(member.name)
 
     def _act(self, member: Host, step: PlanStep, context: PlanContext) -> None:
         evidence = self.observer.evidence.get(member.service, StepEvidence())
@@ -128,11 +139,7 @@ class MysqlDriver:
         raise error
 
     def _describe_saved(self, member: Host) -> tuple[Text, Mapping[str, Any]]:
-        try:
-            saved = read_member(ProbeClient(self.credentials, RESPONSE_TIMEOUT_S), member.address).saved
-        except NoAnswer:
-            saved = []
-        if not saved:
+        if not (saved := self._read_member(member).saved):
             return DONE_TEXT, {}
         count, place = saved[-1]["transactions"], f"{member.name}:{saved[-1]['path']}"
         return Text(f"{count} diverged transaction(s) are saved in {place}", f"{count} 个分叉事务已保存在 {place}"), {}

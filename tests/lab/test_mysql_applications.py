@@ -144,6 +144,18 @@ def test_both_applications_serve_through_a_city_partition(city: ApplicationCity,
     assert [report["applications"][name]["records"]["lost"] for name in (WORDPRESS, WIKI)] == [0, 0]
 
 
+def test_the_dr_instance_serves_while_a_partition_separates_database_and_cache(city: ApplicationCity) -> None:
+    """The wiki's readiness path answers without its cache, but nobody can log in there."""
+    cache_site = city.read_fleet().get_host(find_cache_primary(city)).site
+    move_primary(city, "south" if cache_site == "north" else "north")
+    wiki = city.read_application(WIKI)
+    with inject(city, "cut", "link", "north-south-one", "north-south-two") as began:
+        assert wait_until(lambda: [one.site for one in list_ready_instances(wiki)] == ["away"], 60, 1.0)
+        print(f"only the DR instance is ready after {time.monotonic() - began:.0f} s")
+        city.write_record(WIKI)
+        city.write_record(WORDPRESS)
+
+
 def test_a_restore_brings_back_a_wiki_page_and_empties_the_cache(city: ApplicationCity) -> None:
     """The page is written and read through MediaWiki's API."""
     city.wait_until_healthy()
@@ -204,7 +216,9 @@ def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: Applicati
         city.run("lab power off", "--site", "north", "--site", "south")
     assert not read_members(city)["away"]["is_serving"]
 
-    assert len(create_operator(city, tmp_path / "out").recover(1, "north", "south")["runs"]) == 1
+    operator = create_operator(city, tmp_path / "out")
+    assert operator.wait_for_recovery_plan()["may_lose"]["seconds"] > 8
+    assert len(operator.recover(1, "north", "south")["runs"]) == 1
 
     assert (lost := ledger.list_lost(city, site=-1))
     for name in (WORDPRESS, WIKI):

@@ -32,6 +32,7 @@ class MemberStatus:
         was_running: Whether it has been in a group since its host booted and since a plan last held it.
         is_held: Whether a plan keeps it out of every group.
         silent_s: How long each other member's host has not answered this one.
+        applied_at: The Unix time at which the last transaction that it applied was committed; 0 after a restart.
         activity: What its agent is doing, or why it waits. `copied` counts the bytes of a running copy.
         saved: The files with transactions that the group lacked when this member rejoined it.
         unwritable: The tables to which Group Replication refuses every write.
@@ -55,6 +56,7 @@ class MemberStatus:
     silent_s: Mapping[str, float] = field(default_factory=dict)
     version: str = ""
     lag_s: float = 0.0
+    applied_at: float = 0.0
     activity: str = ""
     copied: int = 0
     stall: str = ""

@@ -40,7 +40,9 @@ READ_MEMBERS = "SELECT member_host, member_state, member_role FROM performance_s
 READ_SERVER = """SELECT @@super_read_only, @@offline_mode, @@gtid_executed, @@gtid_purged, @@version, group_name,
     received_transaction_set,
     (SELECT MAX(TIMESTAMPDIFF(SECOND, applying_transaction_original_commit_timestamp, NOW(6)))
-        FROM performance_schema.replication_applier_status_by_worker WHERE applying_transaction <> '')
+        FROM performance_schema.replication_applier_status_by_worker WHERE applying_transaction <> ''),
+    (SELECT UNIX_TIMESTAMP(MAX(last_applied_transaction_original_commit_timestamp))
+        FROM performance_schema.replication_applier_status_by_worker WHERE last_applied_transaction <> '')
     FROM (SELECT 1) AS one LEFT JOIN performance_schema.replication_connection_status
     ON channel_name = 'group_replication_applier'"""
 
@@ -49,7 +51,7 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
     """Return the fields of MemberStatus that MySQL reports, and whether it admits clients."""
     names = {address: name for name, address in settings.members.items()}
     rows = [(names.get(host, host), state, role) for host, state, role in server.run(READ_MEMBERS)]
-    is_read_only, is_closed, executed, purged, version, group, received, lag = server.run(READ_SERVER)[0]
+    is_read_only, is_closed, executed, purged, version, group, received, lag, applied_at = server.run(READ_SERVER)[0]
     members = {name: state for name, state, _ in rows if name}
     return {
         "state": members.get(settings.name, OFFLINE),
@@ -62,6 +64,7 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
         "purged": subtract_gtids(purged, ""),
         "version": version,
         "lag_s": max(0, lag or 0),
+        "applied_at": float(applied_at or 0),
     }, not is_closed
 
 
