@@ -18,8 +18,9 @@ from health.probes.etcd import read_etcd
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
-from inventories.components import Component
+from inventories.components import GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet, Host
+from topology.derived.service_kind import import_kind_module
 from topology.planning.steps import PlanKind
 
 PROBE_TIMEOUT_S = 3.0
@@ -29,6 +30,7 @@ STOPPED_STATES = frozenset({"stopped", "crashed", "start failed", "restart faile
 """The member states that Patroni reports when it is running but its PostgreSQL is down."""
 MAX_REWIND_S = 120.0
 """How long a database may be stopped after a failover. Patroni reports no other state while it rewinds a replica."""
+MAX_RESTART_S = 60.0
 PLANS_WITHOUT_RESTARTS = frozenset(
     {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE, PlanKind.REPROTECT, PlanKind.SWITCHOVER}
 )
@@ -73,7 +75,7 @@ class RealFailureDetector:
 
 
 class DatabaseProbe:
-    """Raises NoAnswer if a server's Patroni does not answer or reports that PostgreSQL is down.
+    """Raises NoAnswer if a server's Patroni or agent does not answer, or reports that the database is down.
 
     An asynchronous replica may hold WAL that the promoted standby never received. Patroni then stops and rewinds that
     replica, which is a result of the drill's fault, so the state `stopped` is tolerated for `rewind_s`.
@@ -91,7 +93,7 @@ class DatabaseProbe:
         if self._down_since_s is None:
             self._down_since_s = now_s
         if state != "stopped" or now_s - self._down_since_s >= self._rewind_s:
-            raise NoAnswer(Text(f"Patroni reports: {state}", f"Patroni 报告：{state}"), code="database-stopped")
+            raise NoAnswer(Text(f"database state: {state}", f"数据库状态：{state}"), code="database-stopped")
 
 
 def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved: ResolvedScenario) -> LivenessProbes:
@@ -104,6 +106,8 @@ def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved:
     fails_over = any(plan.kind in {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE} for plan in resolved.courses)
     rewind_s = MAX_REWIND_S if fails_over else 0.0
     targets = {(fault.kind, fault.name) for fault in resolved.faults}
+    # A member at one end of a cut link leaves its group by restarting its server.
+    restart_s = MAX_RESTART_S if {kind for kind, _ in targets} - {"host", "site"} else 0.0
     probes: dict[str, Callable[[], object]] = {}
     for host in fleet.hosts:
         if {("host", host.name), ("site", host.site)} & targets or host.runs(Component.APPLICATION):
@@ -115,6 +119,9 @@ def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved:
         if host.runs(Component.PATRONI) and not restarts:
             read_state = partial(_read_database_state, client, host)
             probes[f"{host.name} (PostgreSQL)"] = DatabaseProbe(read_state, rewind_s, time.monotonic)
+        if any(map(host.runs, GROUP_COMPONENTS)) and not restarts:
+            read_state = partial(_read_member_state, client, host)
+            probes[f"{host.name} ({host.kind})"] = DatabaseProbe(read_state, restart_s, time.monotonic)
         if host.runs(Component.ETCD) and not restarts:
             probes[f"{host.name} (etcd)"] = partial(read_etcd, client, host.etcd.address)
     return probes
@@ -122,3 +129,8 @@ def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved:
 
 def _read_database_state(client: ProbeClient, host: Host) -> str:
     return read_patroni(client, host.address).state
+
+
+def _read_member_state(client: ProbeClient, host: Host) -> str:
+    read_member = import_kind_module("dr_drills.failover.observe", host.kind).READER
+    return str(read_member(client, host.address).state).lower()

@@ -168,9 +168,14 @@ class ApplicationCity:
 
     @contextmanager
     def edit_applications(self, department: str) -> Iterator[dict[str, Any]]:
-        """Yield a department's applications, and write the topology with the block's changes."""
+        with self.edit_topology() as document:
+            yield document["departments"][department].setdefault("applications", {})
+
+    @contextmanager
+    def edit_topology(self) -> Iterator[dict[str, Any]]:
+        """Yield the topology as plain data, and write it with the block's changes."""
         document = yaml.safe_load(self.path.read_text(encoding="utf-8"))
-        yield document["departments"][department].setdefault("applications", {})
+        yield document
         text = yaml.dump(document, Dumper=QuotingDumper, allow_unicode=True, sort_keys=False)
         self.path.write_text(text, encoding="utf-8")
 

@@ -140,11 +140,11 @@ def keep_writing(city: ApplicationCity) -> Iterator[Ledger]:
 
 
 @contextmanager
-def run_sysbench(city: ApplicationCity) -> Iterator[None]:
-    """Keep sysbench at 40 transactions a second."""
+def run_sysbench(city: ApplicationCity, rate: int = 40) -> Iterator[None]:
+    """Keep sysbench at `rate` transactions a second."""
     prepare_sysbench(target := MysqlCity(city.path, city.environ, city.scratch))
     began = time.monotonic()
-    with Sysbench(target.proxies, 4, 40) as sysbench:
+    with Sysbench(target.proxies, 4, rate) as sysbench:
         assert wait_until(lambda: sysbench.has_committed_since(began), 30, 0.2), sysbench.last_error
         yield
 

@@ -47,6 +47,10 @@ POLL_INTERVAL_S = 1.0
 UNREADABLE_LIMIT_S = 30.0
 """A drill on production ends if the stop switch is unreadable this long, as `drill stop` could not reach it."""
 NO_ETCD = Text("this machine has no access to the cloud's etcd", "本机无法访问该云的 etcd")
+ADD_ETCD = Text(
+    "drills on production keep their stop switch and lock in etcd: add a service of kind etcd, and deploy",
+    "生产演练的停止开关与锁保存在 etcd 中：请添加 etcd 类型的服务并部署",
+)
 
 
 @dataclass(frozen=True)
@@ -161,7 +165,9 @@ class StopSwitch:
                 ),
                 code="stop-switch-unknown",
                 where=self.cloud,
-                fix=Text("check etcd with `govcloud status`", "请用 `govcloud status` 检查 etcd"),
+                fix=Text("check etcd with `govcloud status`", "请用 `govcloud status` 检查 etcd")
+                if self.clusters
+                else ADD_ETCD,
             )
         return None
 
