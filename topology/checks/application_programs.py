@@ -42,7 +42,11 @@ def find_covering_folder(application: DeclaredApplication, path: str) -> str | N
 
 def _find_port_conflicts(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
     port = application.spec.port
-    for ports, user in PLATFORM_PORTS if application.is_managed and port else ():
+    caches = (
+        range(16379, 16379 + len(application.list_needs("cache"))),
+        Text("the local proxy for caches", "缓存的本机代理"),
+    )
+    for ports, user in (*PLATFORM_PORTS, caches) if application.is_managed and port else ():
         if port in ports:
             message = Text(f"port {port} is reserved for {user.en}", f"端口 {port} 已保留给{user.zh}")
             fix = Text(

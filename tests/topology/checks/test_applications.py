@@ -13,6 +13,7 @@ from tests.topology.application_town import read_findings, summarize
 SUM = "0" * 64
 SECOND_DNS = {"kind": "dns", "department": "cloud", "placement": {"east": 1}}
 DEMO = {"kind": "app", "department": "cloud", "placement": {"east": 1}}
+CACHES = {"kind": "redis", "department": "cloud", "placement": {"east": 1, "west": 1, "far": 1}}
 HOOK = {"command": ["/bin/true"]}
 WORKER = {"template": "small", "tier": "standard", "program": {"units": ["worker.service"]}}
 
@@ -94,6 +95,8 @@ APPLICATIONS: list[tuple[dict[str, Any], str]] = [
 ]  # fmt: skip
 PROGRAMS: list[tuple[dict[str, Any], str]] = [
     *(({"notes.port": port}, "T387 notes.port") for port in (22, 443, 7080, 9100, 15433, 18080, 18443)),
+    ({"notes.port": 16379}, ""),
+    ({"notes.port": 16379, "notes.needs.c": {"cache": "caches"}, "/services.caches": CACHES}, "T387 notes.port"),
     (artifacts("/opt/notes", "/opt/notes/lib/extra.jar", file="apps/x.jar"), ""),
     (artifacts("/opt/notes"), "T390 notes.program.artifacts.0"),
     (artifacts("/opt/notes", file="x", url="https://example.org/x"), "T390 notes.program.artifacts.0"),
