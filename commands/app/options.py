@@ -26,8 +26,8 @@ Database = Annotated[
     str | None,
     build_option(
         "--database",
-        "the postgresql service for the application's database",
-        "应用数据库所在的 postgresql 服务",
+        "the service for the application's database",
+        "应用数据库所在的服务",
         "SERVICE",
     ),
 ]

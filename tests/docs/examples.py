@@ -41,7 +41,7 @@ def _row(name: str, shows: str) -> tuple[str, ...]:
     servers = sum(one.servers for one in ReviewContext(cloud).server_sets)
     sites = f"{active} + {len(cloud.sites) - active}"
     return (
-        f"[{cloud.name}](../topology/{name})",
+        f"[{cloud.name}](../../topology/{name})",
         shows,
         sites,
         f"{len(cloud.departments):,}",

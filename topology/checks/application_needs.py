@@ -220,8 +220,8 @@ NEED_CHECKS = (
     build_application_check(
         "T224",
         Text(
-            "`database` names a postgresql service, `bucket` and `store` an object store, and `dns` a dns service.",
-            "`database` 引用 postgresql 服务，`bucket` 与 `store` 引用对象存储，`dns` 引用 dns 服务。",
+            "`database` names a database service, `bucket` and `store` an object store, and `dns` a dns service.",
+            "`database` 引用数据库服务，`bucket` 与 `store` 引用对象存储，`dns` 引用 dns 服务。",
         ),
         _find_wrong_service_kinds,
     ),

@@ -12,8 +12,9 @@ APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
     ),
     "Need": Text(
         "A resource that the cloud provides to an application. "
-        "Set exactly one of `database`, `bucket`, `folder`, `secret` and `application`.",
-        "云平台提供给应用的一项资源；`database`、`bucket`、`folder`、`secret`、`application` 须且只能填写一个。",
+        "Set exactly one of `database`, `cache`, `bucket`, `folder`, `secret` and `application`.",
+        "云平台提供给应用的一项资源；"
+        "`database`、`cache`、`bucket`、`folder`、`secret`、`application` 须且只能填写一个。",
     ),
     "Program": Text(
         "What govcloud installs and runs on the hosts of a managed application.",

@@ -83,8 +83,8 @@ FAULTS: tuple[FaultSpec, ...] = (
         "crash-database",
         ("host",),
         Text(
-            "PostgreSQL and Patroni are killed once with SIGKILL; systemd may restart them",
-            "对 PostgreSQL 和 Patroni 发送一次 SIGKILL；systemd 可自行重启",
+            "the database's processes are killed once with SIGKILL; systemd may restart them",
+            "对数据库的进程发送一次 SIGKILL；systemd 可自行重启",
         ),
         Text("the database is started if it is not running", "数据库未运行则启动"),
     ),

@@ -61,7 +61,7 @@
     that: patroni_standby_of | length > 0 or not patroni_look.promoted
     fail_msg: >-
       {{ patroni_name }} has no data, and {{ patroni_look.promoted }} is the primary in place of {{ patroni_scope }}: a new, empty cluster
-      would be a second primary. Restore the data first (docs/concepts/postgresql.md, failback)
+      would be a second primary. Restore the data first (docs/runbooks/recover.md)
     quiet: true
 
 - name: Test the declared PostgreSQL parameters on a temporary server
