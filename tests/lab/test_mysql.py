@@ -89,6 +89,18 @@ def test_the_primary_keeps_serving_when_the_city_is_partitioned(city: Applicatio
         assert ledger.list_lost(city) == []
 
 
+def test_commits_do_not_wait_for_a_member_that_stays_unreachable(city: ApplicationCity) -> None:
+    """MySQL's own attempts to reach it would pause all writes for at least 1 s in every 11 s."""
+    site = OTHER_SITE[wait_for_group(city)]
+    with keep_writing(city) as ledger, inject(city, "cut", "site", site):
+        time.sleep(15)
+        settled = time.monotonic()
+        time.sleep(25)
+        print(f"longest pause {ledger.find_longest_gap(settled):.1f} s")
+        assert ledger.find_longest_gap(settled) < 1
+    wait_for_group(city)
+
+
 @pytest.mark.parametrize("fault", ["freeze", "disk-stall", "crash-database", "power"])
 def test_a_failed_primary_is_replaced_and_rejoins(city: ApplicationCity, fault: str) -> None:
     """A frozen or stalled primary resumes afterwards, and must acknowledge nothing that its successor lacks."""

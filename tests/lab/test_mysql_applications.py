@@ -68,6 +68,9 @@ def city() -> Iterator[ApplicationCity]:
     with open_application_city(TOPOLOGY) as opened:
         opened.add_application("petitions", "site", "wordpress", "--allow-drills", "all")
         opened.add_application("petitions", "wiki", "mediawiki", "--allow-drills", "all")
+        with opened.edit_applications("petitions") as applications:
+            for key in ("site", "wiki"):  # during a drill on two cores, one write can take 20 s
+                applications[key]["probe"]["timeout"] = "40s"
         yield opened
 
 
@@ -136,10 +139,9 @@ def test_one_restore_brings_back_the_rows_and_files_of_wordpress(city: Applicati
 
 @pytest.mark.parametrize("site", ["north", "south"])
 def test_both_applications_serve_through_a_city_partition(city: ApplicationCity, site: str) -> None:
-    """The primaries of both engines are at `site`."""
-    city.run("switchover", "--to", site, "--yes")
+    """MySQL's primary is at `site`."""
+    move_primary(city, site)
     city.wait_until_healthy()
-    assert wait_for_group(city) == site
     report = city.run_drill("city-partition")
     assert [report["applications"][name]["records"]["lost"] for name in (WORDPRESS, WIKI)] == [0, 0]
 

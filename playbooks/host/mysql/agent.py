@@ -62,6 +62,7 @@ class Agent:
         self._has_own: dict[str, bool | None] = dict.fromkeys(self._others)
         self._confirmed_at = time.monotonic()
         self._settled: object = None
+        self._is_blocked: dict[str, bool] = {}
         self.volume = Volume(HOME).create_probe()
 
     @property
@@ -117,6 +118,16 @@ class Agent:
         is_known = line.endswith(b"\n") and b"?" not in line
         self._has_own[name] = self._settings.members[self._settings.name].encode() in line.split() if is_known else None
         return max(0.0, began + LINK_TIMEOUT_S - time.monotonic())
+
+    def run_routing(self) -> float:
+        """Keep MySQL from waiting for a host that is outside its group and does not answer."""
+        own = self.status
+        for name, address in self._others.items():
+            is_blocked = own.is_in_group and name not in own.members and own.silent_s[name] > group.LINK_CUT_S
+            if is_blocked != self._is_blocked.get(name):
+                member.set_group_route(address, is_blocked=is_blocked)
+                self._is_blocked[name] = is_blocked
+        return QUIET_INTERVAL_S
 
     def run_action(self) -> float:
         """Take the member's next action."""
@@ -268,7 +279,7 @@ def main() -> None:
     member.WAS_RUNNING.parent.mkdir(exist_ok=True)
     agent.run_reading()  # a restarted agent must not tell the proxies that its primary is closed
     links = (partial(agent.run_link_check, name) for name in settings.members if name != settings.name)
-    rounds = (agent.run_reading, agent.run_action, agent.run_upkeep, *links)
+    rounds = (agent.run_reading, agent.run_action, agent.run_upkeep, agent.run_routing, *links)
     threads = [agent.volume.thread, *(threading.Thread(target=_repeat, args=(one,), daemon=True) for one in rounds)]
     servers = _create_servers(agent, settings.members[settings.name])
     threads += [threading.Thread(target=server.serve_forever, daemon=True) for server in servers]

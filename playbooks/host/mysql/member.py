@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import socket
 import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +18,7 @@ from playbooks.host.mysql.server import Server, build_command, run_program
 from playbooks.host.mysql.settings import (
     DATA,
     DIVERGED,
+    GROUP_PORT,
     PORT,
     RUNTIME,
     STATE,
@@ -76,6 +78,18 @@ def ask_agents(addresses: Mapping[str, str]) -> dict[str, MemberStatus]:
         )
     statuses = (MemberStatus.from_document(json.loads(body)) for body in bodies if body)
     return {status.name: status for status in statuses}
+
+
+def set_group_route(address: str, *, is_blocked: bool) -> None:
+    """Make MySQL's group connections to an address fail at once, or let them through again. Raises ToolFailed.
+
+    MySQL calls an expelled member every 10 s. If the packets are dropped, each call holds up all commits for a second.
+    A firewall rule would not do, because a fence drops the reset that it sends.
+    """
+    rule = ["to", address, "ipproto", str(socket.IPPROTO_TCP), "dport", str(GROUP_PORT)]
+    listed = run_program(["ip", "rule", "list", "to", address], "route")
+    if (f"dport {GROUP_PORT}".encode() in listed) != is_blocked:
+        run_program(["ip", "rule", "add" if is_blocked else "delete", *rule, "prohibit"], "route")
 
 
 def start_group(server: Server, own: MemberStatus) -> None:
