@@ -138,7 +138,7 @@ def compare_databases(
     service.note(Text(f"{host}: restoring into a temporary server", f"{host}：正在恢复到临时实例"))
     databases = list(names) or _list_databases(service)
     replaced = {"table_to_replace": request.table} if request.put_back and request.table else {}
-    result = run_action(service, host, "compare", at=request.at.timestamp(), databases=databases, **replaced)
+    result = run_action(service, host, "compare", (), at=request.at.timestamp(), databases=databases, **replaced)
     if request.keep:
         ssh, *rest = service.build_ssh_command(host, *SCRATCH_CLIENT)
         report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
