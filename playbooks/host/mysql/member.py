@@ -72,12 +72,16 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
 
 def ask_agents(addresses: Mapping[str, str]) -> dict[str, MemberStatus]:
     """Return the status of each of these members whose agent answers."""
+
+    def ask(address: str) -> MemberStatus | None:
+        body = fetch_status(f"{address}:{STATUS_PORT}", "/status", PEER_TIMEOUT_S)
+        try:
+            return MemberStatus.from_document(json.loads(body)) if body else None
+        except ValueError:
+            return None
+
     with ThreadPoolExecutor() as pool:
-        bodies = pool.map(
-            lambda one: fetch_status(f"{one}:{STATUS_PORT}", "/status", PEER_TIMEOUT_S), addresses.values()
-        )
-    statuses = (MemberStatus.from_document(json.loads(body)) for body in bodies if body)
-    return {status.name: status for status in statuses}
+        return {status.name: status for status in pool.map(ask, addresses.values()) if status}
 
 
 def set_group_route(address: str, *, is_blocked: bool) -> None:
