@@ -8,6 +8,7 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -146,14 +147,21 @@ def test_both_applications_serve_through_a_city_partition(city: ApplicationCity,
     assert [report["applications"][name]["records"]["lost"] for name in (WORDPRESS, WIKI)] == [0, 0]
 
 
-def test_the_dr_instance_serves_while_a_partition_separates_database_and_cache(city: ApplicationCity) -> None:
-    """The wiki's readiness path answers without its cache, but nobody can log in there."""
+@contextmanager
+def separate_database_from_cache(city: ApplicationCity) -> Iterator[None]:
+    """Partition the city between the two primaries, and wait until only the wiki's DR instance is ready."""
     cache_site = city.read_fleet().get_host(find_cache_primary(city)).site
     move_primary(city, "south" if cache_site == "north" else "north")
     wiki = city.read_application(WIKI)
     with inject(city, "cut", "link", "north-south-one", "north-south-two") as began:
-        assert wait_until(lambda: [one.site for one in list_ready_instances(wiki)] == ["away"], 60, 1.0)
+        assert wait_until(lambda: [one.site for one in list_ready_instances(wiki)] == ["away"], 90, 1.0)
         print(f"only the DR instance is ready after {time.monotonic() - began:.0f} s")
+        yield
+
+
+def test_the_dr_instance_serves_while_a_partition_separates_database_and_cache(city: ApplicationCity) -> None:
+    """The wiki's readiness path answers without its cache, but nobody can log in there."""
+    with separate_database_from_cache(city):
         city.write_record(WIKI)
         city.write_record(WORDPRESS)
 
@@ -192,17 +200,19 @@ def test_a_test_failover_runs_an_application_on_a_copy(city: ApplicationCity, na
 
 
 def test_a_single_instance_moves_with_its_lease_in_mysql_and_sql_probes_work(city: ApplicationCity) -> None:
-    """WordPress is declared as a program that may run only once."""
+    """The wiki is declared as a program that may run only once. It also leaves a site that has lost its cache."""
     with city.restore_afterwards(city.path):
         with city.edit_applications("petitions") as applications:
-            applications["site"]["run"] = "one"
+            applications["wiki"]["run"] = "one"
         city.deploy()
-        site = city.read_application(WORDPRESS)
-        first = wait_for_single_instance(site)
+        wiki = city.read_application(WIKI)
+        first = wait_for_single_instance(wiki)
         with inject(city, "cut", "host", first.name):
-            assert wait_for_single_instance(site) != first
-            city.write_record(WORDPRESS)
-    logins = list_proxy_logins(site.databases["db"], "north")
+            assert wait_for_single_instance(wiki) != first
+            city.write_record(WIKI)
+        with separate_database_from_cache(city):
+            city.write_record(WIKI)
+    logins = list_proxy_logins(city.read_application(WORDPRESS).databases["db"], "north")
     statement = "SELECT CONCAT($1, COUNT(*)) FROM wp_users WHERE user_login LIKE 'adm%'", ["n="]
     found = run_statement(logins, city.read_credentials(), statement, RequestTimeouts(2.0, 5.0), writes=False)
     assert found.text == "n=1"

@@ -99,8 +99,7 @@ def _build_supervised_host(
 ) -> SupervisedHost:
     """Start the background checks, and return the supervisor's interfaces to systemd, HAProxy and the lease."""
     proxy = ProxyControl(paths.proxy_socket)
-    # A single instance has no other address for its clients, and loses its lease together with the database.
-    primaries = PrimaryWatch(lambda: "" if settings.is_single_instance else find_unreachable_primary(settings, proxy))
+    primaries = PrimaryWatch(partial(find_unreachable_primary, settings, proxy))
     readiness = BackgroundCheck(lambda: primaries.find_problem() or find_readiness_problem(settings.instance))
     needs = BackgroundCheck(partial(find_missing_need, settings, proxy))
     for check in (readiness, needs):

@@ -20,6 +20,8 @@ TOLERATED_FAILURES = 1
 """The number of consecutive failures that are ignored for a check that was passing."""
 DATABASE_INTERVAL_S, DATABASE_GRACE_S = 5.0, 10.0
 """The grace period is longer than a fast failover or a switchover, during which all instances stay in service."""
+UNREACHABLE = "this host cannot reach"
+"""How the message about an unreachable primary begins."""
 
 
 def find_readiness_problem(instance: Instance) -> str:
@@ -64,13 +66,17 @@ def is_database_reachable(port: int, engine: str = Need.engine) -> bool:
 
 
 def find_unreachable_primary(settings: Settings, proxy: ProxyControl) -> str:
-    """Return a message naming a database or cache whose primary this host cannot reach, or ""."""
-    for need in {one.port: one for one in settings.list_needs("database")}.values():
+    """Return a message naming a database or cache whose primary this host cannot reach, or "".
+
+    The databases of a single instance are left out, because it loses its lease together with them.
+    """
+    databases = () if settings.is_single_instance else settings.list_needs("database")
+    for need in {one.port: one for one in databases}.values():
         if not is_database_reachable(need.port, need.engine):
-            return f"this host cannot reach the database {need.name}"
+            return f"{UNREACHABLE} the database {need.name}"
     for upstream in settings.upstreams:
         if upstream.kind == "cache" and backend_name(upstream) not in proxy.list_reachable_backends():
-            return f"this host cannot reach the cache {upstream.name}"
+            return f"{UNREACHABLE} the cache {upstream.name}"
     return ""
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from enum import Enum
 
-from playbooks.host.applications.checks import BackgroundCheck
+from playbooks.host.applications.checks import UNREACHABLE, BackgroundCheck
 from playbooks.host.applications.coordinator import LeaseView
 from playbooks.host.applications.health import FAILED, READY, STANDBY, STARTING, Health
 from playbooks.host.applications.kill_timer import KillTimer
@@ -177,7 +177,12 @@ class Supervisor:
             return
         self._restart_units(now)
         self._update_readiness(now)
-        if self._is_single and self._problem != "" and (self._exits >= MAX_EXITS or self._is_overdue(now)):
+        is_cut_off = (self._problem or "").startswith(UNREACHABLE)
+        if (
+            self._is_single
+            and self._problem != ""
+            and (is_cut_off or self._exits >= MAX_EXITS or self._is_overdue(now))
+        ):
             self._cooldown_until, self._start_at = now + COOLDOWN_SECONDS, now
             self._enter(Phase.DRAINING)
 

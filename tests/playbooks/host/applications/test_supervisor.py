@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 
+from playbooks.host.applications.checks import UNREACHABLE
 from playbooks.host.applications.coordinator import LeaseView
 from playbooks.host.applications.health import FAILED, READY, STANDBY, STARTING
 from playbooks.host.applications.lease import HOLD_SECONDS, TAKEOVER_SECONDS, Candidacy
@@ -208,3 +209,13 @@ def test_holder_stops_and_releases_for_a_preferred_host() -> None:
     host.run(5)
 
     assert (host.candidacy, host.has_processes(), host.starts) == (Candidacy.UNAVAILABLE, False, 1)
+
+
+@pytest.mark.parametrize(("problem", "keeps_lease"), [("503", True), (f"{UNREACHABLE} the cache sessions", False)])
+def test_holder_that_is_cut_off_from_its_cache_gives_the_lease_up_at_once(problem: str, *, keeps_lease: bool) -> None:
+    """Any other problem may pass within the program's start timeout."""
+    host = Host(is_single=True).start_agent()
+    assert host.run(10) == READY
+    host.readiness.problem = problem
+    host.run(3)
+    assert (host.has_processes(), host.candidacy is not Candidacy.UNAVAILABLE) == (keeps_lease, keeps_lease)
