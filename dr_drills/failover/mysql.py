@@ -149,14 +149,19 @@ DRIVER = MysqlDriver
 
 
 def sample_progress(client: ProbeClient, hosts: Sequence[Host]) -> ProgressSample:
-    """Return how much each member that is not yet online has copied. Each applied transaction counts as activity."""
+    """Return the progress of the members that are not yet online."""
     statuses = call_parallel({host: partial(read_member, client, host.address) for host in hosts}, RESPONSE_TIMEOUT_S)
-    joining = (one for one in statuses.values() if isinstance(one, MemberStatus) and one.state != ONLINE)
+    return measure_catching_up([one for one in statuses.values() if isinstance(one, MemberStatus)])
+
+
+def measure_catching_up(members: Sequence[MemberStatus]) -> ProgressSample:
+    """Count copied bytes as progress, and applied transactions only if they bring a member closer to the primary."""
+    newest = max((count_gtids(one.executed) for one in members if one.is_primary), default=0)
+    activity = {"pid": 0, "kind": "copy", "on_disk": True}
     return ProgressSample(
         activities={
-            one.name: [
-                {"pid": 0, "kind": "copy", "bytes": one.copied, "on_disk": True, "switches": count_gtids(one.executed)}
-            ]
-            for one in joining
+            one.name: [{**activity, "bytes": one.copied, "switches": count_gtids(one.executed) - newest}]
+            for one in members
+            if one.state != ONLINE
         }
     )
