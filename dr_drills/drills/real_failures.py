@@ -78,11 +78,11 @@ class DatabaseProbe:
     """Raises NoAnswer if a server's Patroni or agent does not answer, or reports that the database is down.
 
     An asynchronous replica may hold WAL that the promoted standby never received. Patroni then stops and rewinds that
-    replica, which is a result of the drill's fault, so the state `stopped` is tolerated for `rewind_s`.
+    replica, which is a result of the drill's fault, so the state `stopped` is tolerated for `grace_s`.
     """
 
-    def __init__(self, read_state: Callable[[], str], rewind_s: float, seconds: Callable[[], float]) -> None:
-        self._read_state, self._rewind_s, self._seconds = read_state, rewind_s, seconds
+    def __init__(self, read_state: Callable[[], str], grace_s: float, seconds: Callable[[], float]) -> None:
+        self._read_state, self._grace_s, self._seconds = read_state, grace_s, seconds
         self._down_since_s: float | None = None
 
     def __call__(self) -> None:
@@ -92,7 +92,7 @@ class DatabaseProbe:
             return
         if self._down_since_s is None:
             self._down_since_s = now_s
-        if state != "stopped" or now_s - self._down_since_s >= self._rewind_s:
+        if state != "stopped" or now_s - self._down_since_s >= self._grace_s:
             raise NoAnswer(Text(f"database state: {state}", f"数据库状态：{state}"), code="database-stopped")
 
 

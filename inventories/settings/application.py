@@ -11,6 +11,7 @@ from inventories.hosts import HostRegistry, PlannedHost, ProgramFolder
 from inventories.settings.disk import DataDirectory
 from inventories.settings.object_store import access_key
 from topology.derived.applications import (
+    FIRST_LOCAL_PORTS,
     HEALTH_PORT,
     HTTPS_PORT,
     DeclaredApplication,
@@ -27,8 +28,6 @@ from topology.model.applications import Hook, Probe, Program
 
 ROLES = ("application",)
 DATA = DataDirectory("/var/lib/application", ("govcloud-application",))
-FIRST_LOCAL_PORTS = {"database": 15432, "cache": 16379, "store": 18080, "application": 18443}
-"""The first port of the local HAProxy for each kind of upstream."""
 NEEDS_TIMEOUT_S = 120
 """How long a deployment waits for a database or an object store that the application needs."""
 

@@ -8,20 +8,25 @@ from pathlib import PurePosixPath
 
 from govcloud.text import Text
 from topology.checks.application_rules import build_application_check
-from topology.derived.applications import HEALTH_PORT, HTTPS_PORT, DeclaredApplication
+from topology.derived.applications import FIRST_LOCAL_PORTS, HEALTH_PORT, HTTPS_PORT, DeclaredApplication
 from topology.derived.program_files import is_reserved_path, is_system_directory
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Cloud
 from topology.model.applications import MAX_NEEDS
+
+
+def _list_local_ports(kind: str, count: int = MAX_NEEDS) -> range:
+    return range(FIRST_LOCAL_PORTS[kind], FIRST_LOCAL_PORTS[kind] + count)
+
 
 PLATFORM_PORTS = (
     (range(22, 23), Text("SSH", "SSH")),
     (range(HTTPS_PORT, HTTPS_PORT + 1), Text("the proxy that terminates TLS", "终结 TLS 的代理")),
     (range(HEALTH_PORT, HEALTH_PORT + 1), Text("the application's agent", "应用代理程序")),
     (range(9100, 9101), Text("the metrics exporter", "指标采集程序")),
-    (range(15432, 15432 + MAX_NEEDS), Text("the local proxy for databases", "数据库的本机代理")),
-    (range(18080, 18080 + MAX_NEEDS), Text("the local proxy for object stores", "对象存储的本机代理")),
-    (range(18443, 18443 + MAX_NEEDS), Text("the local proxy for other applications", "其他应用的本机代理")),
+    (_list_local_ports("database"), Text("the local proxy for databases", "数据库的本机代理")),
+    (_list_local_ports("store"), Text("the local proxy for object stores", "对象存储的本机代理")),
+    (_list_local_ports("application"), Text("the local proxy for other applications", "其他应用的本机代理")),
 )
 RESERVED_USERS = (
     "root", "nobody", "_apt", "_chrony", "chrony", "haproxy", "messagebus", "prometheus", "sshd", "adm", "disk",
@@ -43,7 +48,7 @@ def find_covering_folder(application: DeclaredApplication, path: str) -> str | N
 def _find_port_conflicts(_cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:
     port = application.spec.port
     caches = (
-        range(16379, 16379 + len(application.list_needs("cache"))),
+        _list_local_ports("cache", len(application.list_needs("cache"))),
         Text("the local proxy for caches", "缓存的本机代理"),
     )
     for ports, user in (*PLATFORM_PORTS, caches) if application.is_managed and port else ():

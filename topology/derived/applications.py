@@ -37,6 +37,8 @@ STORAGE_NAME_LIMIT = 63
 AGENT_CONNECTIONS = 2
 """The connections that the agent on each host of a managed application may open, in addition to the program's."""
 
+FIRST_LOCAL_PORTS = {"database": 15432, "cache": 16379, "store": 18080, "application": 18443}
+"""The first port of the HAProxy on an application's host for each kind of upstream."""
 HTTPS_PORT = 443
 HEALTH_PORT = 7080
 """The port on which the agent of a managed application answers `GET /health`."""

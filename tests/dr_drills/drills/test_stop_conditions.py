@@ -61,7 +61,7 @@ def test_only_a_lasting_failure_counts_as_real() -> None:
 
 
 @pytest.mark.parametrize(
-    ("rewind_s", "states", "is_down"),
+    ("grace_s", "states", "is_down"),
     [
         (MAX_REWIND_S, {0: "stopped", MAX_REWIND_S - 1: "stopped"}, False),
         (MAX_REWIND_S, {0: "stopped", 30: "running", MAX_REWIND_S: "stopped"}, False),
@@ -70,9 +70,9 @@ def test_only_a_lasting_failure_counts_as_real() -> None:
         (0, {0: "stopped"}, True),
     ],
 )
-def test_replica_may_stop_only_for_a_rewind(rewind_s: float, states: dict[float, str], *, is_down: bool) -> None:
+def test_replica_may_stop_only_for_a_rewind(grace_s: float, states: dict[float, str], *, is_down: bool) -> None:
     """`states` is what Patroni reports at each time. A drill without a failover causes no rewind."""
-    probe = DatabaseProbe(iter(states.values()).__next__, rewind_s, iter(states).__next__)
+    probe = DatabaseProbe(iter(states.values()).__next__, grace_s, iter(states).__next__)
 
     with raises_code(NoAnswer, "database-stopped") if is_down else nullcontext():
         for _ in states:
