@@ -6,7 +6,7 @@ BIN := .venv/bin
 # Container images often disable bytecode caching, which delays the start of every test worker by 6 s.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: quickstart demo clouds bundle test check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
+.PHONY: quickstart demo clouds bundle test extended check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
 .DEFAULT_GOAL := check
 
 quickstart:
@@ -26,7 +26,10 @@ bundle: install
 
 test: check
 	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli)" </dev/null
-	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city or lab_internals)" </dev/null
+	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city or lab_internals or extended)" </dev/null
+
+extended: tools
+	$(BIN)/pytest --durations=12 -m "extended and not (bench or city)" </dev/null
 
 check: tools
 	@$(MAKE) -s -j2 -O lint types unit

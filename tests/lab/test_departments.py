@@ -13,7 +13,7 @@ from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment, two_site_deployment
 from topology.load import load_cloud
 
-pytestmark = [*LAB, pytest.mark.timeout(600)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(600)]
 
 GATEWAY = "?/ network:router_gateway"
 """Neutron keeps a router's port at the edge in no project."""

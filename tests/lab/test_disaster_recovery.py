@@ -37,6 +37,7 @@ def find_city_primary(lab: DeployedCity) -> str:
     return primary
 
 
+@pytest.mark.extended
 def test_dropped_table_is_restored_to_a_point_in_time(stage: DeployedCity) -> None:
     """The table comes back from the backup and archived WAL, without the row that was written after that time."""
     primary = find_city_primary(stage)

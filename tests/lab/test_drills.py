@@ -62,6 +62,7 @@ def test_switchover_and_back_meets_its_target(stage: DeployedCity) -> None:
     assert run_drill(stage, "switchover-and-back")["whole"]["seconds"] < SWITCHOVER_TARGET_S
 
 
+@pytest.mark.extended
 def test_crashed_primary_recovers_automatically(stage: DeployedCity) -> None:
     """Only its processes are killed; no row is lost, whichever member becomes primary."""
     before = snapshot_lab(stage.layout)
@@ -72,6 +73,7 @@ def test_crashed_primary_recovers_automatically(stage: DeployedCity) -> None:
     assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
 
 
+@pytest.mark.extended
 def test_recover_handles_a_lost_site_and_its_return(stage: DeployedCity) -> None:
     """Without a drill, one `recover` fails over and another rejoins the site."""
     before = snapshot_lab(stage.layout)

@@ -135,6 +135,7 @@ def test_stalled_standby_causes_no_failover(load: Load, *, is_primary_stalled: b
     assert wait_for_roles(city, READY_TIMEOUT_S) == before
 
 
+@pytest.mark.extended
 def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -> None:
     """The standby lacks only WAL that nobody was acknowledged. The failover agent is stopped, so Patroni decides."""
     city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
@@ -152,6 +153,7 @@ def test_standby_behind_on_uncommitted_wal_takes_over_by_the_lease(load: Load) -
     assert wait_for_roles(city, READY_TIMEOUT_S).primary == before.standby
 
 
+@pytest.mark.extended
 def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: Load) -> None:
     """pg_rewind needs all WAL since that checkpoint, which the old primary must not recycle when it stops."""
     city, before = load.city, move_primary_to_north(load)

@@ -23,7 +23,7 @@ from tests.lab.fault_proxy import Fault
 from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment, two_site_deployment
 
-pytestmark = [*LAB, pytest.mark.timeout(600)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(600)]
 
 ROOM = 32 * 1024
 """Bytes left on a disk that fills up in the middle of a run."""

@@ -19,7 +19,7 @@ from tests.lab.single_site import LAB
 from tests.lab.type_cases import CASES, ResourceTypeCase
 from tests.lab.type_world import SECONDS, ResourceFactory
 
-pytestmark = [*LAB, pytest.mark.timeout(600)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(600)]
 
 ROWS = pytest.mark.parametrize("case", CASES, ids=lambda case: case.type.rsplit(":", 1)[1])
 NO_UPDATE = [case for case in CASES if case.changed is None]

@@ -18,7 +18,7 @@ from tests.lab.command import CommandResult, Govcloud
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB, active_sites
 
-pytestmark = [*LAB, pytest.mark.timeout(600)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(600)]
 WAITING = "waiting until 1 new server"
 
 

@@ -12,7 +12,7 @@ from govcloud.home import get_state_directory
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.single_site import LAB
 
-pytestmark = [*LAB, pytest.mark.timeout(1500)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(1500)]
 
 LIMIT_S, NOTICE_S = 600.0, 60.0
 

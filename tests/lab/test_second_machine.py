@@ -13,7 +13,7 @@ from tests.lab.command import Govcloud
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB, SingleSiteDeployment, active_sites
 
-pytestmark = [*LAB, pytest.mark.timeout(600)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(600)]
 
 CHANGES = {"create", "update", "replace", "delete", "import", "adopt"}
 
