@@ -132,7 +132,7 @@ def _delete_saved_transactions(city: MysqlCity) -> list[str]:
 @faults.survey_targets.register
 def _survey_targets(city: MysqlCity, roles: Roles) -> FaultTargets:
     paused = dict.fromkeys((PRIMARY, STANDBY), ("govcloud-mysql-agent", "govcloud-mysql"))
-    return replace(faults.survey_targets.dispatch(LabCity)(city, roles), paused=paused)
+    return replace(faults.survey_targets.dispatch(LabCity)(city, roles), paused=paused, does_supervisor_elect=False)
 
 
 class MysqlJobs(HeavyJobs):

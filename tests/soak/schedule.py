@@ -63,6 +63,8 @@ class FaultTargets:
     links: Mapping[str, tuple[str, str]]
     accidents: Sequence[str]
     paused: Mapping[str, Sequence[str]] = field(default_factory=PAUSED_PROCESSES.copy)
+    does_supervisor_elect: bool = True
+    """Whether a paused supervisor costs the primary its role. Patroni does; MySQL keeps serving without its agent."""
 
 
 @dataclass(frozen=True)
@@ -92,7 +94,8 @@ def draw_round(
     dice = random.Random(f"{seed}/{number}")
     allowed = [kind for kind in WEIGHTS if kind in kinds]
     supervisor, server, *_ = targets.paused[PRIMARY]
-    first_faults = (("process-pause", server), ("process-pause", supervisor), ("host-freeze", ""), ("disk-stall", ""))
+    elector = supervisor if targets.does_supervisor_elect else server
+    first_faults = (("process-pause", server), ("process-pause", elector), ("host-freeze", ""), ("disk-stall", ""))
     if SECOND_FAILURE in allowed and number % WORST_CASE_EVERY == 1:
         return _plan_second_failure(*first_faults[0], SECOND_FAULTS[0])
     (leading,) = dice.choices(allowed, [WEIGHTS[kind] for kind in allowed])
