@@ -28,7 +28,7 @@ FENCING_COMPONENTS = (*CRITICAL_COMPONENTS, Component.PROXY, Component.APP)
 """The components whose hosts get fence rules and must confirm them: all that a lost site can connect to."""
 COMMAND_TIMEOUT_S = 4.0
 POLL_TIMEOUT_S = 1.5
-"""Timeout for one poll of the rules. A host that responds later is waited for in the next poll."""
+"""Timeout for the first poll of the rules. Later polls wait up to COMMAND_TIMEOUT_S for hosts that were slow before."""
 CACHE_TTL_S = 1.0
 """How long firewall rules read from the hosts are cached. Setting or lifting a fence invalidates the cache."""
 FENCE_DIRECTORY = "/var/lib/govcloud/fences"
@@ -112,12 +112,13 @@ class HostFirewallFencer:
         return found
 
     def _poll_fences(self) -> FenceStatusBySite:
+        is_first = not self._cache[2]
         results = self._poll(
             {
                 server: partial(self._run_and_parse_rules, server, LIST_RULES_COMMAND, COMMAND_TIMEOUT_S)
                 for server in self._places
             },
-            POLL_TIMEOUT_S,
+            POLL_TIMEOUT_S if is_first else COMMAND_TIMEOUT_S,
         )
         self._reachable_sites = _list_responding_sites(results)
         return self._build_status_by_site(results)

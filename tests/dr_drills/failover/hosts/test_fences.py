@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import shutil
 import sys
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -188,3 +190,17 @@ def test_managed_applications_host_stops_blocking_by_itself(
     assert wait_until(has_expired, 20.0, 0.1)
     assert hosts.run(host, ("find", "/var/lib/govcloud", "-type", "f"), 1) == ""
     assert set(fencer.read_fences()[lost].values()) == {True}
+
+
+def test_fences_of_hosts_that_always_answer_slowly_become_known(monkeypatch: pytest.MonkeyPatch) -> None:
+    """One database host needs longer than the first poll allows, as on an overloaded site."""
+    monkeypatch.setattr("dr_drills.failover.hosts.fences.POLL_TIMEOUT_S", 0.1)
+    monkeypatch.setattr("dr_drills.failover.hosts.fences.CACHE_TTL_S", 0.0)
+
+    def run(host: str, words: Sequence[str], seconds: float) -> str:
+        time.sleep(0.4 if host == city.PRIMARY else 0)
+        return '{"nftables": []}'
+
+    fencer = HostFirewallFencer(city.everyone(), SimpleNamespace(run=run), site_networks(city.hosts()))
+
+    assert wait_until(lambda: read_fence_states(fencer, "changle") == {False}, 10.0, 0.1)
