@@ -145,8 +145,10 @@ class Console:
         target = stream or self.out
         if self._localize(table.title):
             self._write(target, self._localize(table.title) + "\n")
-        drawn = self.build_rich_table(table)
-        write_unless_closed(target, lambda: self.create_rich_console(target).print(drawn))
+        # Rich would exit the process if it wrote to a closed pipe itself.
+        with (renderer := self.create_rich_console(target)).capture() as rendered:
+            renderer.print(self.build_rich_table(table))
+        self._write(target, rendered.get())
 
     def build_rich_table(self, table: Table) -> RichTable:
         """Convert a table to a Rich table in the selected language."""

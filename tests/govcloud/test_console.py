@@ -1,9 +1,11 @@
-"""Output on terminals whose encoding lacks some characters."""
+"""Output on terminals whose encoding lacks some characters, and on closed pipes."""
 
 from __future__ import annotations
 
 import io
 import json
+import subprocess
+import sys
 
 import pytest
 
@@ -48,3 +50,15 @@ def test_terminal_without_chinese_gets_english() -> None:
     assert choose_language(chinese, terminal=terminal("latin-1")) == "en"
     assert choose_language(chinese, terminal=terminal("gbk")) == "zh"
     assert choose_language(chinese, "zh", terminal("ascii")) == "zh"
+
+
+def test_command_continues_after_a_table_on_a_closed_pipe() -> None:
+    """`restore --put-back --yes | head` prints its comparison before it changes anything."""
+    program = (
+        "from govcloud.console import *; sys.stdin.read();"
+        "Console().print_table(Table((Text('a', 'a'),), (('b',),))); sys.exit(7)"
+    )
+    with subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        process.stdout.close()
+        process.stdin.close()
+        assert process.wait(timeout=60) == 7
