@@ -242,6 +242,7 @@ def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: Applicati
     create_operator(city, tmp_path / "back").recover(0, signed=True)
 
     assert wait_for_group(city) != "away"
+    assert find_cache_primary(city) != "caches-away-1"
     assert query(city, ARCHIVE, "SELECT COUNT(*) FROM ledger WHERE id = 'written-at-dr'") == [(1,)]
     saved = "".join(
         city.run_on(one["name"], "grep", "-a", "^###   @1=", entry["path"])

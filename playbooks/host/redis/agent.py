@@ -78,6 +78,13 @@ class Agent:
                         "is_replicating": info.get("master_link_status") == "up",
                     },
                 )
+                if elected == own and info.get("connected_slaves"):
+                    self._hand_back(cache)
+
+    def _hand_back(self, cache: str) -> None:
+        """Move a primary away from the DR site. Sentinel can elect it after a takeover: a primary shows no priority."""
+        if self._servers[cache].config_get("replica-priority")["replica-priority"] == "0":
+            self._sentinels[self._settings.address].execute_command("SENTINEL", "FAILOVER", cache)
 
     def _watch(self, cache: str, opinions: list[dict[str, str]]) -> None:
         """Make this host's Sentinel watch a cache, starting from the primary that another Sentinel names."""
