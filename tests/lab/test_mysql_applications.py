@@ -154,7 +154,7 @@ def separate_database_from_cache(city: ApplicationCity) -> Iterator[None]:
     move_primary(city, "south" if cache_site == "north" else "north")
     wiki = city.read_application(WIKI)
     with inject(city, "cut", "link", "north-south-one", "north-south-two") as began:
-        assert wait_until(lambda: [one.site for one in list_ready_instances(wiki)] == ["away"], 90, 1.0)
+        assert wait_until(lambda: [one.site for one in list_ready_instances(wiki)] == ["away"], 60, 1.0)
         print(f"only the DR instance is ready after {time.monotonic() - began:.0f} s")
         yield
 
