@@ -222,23 +222,16 @@ class Console:
         return strip_control_characters(text if isinstance(text, str) else text.say(self.lang))
 
     def _write(self, stream: TextIO, text: str) -> None:
-        def write() -> None:
+        """Write text, and discard further output if the pipe or terminal is closed, so that the operation continues."""
+        try:
             stream.write(text)
             stream.flush()
-
-        write_unless_closed(stream, write)
-
-
-def write_unless_closed(stream: TextIO, write: Callable[[], None]) -> None:
-    """Call `write`, and discard further output if the pipe or terminal is closed, so that the operation continues."""
-    try:
-        write()
-    except OSError as error:
-        if error.errno not in {errno.EPIPE, errno.EIO}:
-            raise
-        nowhere = os.open(os.devnull, os.O_WRONLY)
-        os.dup2(nowhere, stream.fileno())
-        os.close(nowhere)
+        except OSError as error:
+            if error.errno not in {errno.EPIPE, errno.EIO}:
+                raise
+            nowhere = os.open(os.devnull, os.O_WRONLY)
+            os.dup2(nowhere, stream.fileno())
+            os.close(nowhere)
 
 
 def build_error_document(error: GovcloudError, lang: str) -> dict[str, Any]:
