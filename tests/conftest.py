@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import shutil
 import signal
@@ -28,6 +29,12 @@ ALLOWED_SKIPS = {
     "tests/lab/test_pulumi_cli.py": "Pulumi's OpenStack plug-in is in no package registry",
 }
 """The prefixes of the tests that CI may skip, each with its reason."""
+
+
+def pytest_collection_finish() -> None:
+    """Exempt all imported code from garbage collection, whose full rounds would pause any test for most of a second."""
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.hookimpl(wrapper=True)

@@ -15,7 +15,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.topology.addressing.test_addresses import EDGE, WIDE, list_subnets, make_cloud
 from tests.topology.town import ROOT, render_large_topology
+from topology.addressing.addresses import plan_addresses
 from topology.load import read
 
 pytestmark = [pytest.mark.slow, pytest.mark.bench]
@@ -83,3 +85,12 @@ def test_validation_of_3300_offices_is_quick_and_grows_no_faster_than_n_log_n(tm
     print(f"{few} offices: {first:.2f} s, {many}: {last:.2f} s")
     assert last < 2
     assert last / first < many * log(many) / (few * log(few))
+
+
+@pytest.mark.usefixtures("frozen_heap")
+def test_address_plan_of_a_province_takes_less_than_a_second() -> None:
+    """All subnets of 3,300 departments at three sites in two zones are computed."""
+    departments = [f"office-{n}" for n in range(3300)]
+    cloud = make_cloud(departments, WIDE | EDGE)
+
+    assert spent(lambda: list_subnets(plan_addresses(cloud), departments)) < 1

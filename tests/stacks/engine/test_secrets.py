@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import time
+from unittest.mock import patch
 
 import pytest
+from cryptography.hazmat.primitives.kdf.pbkdf2 import PBKDF2HMAC
 
 from govcloud.errors import InputInvalid
 from stacks.engine.secrets import SecretsCipher
@@ -54,11 +55,11 @@ def test_same_salt_derives_the_key_once() -> None:
     salt = SecretsCipher(PASSPHRASE).salt
     SecretsCipher(PASSPHRASE, salt).verify_passphrase()
 
-    started = time.process_time()
-    for _ in range(100):
+    with patch("stacks.engine.secrets.PBKDF2HMAC", wraps=PBKDF2HMAC) as derivation:
         SecretsCipher(PASSPHRASE, salt).verify_passphrase()
-
-    assert time.process_time() - started < 0.1
+        assert derivation.call_count == 0
+        assert SecretsCipher(PASSPHRASE).salt != salt
+        assert derivation.call_count == 1
 
 
 def test_corrupt_ciphertext_is_invalid_input() -> None:
