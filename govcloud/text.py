@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 
@@ -17,6 +18,15 @@ class Text(NamedTuple):
 
 
 NOTHING = Text("", "")
+
+
+def abbreviate_names(names: Iterable[str | Text], limit: int = 5) -> Text:
+    """Return the first `limit` names, followed by the number of the others."""
+    texts = [name if isinstance(name, Text) else Text(name, name) for name in names]
+    en, zh = ", ".join(text.en for text in texts[:limit]), "、".join(text.zh for text in texts[:limit])
+    if len(texts) <= limit:
+        return Text(en, zh)
+    return Text(f"{en} and {len(texts) - limit:,} more", f"{zh} 等 {len(texts):,} 个")
 
 
 def make_printable(text: str, limit: int = 300) -> str:
