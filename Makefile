@@ -94,6 +94,7 @@ docs: install
 	$(BIN)/python -m topology.formats.reference >docs/reference/topology-language.md
 	$(BIN)/python -m tests.docs.pages
 	$(BIN)/python -m tests.docs.drills
+	$(BIN)/python -m tests.docs.alerts
 	$(BIN)/python -m tests.docs.assess
 	$(BIN)/python -m tests.docs.examples
 	$(BIN)/python -m tests.health.preflight.page

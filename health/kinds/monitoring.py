@@ -27,6 +27,13 @@ HEARTBEAT = "Heartbeat"
 MAX_LOG_AGE_S = 900
 """Maximum age of a host's latest log entry. Even an idle host logs every five minutes."""
 Labels = Mapping[str, str]
+TEST_ALERT_ANNOTATIONS = {
+    "summary": "A test by govcloud deploy",
+    "summary_zh": "govcloud deploy 发出的测试",
+    "action": "No action is needed. This alert shows that the webhook works.",
+    "action_zh": "无需处理。此告警表明 webhook 工作正常。",
+    "runbook_url": "docs/reference/alerts.md#deploytest",
+}
 
 
 def query_prometheus(web: ProbeClient, address: str, expression: str) -> tuple[Labels, ...]:
@@ -199,8 +206,7 @@ class _WebhookTest:
         delivered, first = sum(map(self._count_delivered, self.servers)), self.servers[0]
         if self.before is None:
             labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.monitoring.cloud}
-            annotations = {"summary": "A test by govcloud deploy", "summary_zh": "govcloud deploy 发出的测试"}
-            alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": annotations}
+            alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": TEST_ALERT_ANNOTATIONS}
             _require_ok(self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]))
             self.before = delivered
         url = first.monitoring.webhook

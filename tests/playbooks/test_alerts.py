@@ -31,7 +31,7 @@ def test_each_rule_of_status_has_an_alert() -> None:
 def test_each_alert_has_a_case_and_both_languages() -> None:
     """The heartbeat has no fault to fire for, and a filling disk needs weeks."""
     assert sorted(alert["alert"] for alert in ALERTS) == sorted([*CASES, "Heartbeat", "DiskFillsUp"])
-    assert all(alert["annotations"].keys() == {"summary", "summary_zh"} for alert in ALERTS)
+    assert all(alert["annotations"].keys() >= {"summary", "summary_zh"} for alert in ALERTS)
 
 
 def case(name: str, *, faulty: bool) -> dict[str, Any]:
