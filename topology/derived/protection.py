@@ -62,12 +62,12 @@ _DECLARE_DATA = Text(
     "由部门自行复制则写 data: own-replication",
 )
 _ADD_TRANSACTION = Text(
-    "add probe: {write: [...], read: [...]} (docs/how-to/probes.md)",
-    "请添加 probe: {write: [...], read: [...]}（见 docs/how-to/probes.md）",
+    "add probe: {write: [...], read: [...]} (docs/how-to/applications.md#probes)",
+    "请添加 probe: {write: [...], read: [...]}（见 docs/how-to/applications.md#probes）",
 )
 _ADD_READINESS = Text(
-    "add port: PORT and probe: {ready: /PATH} (docs/how-to/probes.md)",
-    "请添加 port: 端口 和 probe: {ready: /路径}（见 docs/how-to/probes.md）",
+    "add port: PORT and probe: {ready: /PATH} (docs/how-to/applications.md#probes)",
+    "请添加 port: 端口 和 probe: {ready: /路径}（见 docs/how-to/applications.md#probes）",
 )
 
 

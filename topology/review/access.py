@@ -109,8 +109,8 @@ def _find_volatile_evidence(context: ReviewContext) -> Iterator[Problem]:
                 "证据存放在临时目录或个人目录，运维人员可以改动或丢失",
             )
             fix = Text(
-                "name append-only storage that the supervisor controls (docs/reference/reports.md)",
-                "请填写由监督单位掌管、只能追加的存储（见 docs/reference/reports.md）",
+                "name append-only storage that the supervisor controls (docs/reference/drills.md)",
+                "请填写由监督单位掌管、只能追加的存储（见 docs/reference/drills.md）",
             )
             yield Problem(("duties", "supervise", name, "evidence"), message, fix)
 

@@ -1,4 +1,4 @@
-"""Tests that the rules, example ledger and numbers in docs/concepts/networks.md match the code."""
+"""Tests that the rules, example ledger and numbers in the manual match the code."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ PAGE = (ROOT / "docs/concepts/networks.md").read_text(encoding="utf-8")
 
 @pytest.mark.parametrize("rule", LEDGER_RULES, ids=lambda rule: rule.id)
 def test_page_lists_rule_with_its_reason(rule: ValidationRule) -> None:
-    """The page explains every ledger rule."""
-    assert f"| {rule.id} | {rule.reason.en} |" in PAGE
+    """The topology reference explains every ledger rule."""
+    reference = (ROOT / "docs/reference/topology-language.md").read_text(encoding="utf-8")
+
+    assert f"| {rule.id} | error | {rule.reason.en}" in reference
 
 
 def test_page_example_ledger_is_valid() -> None:
