@@ -30,15 +30,16 @@ from topology.editing.application_folder import (
     OPTION_BY_KIND,
     ApplicationFolder,
     adapt_description,
+    choose_files_path,
     choose_service,
-    list_artifact_copies,
+    copy_application_files,
     list_service_references,
     read_application_folder,
 )
 from topology.editing.fit import ResourceUse, list_resource_use
 from topology.editing.yaml_text import insert_entry, render_flow
 from topology.language.decoding import detect_encoding
-from topology.language.source import PROGRAMS_FOLDER, TopologyFile, printable_path, read_sources
+from topology.language.source import TopologyFile, read_sources
 from topology.language.suggestions import suggest_value
 from topology.load import Reading, cloud_of, parse_sources
 from topology.model import Cloud
@@ -105,7 +106,8 @@ def add_application(path: Path, request: NewApplication) -> AdditionResult:
         request = replace(request, department=cloud.current_names.translate_department(request.department))
         _check_request(cloud, request)
         source = read_application_folder(request.source) if request.source else None
-        files_path = _choose_files_path(folder, request) if source and source.spec.program else ""
+        has_program = source and source.spec.program
+        files_path = choose_files_path(folder, request.department, request.name) if has_program else ""
         entry, lines = _build_entry(cloud, request, source, files_path)
         edited = _edit_source(sources, before, request, entry, lines)
         after = parse_sources(path, [edited if one.path == edited.path else one for one in sources])
@@ -149,19 +151,6 @@ def _check_request(cloud: Cloud, request: NewApplication) -> None:
         key = cloud.current_names.translate_key(department, request.name)
         where = f"departments.{request.department}.applications.{key}"
         raise InputInvalid(what, code="application-already-exists", where=where, fix=fix)
-
-
-def _choose_files_path(folder: Path, request: NewApplication) -> str:
-    """Return `apps/NAME`, or `apps/DEPARTMENT-NAME` if another application already has that folder."""
-    for name in (request.name, f"{request.department}-{request.name}"):
-        path = f"{PROGRAMS_FOLDER}/{name}"
-        if not any(os.path.lexists(folder / taken) for taken in (path, f"{path}.artifacts")):
-            return path
-    what = Text(
-        "the folder for the application's files already exists; nothing was changed", "应用的文件夹已存在；未做任何更改"
-    )
-    fix = Text("move the folder away, or choose another name", "请先移走该文件夹，或另取名称")
-    raise InputInvalid(what, code="application-already-exists", where=printable_path(folder / path), fix=fix)
 
 
 def _build_entry(
@@ -305,17 +294,8 @@ def _write_files(
     """Copy the application's files, and only then write the entry that refers to them. Return the changed paths."""
     created: list[Path] = []
     try:
-        if source and source.spec.program and source.spec.program.files:
-            _create_folder(folder / files_path, created)
-            for file in source.files:
-                target = folder / files_path / file.source_name
-                target.parent.mkdir(parents=True, exist_ok=True)
-                write_atomically(target, file.content, 0o755 if file.is_executable else 0o644)
-        if source and source.artifact_files:
-            _create_folder(folder / f"{files_path}.artifacts", created)
-            for name, copy in list_artifact_copies(source, files_path).items():
-                (folder / copy).parent.mkdir(parents=True, exist_ok=True)
-                shutil.copyfile(source.path / name, folder / copy)
+        if source:
+            copy_application_files(source, folder, files_path, created)
         target = edited.path.resolve()
         for path in (path for root in created for path in (root, *root.rglob("*"))):
             copy_owner(target, path)
@@ -326,11 +306,3 @@ def _write_files(
                 shutil.rmtree(path, ignore_errors=True)
         raise
     return (edited.path, *created)
-
-
-def _create_folder(path: Path, created: list[Path]) -> None:
-    if not path.parent.exists():
-        path.parent.mkdir()
-        copy_owner(path.parent.parent, path.parent)
-    path.mkdir()
-    created.append(path)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Any
 
 from govcloud.errors import InputInvalid, TopologyInvalid, WrongUsage
+from govcloud.files import copy_owner, write_atomically
 from govcloud.text import Text
 from topology.derived.applications import SERVICE_KIND_BY_NEED_KEY
 from topology.derived.program_files import ProgramFile, read_program_files
@@ -18,7 +21,7 @@ from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.decoding import decode
 from topology.language.positions import Places
 from topology.language.schema_errors import parse_application
-from topology.language.source import TopologyFile, printable_path, read_sources
+from topology.language.source import PROGRAMS_FOLDER, TopologyFile, printable_path, read_sources
 from topology.language.suggestions import suggest_value
 from topology.language.yaml_parser import parse_yaml
 from topology.model import Cloud
@@ -160,3 +163,39 @@ def adapt_description(
         text = set_value(text, keys, setting)
     adapted = parse_yaml(TopologyFile(source.path, source.places.file, text.encode()), _SECTION)
     return adapted.data, list_block_lines(text)
+
+
+def choose_files_path(folder: Path, owner: str, application: str) -> str:
+    """Return `apps/NAME`, or `apps/OWNER-NAME` if another application already has that folder."""
+    for name in (application, f"{owner}-{application}"):
+        path = f"{PROGRAMS_FOLDER}/{name}"
+        if not any(os.path.lexists(folder / taken) for taken in (path, f"{path}.artifacts")):
+            return path
+    what = Text(
+        "the folder for the application's files already exists; nothing was changed", "应用的文件夹已存在；未做任何更改"
+    )
+    fix = Text("move the folder away, or choose another name", "请先移走该文件夹，或另取名称")
+    raise InputInvalid(what, code="application-already-exists", where=printable_path(folder / path), fix=fix)
+
+
+def copy_application_files(source: ApplicationFolder, folder: Path, files_path: str, created: list[Path]) -> None:
+    """Copy a program's files and artifacts into new folders. Each is added to `created`, for cleanup on failure."""
+    if source.spec.program and source.spec.program.files:
+        _create_folder(folder / files_path, created)
+        for file in source.files:
+            target = folder / files_path / file.source_name
+            target.parent.mkdir(parents=True, exist_ok=True)
+            write_atomically(target, file.content, 0o755 if file.is_executable else 0o644)
+    if source.artifact_files:
+        _create_folder(folder / f"{files_path}.artifacts", created)
+        for name, copy in list_artifact_copies(source, files_path).items():
+            (folder / copy).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source.path / name, folder / copy)
+
+
+def _create_folder(path: Path, created: list[Path]) -> None:
+    if not path.parent.exists():
+        path.parent.mkdir()
+        copy_owner(path.parent.parent, path.parent)
+    path.mkdir()
+    created.append(path)

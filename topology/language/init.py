@@ -2,20 +2,32 @@
 
 from __future__ import annotations
 
+import errno
+import os
 import re
+import shutil
 from importlib.resources import files
 from pathlib import Path
 
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
+from topology.editing.application_folder import (
+    EXAMPLES_FOLDER,
+    choose_files_path,
+    copy_application_files,
+    read_application_folder,
+)
 from topology.model.values import NAME_PATTERN
 
 DEFAULT_NAME = "mycity"
 IMAGE = "debian-12.yaml"
+EXAMPLE = "powerdns"
+APPLICATION = "domains"
+_PROGRAM_PLACEHOLDER = "@PROGRAM@"
 
 
 def write_template(directory: Path, name: str | None = None, template: str = "new") -> list[Path]:
-    """Write a starter topology, `<name>.yaml`, and its image build recipe into `directory`; return the new files.
+    """Write a starter topology, `<name>.yaml`, its image recipe and its application's files; return the new paths.
 
     Without a name, the cloud is named after the folder. A recipe that is already there is kept.
 
@@ -31,9 +43,9 @@ def write_template(directory: Path, name: str | None = None, template: str = "ne
     recipe = (package / "images" / IMAGE).read_text(encoding="utf-8")
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        _create_file(target, text)
+        programs = _create_topology(target, text)
         image.parent.mkdir(exist_ok=True)
-        return [target] if image.exists() else [target, _create_file(image, recipe)]
+        return [target, *([] if image.exists() else [_create_file(image, recipe)]), *programs]
     except FileExistsError as error:
         what = Text("the file already exists; nothing was changed", "目标已存在；未做任何更改")
         fix = Text("choose another folder, or move the file away", "请另选文件夹，或先将其移走")
@@ -44,6 +56,25 @@ def write_template(directory: Path, name: str | None = None, template: str = "ne
         raise OutsideFailed(
             what, code="topology-write-failed", where=str(error.filename or directory), fix=fix
         ) from error
+
+
+def _create_topology(target: Path, text: str) -> list[Path]:
+    """Copy the example's files into a new folder, then write the topology that refers to them. Return new folders."""
+    if os.path.lexists(target):
+        raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), str(target))
+    created: list[Path] = []
+    try:
+        if _PROGRAM_PLACEHOLDER in text:
+            files_path = choose_files_path(target.parent, target.stem, APPLICATION)
+            example = read_application_folder(EXAMPLES_FOLDER / EXAMPLE)
+            copy_application_files(example, target.parent, files_path, created)
+            text = text.replace(_PROGRAM_PLACEHOLDER, files_path)
+        _create_file(target, text)
+    except BaseException:
+        for path in created:
+            shutil.rmtree(path, ignore_errors=True)
+        raise
+    return created
 
 
 def _choose_name(directory: Path, name: str | None) -> str:

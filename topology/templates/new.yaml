@@ -69,7 +69,9 @@ zones:
 # Tiers set recovery objectives: the longest outage (rto), the most data lost (rpo) and the claimed GB/T 20988 level.
 # 等级规定恢复目标：最长中断时间（RTO）、最多丢失的数据（RPO），以及声明的 GB/T 20988 等级。
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  # Without `failover: fast`, the standby waits about 20 s for the primary's lease to expire.
+  # 不写 failover: fast 时，备库须等待约 20 秒，直到主库的租约过期。
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 
 # Images are uploaded to every site. Their paths are relative to this file.
@@ -141,29 +143,58 @@ services:
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
     volume_gb: 150
     drills: {allow: [test-failover, service, host, partition, site]}
-  # An optional demo application. `uses` lists its dependencies; default: the only service of each kind it needs.
-  # uses 写明依赖哪些服务；省略时取所需类型中唯一的服务。
-  certificates:
-    kind: app
-    tier: critical
-    department: data-bureau
-    zone: extranet
-    placement: {east: 1, west: 1, remote: 1}
-    flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
-    openings: [{port: 443, source: any}, {port: 8080, source: extranet}]
-    uses: [records, files]
-    drills: {allow: [service, host, partition, site], stop_if_down: 2m}
 
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.
 # With many departments, turn this file into a folder and put each department in its own file under departments/.
-# These applications are only servers, so nothing replicates their data. `govcloud app add` adds one with a replicated
-# database; see docs/how-to/applications.md. 以下应用只有服务器，数据没有副本；可用 govcloud app add 添加带数据库的应用。
 # 部门即租户；部门很多时可改用文件夹，在 departments/ 下每个部门一个文件。
 departments:
   data-bureau:
     title: {zh: 数据管理局, en: Data bureau}
     quota: {vcpus: 64, ram_gb: 256, disk_gb: 4096, servers: 40}
     applications:
+      # A protected application: PowerDNS runs at every site, its data is replicated and backed up, and a probe writes
+      # a record and reads it back. `govcloud app add` adds more; see docs/how-to/applications.md.
+      # 已保护的应用：PowerDNS 在各中心运行，数据有副本和备份，探测会写入记录并读回。可用 govcloud app add 添加更多应用。
+      domains:
+        template: small-app
+        tier: critical
+        count: 1
+        dr_count: 1
+        drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 2m}
+        title: {zh: 域名区域登记, en: Zone registry}
+        port: 8081
+        run: everywhere
+        needs:
+          db: {database: records, size_gb: 5}
+          api_key: {secret: generated}
+        program:
+          packages: [pdns-server, pdns-backend-pgsql, postgresql-client]
+          files: @PROGRAM@
+          user: pdns
+          units: [pdns.service]
+          hooks:
+            migrate: {command: [/opt/powerdns/migrate]}
+        probe:
+          # Every path of the API needs the key, which a readiness check does not send.
+          ready: /style.css
+          headers: {X-API-Key: "{api_key}"}
+          write:
+            - post: /api/v1/servers/localhost/zones
+              json_body:
+                name: "{mark}.probe.invalid."
+                kind: Native
+                rrsets:
+                  - name: "{mark}.probe.invalid."
+                    type: TXT
+                    ttl: 60
+                    records: [{content: '"mark={mark}"', disabled: false}]
+              keep: {zone: id}
+          read:
+            # The prefix makes the record match, and not only the zone's name.
+            - {get: "/api/v1/servers/localhost/zones/{zone}", contains: "mark={mark}"}
+          cleanup:
+            - {delete: "/api/v1/servers/localhost/zones/{mark}.probe.invalid."}
+      # The other applications are only servers, so nothing replicates their data. 其余应用只有服务器，数据没有副本。
       portal: {template: web-public, tier: critical, title: {zh: 政务服务门户, en: Citizens' portal}}
       sharing: {template: small-app, tier: standard, title: {zh: 数据共享平台, en: Data sharing platform}}
   health:
@@ -183,8 +214,8 @@ duties:
 # 演练：可用场景见 `govcloud drill list`；schedule 为 systemd 日历表达式。
 drills:
   weekly-site-loss: {scenario: site-network-loss, site: east, schedule: "Sat 02:00", window: 2h}
-  # Once a managed application allows it, also test the DR site without touching production:
-  # 有托管应用给出许可后，还可在不影响生产的前提下检验灾备中心：
+  # To also test the DR site without touching production:
+  # 还可在不影响生产的前提下检验灾备中心：
   # monthly-test-failover: {scenario: test-failover, schedule: "Wed *-*-8..14 20:00"}
 
 # Drills inject faults outside a lab only with this section, inside a window, outside the blackouts, and if each service

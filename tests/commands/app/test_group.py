@@ -274,7 +274,7 @@ def test_entries_in_the_manual_are_valid(run: Run, tmp_path: Path) -> None:
 
     assert {one.id for one in validate([path]).findings} <= {"T647"}  # the entries need not opt in to drills
     protected = [one["name"] for one in run("list", path)["applications"] if one["protection"] == "protected"]
-    assert protected == ["health-notes", "health-registry"]
+    assert protected == ["data-bureau-domains", "health-notes", "health-registry"]
 
 
 def test_secret_is_stored_and_shown_by_credentials(run: Run, town: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -7,13 +7,15 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import InputInvalid, OutsideFailed
+from topology.editing.application_folder import read_application_folder
 from topology.language.init import write_template
 from topology.load import load_cloud, read
+from topology.validate import validate
 
 
 def test_new_topology_has_no_findings(tmp_path: Path) -> None:
     """The template is valid both as a file and as a folder."""
-    topology, recipe = write_template(tmp_path / "mycity")
+    topology, recipe, _ = write_template(tmp_path / "mycity")
 
     assert read(topology).findings == ()
     assert load_cloud(topology.parent).name == "mycity"
@@ -22,14 +24,14 @@ def test_new_topology_has_no_findings(tmp_path: Path) -> None:
 
 def test_new_topology_names_files_that_exist(tmp_path: Path) -> None:
     """The image recipe that the topology refers to is written too."""
-    topology, _ = write_template(tmp_path)
+    topology, *_ = write_template(tmp_path)
 
     assert all((tmp_path / image.file).is_file() for image in load_cloud(topology).images.values())
 
 
 def test_new_topology_takes_a_given_name(tmp_path: Path) -> None:
     """The name is used for both the cloud and the file."""
-    topology, _ = write_template(tmp_path, "harbour")
+    topology, *_ = write_template(tmp_path, "harbour")
 
     assert topology.name == "harbour.yaml"
     assert load_cloud(topology).name == "harbour"
@@ -38,7 +40,7 @@ def test_new_topology_takes_a_given_name(tmp_path: Path) -> None:
 
 def test_invalid_folder_name_falls_back_to_the_default_name(tmp_path: Path) -> None:
     """The folder's name is used only if it is a valid cloud name."""
-    (topology, _) = write_template(tmp_path / "My City!")
+    (topology, *_) = write_template(tmp_path / "My City!")
 
     assert topology.name == "mycity.yaml"
 
@@ -55,7 +57,7 @@ def test_new_topology_with_invalid_name_is_refused(tmp_path: Path, name: str) ->
 
 def test_new_topology_never_overwrites(tmp_path: Path) -> None:
     """A second run is refused and leaves the file unchanged."""
-    topology, _ = write_template(tmp_path, "harbour")
+    topology, *_ = write_template(tmp_path, "harbour")
     topology.write_text("mine")
 
     with pytest.raises(InputInvalid) as caught:
@@ -71,7 +73,7 @@ def test_new_topology_keeps_an_existing_image_recipe(tmp_path: Path) -> None:
     (tmp_path / "images").mkdir()
     (tmp_path / "images" / "debian-12.yaml").write_text("mine")
 
-    assert write_template(tmp_path, "harbour") == [tmp_path / "harbour.yaml"]
+    assert write_template(tmp_path, "harbour") == [tmp_path / "harbour.yaml", tmp_path / "apps/domains"]
     assert (tmp_path / "images" / "debian-12.yaml").read_text() == "mine"
 
 
@@ -84,3 +86,24 @@ def test_new_topology_below_a_regular_file_fails(tmp_path: Path) -> None:
 
     assert caught.value.code == "topology-write-failed"
     assert "file" in caught.value.where
+
+
+def test_new_topology_has_a_protected_application(tmp_path: Path) -> None:
+    """Its entry agrees with the example whose files it uses."""
+    topology, *_ = write_template(tmp_path)
+    checked, example = validate([topology], strict=True), read_application_folder(Path("powerdns")).spec
+
+    (spec,) = (one.application.spec for _, one in checked.protection if one.is_pass)
+    assert checked.findings == []
+    assert spec.program
+    assert (spec.probe, spec.program.model_copy(update={"files": "files"})) == (example.probe, example.program)
+
+
+def test_new_topology_keeps_an_existing_program_folder(tmp_path: Path) -> None:
+    """The example's files go into another folder."""
+    (mine := tmp_path / "apps/domains").mkdir(parents=True)
+
+    topology, *_ = write_template(tmp_path, "harbour")
+
+    assert list(mine.iterdir()) == []
+    assert not validate([topology], strict=True).failed
