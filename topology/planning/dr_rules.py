@@ -259,12 +259,13 @@ DR_TAKES_OVER = replace(
     ),
 )
 CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, build_route_rule(ClusterSide.DR), group.TAKE_OVER_AT_DR, VERIFY_WRITE)
+# A group moves first. If its step were still due later, it would run while another database waits without a primary.
 CITY_SWITCHOVER = (
     build_preparation(predicates.city_follows),
+    group.SWITCH_TO_DR,
     CITY_STEPS_DOWN,
     DR_TAKES_OVER,
     build_route_rule(ClusterSide.DR),
-    group.SWITCH_TO_DR,
     VERIFY_WRITE,
 )
 FAILBACK = (
@@ -277,10 +278,11 @@ FAILBACK = (
     ATTACH_CITY,
     group.REJOIN,
     build_preparation(predicates.dr_follows),
+    group.SWITCH_BACK,
     DEMOTE_DR,
     PROMOTE_CITY,
     build_route_rule(ClusterSide.CITY),
-    group.SWITCH_BACK,
     VERIFY_WRITE,
-    AWAIT_SYNC_STANDBY,
+    # The fences were lifted before the outage began. A host that is slow to confirm that must not delay the promotion.
+    replace(AWAIT_SYNC_STANDBY, guard=predicates.new_primary_is_promoted),
 )

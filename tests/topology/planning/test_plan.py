@@ -152,6 +152,21 @@ def test_failback_after_a_city_failover_returns_without_loss() -> None:
     assert not after.acknowledges(DR)
 
 
+def test_failback_promotes_the_city_although_a_fence_is_unknown() -> None:
+    """Once the DR site has stepped down, each wait adds to the outage. Before that, an unknown fence stops it."""
+    lost, context = disconnect(HEALTHY, *CITY), PlanContext(CITY, "a")
+    served = run_plan(lost, require_plan(PlanKind.CITY_FAILOVER, lost, PlanContext(CITY, DR), DR), DR, [])
+    back = settle(restore_sites(served), [])
+    state, continued = back.observe(DR), set()
+    for step in require_plan(PlanKind.FAILBACK, back, context, DR).steps:
+        plan = build_plan(PlanKind.FAILBACK, state.with_site("b", fenced=Tristate.UNKNOWN), context)
+        if isinstance(plan, Plan) and plan.steps[0] == step:
+            continued.add(step.rule.id)
+        state = step.rule.expect(state, context, step.target)
+
+    assert continued & {"demote-dr", "promote-city"} == {"promote-city"}
+
+
 def diverge_and_fail_back() -> SimulatedCloud:
     """Return the state after a failback of a city that has one row which never reached the DR site."""
     lost = disconnect(HEALTHY.write("a"), *CITY)
