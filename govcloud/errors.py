@@ -21,7 +21,7 @@ from __future__ import annotations
 import errno
 from typing import TYPE_CHECKING, Any
 
-from govcloud.text import NOTHING, Text
+from govcloud.text import MAX_CHOICES, NOTHING, Text, abbreviate_names
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -45,7 +45,9 @@ class GovcloudError(Exception):
 
     def say(self, lang: str) -> str:
         """Return the message in `lang` as `where: what`, followed by the fix on a second line."""
-        head = f"{self.where}: {self.what.say(lang)}" if self.where else self.what.say(lang)
+        places = self.where.split(", ")
+        where = abbreviate_names(places).say(lang) if len(places) > MAX_CHOICES else self.where
+        head = f"{where}: {self.what.say(lang)}" if where else self.what.say(lang)
         fix = self.fix.say(lang)
         return f"{head}\n  -> {fix}" if fix else head
 

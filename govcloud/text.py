@@ -18,6 +18,13 @@ class Text(NamedTuple):
 
 
 NOTHING = Text("", "")
+MAX_CHOICES = 12
+"""The `limit` for names that the reader must choose from or act on."""
+
+
+def join_texts(*texts: Text) -> Text:
+    """Join the texts that are not empty with semicolons."""
+    return Text("; ".join(text.en for text in texts if text.en), "；".join(text.zh for text in texts if text.zh))
 
 
 def abbreviate_names(names: Iterable[str | Text], limit: int = 5) -> Text:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from govcloud.errors import WrongUsage
 from govcloud.interrupts import act_or_undo
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from lab.hosts.lookup import find_machine
 from lab.layout import LabLayout
 from lab.up import lab_not_running_error, load_sites
@@ -157,11 +157,11 @@ def _resolve_host(cloud: Cloud, layout: LabLayout, name: str, known: Collection[
 
 def unknown_target_error(kind: FaultTargetKind, name: str, valid_names: Collection[str]) -> WrongUsage:
     """Return the error for an unknown target name, listing the valid names."""
-    word, names = TARGET_KIND_NAMES[kind], ", ".join(valid_names)
+    word, names = TARGET_KIND_NAMES[kind], abbreviate_names(valid_names, MAX_CHOICES)
     return WrongUsage(
         Text(f"there is no {word.en} named {name}", f"没有名为 {name} 的{word.zh}"),
         code="lab-target-unknown",
-        fix=Text(f"choose one of: {names}", f"可选：{names}")
-        if names
+        fix=Text(f"choose one of: {names.en}", f"可选：{names.zh}")
+        if valid_names
         else Text("the lab has no target of this kind", "实验环境中没有此类目标"),
     )

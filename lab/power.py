@@ -6,7 +6,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from lab import cut, guests
 from lab.hosts import cgroups, disk_faults
 from lab.hosts.lookup import find_machine, list_machines
@@ -48,12 +48,12 @@ def resolve_sites(cloud: Cloud, targets: PowerTargets) -> tuple[str, ...]:
     ):
         for name in names:
             if name not in known:
-                valid_names = ", ".join(sorted(known))
+                valid_names = abbreviate_names(sorted(known), MAX_CHOICES)
                 raise WrongUsage(
                     Text(f"there is no {word.en} named {name}", f"没有名为 {name} 的{word.zh}"),
                     code="lab-target-unknown",
                     where=cloud.name,
-                    fix=Text(f"choose one of: {valid_names}", f"可选：{valid_names}"),
+                    fix=Text(f"choose one of: {valid_names.en}", f"可选：{valid_names.zh}"),
                 )
     chosen = [name for name, site in cloud.sites.items() if name in targets.sites or {*site.power} & {*targets.feeds}]
     return tuple(chosen)

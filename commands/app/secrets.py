@@ -11,7 +11,7 @@ from typing import Any
 
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 
 MAX_INPUT_BYTES = 64 * 1024
 STDIN = Path("-")
@@ -105,8 +105,9 @@ def print_stored(console: Console, path: Path, hosts: Sequence[str]) -> None:
     console.print_document({"ok": True, "exit_code": 0, "hosts": list(hosts)})
     stored = Text("Stored the new value; no host needs to be reconfigured.", "已保存新值；没有主机需要重新配置。")
     pending = Text(
-        f"Stored the new value. It takes effect when `govcloud deploy {path}` reconfigures {', '.join(hosts)}.",
-        f"已保存新值。执行 `govcloud deploy {path}` 重新配置 {'、'.join(hosts)} 后生效。",
+        f"Stored the new value. It takes effect when `govcloud deploy {path}` reconfigures "
+        f"{abbreviate_names(hosts).en}.",
+        f"已保存新值。执行 `govcloud deploy {path}` 重新配置 {abbreviate_names(hosts).zh} 后生效。",
     )
     console.say(pending if hosts else stored)
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 from commands.assess.tables import GRADES, Titles, make_columns
 from commands.durations import add_write_outage
 from govcloud.console import Cell, Table
-from govcloud.text import Text
-from topology.assess.labels import abbreviate_names, abbreviate_titles, label_component
+from govcloud.text import Text, abbreviate_names
+from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_titles, label_component
 from topology.assess.protection_summary import summarize_protection
 from topology.failure_model.components import ComponentKind, FailureComponent
 
@@ -72,9 +72,8 @@ def _verdict_rows(rows: Sequence[JSON], titles: Titles) -> Iterator[tuple[Cell, 
             label_component(FailureComponent(ComponentKind(row["part"]["kind"]), row["part"]["name"]))
         )
     for (tier, before, after, names), parts in alike.items():
-        label = abbreviate_names([part.en for part in parts]).en, abbreviate_names([part.zh for part in parts]).zh
         yield (
-            Text(*label),
+            abbreviate_names(parts, MAX_NAMES_SHOWN),
             tier,
             GRADES[before] if before else _NEW,
             GRADES[after],
@@ -90,7 +89,7 @@ def _server_rows(rows: Sequence[JSON]) -> Iterator[tuple[Cell, ...]]:
     for (_, site, stop, seconds), same in alike.items():
         names = [name for row in same for name in row["names"]]
         yield (
-            abbreviate_names(names),
+            abbreviate_names(names, MAX_NAMES_SHOWN),
             site,
             str(len(names)),
             add_write_outage(Text(**same[0]["meaning"]), seconds, stop=stop),
@@ -113,4 +112,7 @@ def list_change_notes(since: TopologyComparison) -> Iterator[Text]:
             f"{len(moved)} 个子网的地址将改变：{names.zh}",
         )
     if owed := document["drills_owed"]:
-        yield Text(f"drills to repeat after this change: {', '.join(owed)}", f"需重新演练：{'、'.join(owed)}")
+        yield Text(
+            f"drills to repeat after this change: {abbreviate_names(owed).en}",
+            f"需重新演练：{abbreviate_names(owed).zh}",
+        )

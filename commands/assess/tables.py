@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from commands.durations import format_duration
 from govcloud.console import Cell, Table
-from govcloud.text import Text
-from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_names, abbreviate_titles, label_component
+from govcloud.text import Text, abbreviate_names
+from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_titles, label_component
 from topology.derived.protection import ProtectionState
 from topology.derived.service_kind import get_kind_spec
 from topology.failure_model.components import ComponentKind, FailureComponent
@@ -110,8 +110,7 @@ def label_failures(failures: Sequence[Sequence[JSON]], titles: Titles) -> Text:
         sites = list(dict.fromkeys(one["site"] for one in hosts))
         return Text(f"a server at {' or '.join(sites)} of {who.en}", f"{'或'.join(sites)} 的一台服务器（{who.zh}）")
     first = [format_failure_name(parts[:1], titles) for parts in failures]
-    en, zh = abbreviate_names([text.en for text in first]), abbreviate_names([text.zh for text in first])
-    return Text(en.en, zh.zh)
+    return abbreviate_names(first, MAX_NAMES_SHOWN)
 
 
 def _failure_cells(row: JSON, kinds: Mapping[str, str]) -> Iterator[Cell]:

@@ -11,7 +11,7 @@ from commands.durations import format_duration
 from commands.tables import run_tables
 from commands.terminal import ConsoleTerminal
 from govcloud.console import Cell, Console, Table
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 
 if TYPE_CHECKING:
     from playbooks.controller.progress import PlayBoard, PlayProgress
@@ -103,7 +103,7 @@ def _play_row(play: PlayProgress) -> tuple[Cell, ...]:
         _STATES[play.state],
         str(play.ok or "-"),
         str(play.changed or "-"),
-        ", ".join(play.failed) or "-",
+        abbreviate_names(play.failed or ["-"]),
         _describe_progress(play) or play.now[:MAX_TASK_NAME_LENGTH],
     )
 
@@ -118,8 +118,8 @@ def _describe_progress(play: PlayProgress) -> str:
 
 def _progress_line(play: PlayProgress) -> Text:
     now = f"{play.now} ({_describe_progress(play)})" if play.progress else play.now
-    failed = ", ".join(play.failed) or "0"
+    failed = abbreviate_names(play.failed or ["0"])
     return Text(
-        f"{play.name}: {play.hosts} hosts, {play.ok} ok, {play.changed} changed, failed {failed}: {now}",
-        f"{play.name}：主机 {play.hosts}，正常 {play.ok}，变更 {play.changed}，失败 {failed}：{now}",
+        f"{play.name}: {play.hosts} hosts, {play.ok} ok, {play.changed} changed, failed {failed.en}: {now}",
+        f"{play.name}：主机 {play.hosts}，正常 {play.ok}，变更 {play.changed}，失败 {failed.zh}：{now}",
     )

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.drill.events import NOT_MEASURED, format_longest_outage
 from govcloud.console import Table
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 
 if TYPE_CHECKING:
     from dr_drills.workloads.attempts import Attempt
@@ -111,7 +111,4 @@ def _format_losses(counts: Mapping[str, Any] | None) -> Text | str:
 
 
 def _list_titles(entries: Iterable[Mapping[str, Any]]) -> Text:
-    titles = [entry["title"] for entry in entries]
-    more = " …" if len(titles) > MAX_NAMED else ""
-    en, zh = ([title[language] for title in titles[:MAX_NAMED]] for language in ("en", "zh"))
-    return Text(", ".join(en) + more, "、".join(zh) + more)
+    return abbreviate_names((Text(entry["title"]["en"], entry["title"]["zh"]) for entry in entries), MAX_NAMED)

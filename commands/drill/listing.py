@@ -7,12 +7,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from textwrap import fill
+from textwrap import TextWrapper
 from typing import TYPE_CHECKING
 
 from commands.drill.tables import drill_table, scenario_table
 from govcloud.console import Console, Table
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from topology.language.time_zones import drill_calendars, to_local_time
 from topology.model.values import duration
 
@@ -81,8 +81,9 @@ def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> T
         *(FAILURE_LABELS[kind] for kind in kinds),
         Text("next due", "下次到期"),
     )
+    wrap = TextWrapper(NAMES_WIDTH, break_on_hyphens=False, break_long_words=False).fill
     rows = tuple(
-        (fill(", ".join(names), NAMES_WIDTH, break_on_hyphens=False, break_long_words=False), *cells)
+        (Text(*(wrap(text.replace("、", ", ")) for text in abbreviate_names(names, MAX_CHOICES))), *cells)
         for cells, names in groups.items()
     )
     overdue = sum(one.is_overdue for one in coverage)

@@ -23,7 +23,7 @@ from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from dr_drills.workloads.transaction_clients import TransactionClient
 from dr_drills.workloads.waiting import POLL_INTERVAL_S, find_healthy_since, find_last_acknowledged_time
 from dr_drills.workloads.workload_runner import WorkloadRunner
-from govcloud.text import Text, make_printable
+from govcloud.text import Text, abbreviate_names, make_printable
 
 BASELINE_GATE = "applications"
 """The id of the `gate` event that names the applications that were down before the run changed anything."""
@@ -323,5 +323,5 @@ def _find_heal_start_s(events: Sequence[Event]) -> float:
 
 
 def _describe_wait(clients: Sequence[TransactionClient]) -> Text:
-    titles = [client.application.title for client in clients]
-    return Text(f"waiting for {', '.join(one.en for one in titles)}", f"正在等待{'、'.join(one.zh for one in titles)}")
+    titles = abbreviate_names(client.application.title for client in clients)
+    return Text(f"waiting for {titles.en}", f"正在等待{titles.zh}")

@@ -8,7 +8,7 @@ from dr_drills.drills.run_errors import build_monitoring_lost_error, build_stop_
 from dr_drills.workloads.attempts import Attempt
 from dr_drills.workloads.waiting import RunningClients, find_last_acknowledged_time
 from govcloud.errors import GovcloudError
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 
 MAX_CLIENT_SILENCE_S = 15.0
 """After this long without any result, a test client counts as broken. A database client has one every second."""
@@ -34,9 +34,10 @@ class ClientOutageLimit:
     def __call__(self) -> GovcloudError | None:
         now_s, limits = self._seconds(), self._map_limits()
         attempts = {name: self._clients.attempts(name) for name in limits}
-        if silent := ", ".join(name for name, of in attempts.items() if self._is_silent(of[-1] if of else None, now_s)):
+        if names := [name for name, of in attempts.items() if self._is_silent(of[-1] if of else None, now_s)]:
+            silent = abbreviate_names(names)
             return build_monitoring_lost_error(
-                Text(f"these test clients report no results: {silent}", f"以下测试客户端没有任何结果：{silent}")
+                Text(f"these test clients report no results: {silent.en}", f"以下测试客户端没有任何结果：{silent.zh}")
             )
         served = {name: max(self._began_s, find_last_acknowledged_time(of) or 0.0) for name, of in attempts.items()}
         down = {name: limits[name] for name, served_s in served.items() if now_s - served_s > limits[name]}

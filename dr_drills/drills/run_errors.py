@@ -8,7 +8,7 @@ from pathlib import Path
 from dr_drills.failover.next_steps import RECOVER_HINT
 from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed
-from govcloud.text import Text, make_printable
+from govcloud.text import Text, abbreviate_names, make_printable
 
 
 def build_verdict_reason(error: BaseException) -> Mapping[str, str]:
@@ -26,10 +26,10 @@ def build_baseline_error(folder: Path, failures: Mapping[str, str], applications
     what = Text("the drill was refused: it has no test client", "演练被拒绝：没有可用的测试客户端")
     if failures:
         first, detail = next(iter(failures.items()))
-        names, example = ", ".join(failures), make_printable(f"{first}: {detail}")
+        names, example = abbreviate_names(failures), make_printable(f"{first}: {detail}")
         what = Text(
-            f"the drill was refused before any fault, because requests are already failing: {names} ({example})",
-            f"请求已在失败，演练在注入任何故障之前被拒绝：{names}（{example}）",
+            f"the drill was refused before any fault, because requests are already failing: {names.en} ({example})",
+            f"请求已在失败，演练在注入任何故障之前被拒绝：{names.zh}（{example}）",
         )
     fix = Text("check the cloud and its load first: govcloud status", "请先检查云的状态与负载：govcloud status")
     if options := " ".join(f"--exclude-application {name}" for name in applications):
@@ -63,11 +63,11 @@ def build_rejoin_error(findings: Sequence[str], waited_s: float, next_step: Text
 
 def build_real_failure_error(down: Mapping[str, Text]) -> OutcomeUnknown:
     """Return the error that stops a drill after a real failure. `down` has each failed host or service's error."""
-    names, first = ", ".join(down), next(iter(down.values()))
+    names, first = abbreviate_names(down), next(iter(down.values()))
     return OutcomeUnknown(
         Text(
-            f"the drill was stopped because of a failure that it did not inject: {names} ({first.en})",
-            f"出现了并非由演练注入的故障，演练已中止：{names}（{first.zh}）",
+            f"the drill was stopped because of a failure that it did not inject: {names.en} ({first.en})",
+            f"出现了并非由演练注入的故障，演练已中止：{names.zh}（{first.zh}）",
         ),
         code="drill-real-failure",
         fix=RECOVER_HINT,
@@ -75,11 +75,11 @@ def build_real_failure_error(down: Mapping[str, Text]) -> OutcomeUnknown:
 
 
 def build_stop_limit_error(limits_s: Mapping[str, float]) -> OutcomeUnknown:
-    names = ", ".join(f"{client} ({limit_s:g} s)" for client, limit_s in limits_s.items())
+    names = abbreviate_names(f"{client} ({limit_s:g} s)" for client, limit_s in limits_s.items())
     return OutcomeUnknown(
         Text(
-            f"the drill was stopped because clients were down for longer than stop_if_down allows: {names}",
-            f"客户端中断时间超过 stop_if_down，演练已中止：{names}",
+            f"the drill was stopped because clients were down for longer than stop_if_down allows: {names.en}",
+            f"客户端中断时间超过 stop_if_down，演练已中止：{names.zh}",
         ),
         code="drill-stop-limit-reached",
         fix=RECOVER_HINT,

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from govcloud.errors import WrongUsage
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from topology.model import Cloud
 
 
 def require_known_target(cloud: Cloud, kind: str, name: str, known: Collection[str]) -> None:
     """Raise WrongUsage unless `name` is one of the cloud's targets of this kind, such as `service` or `link`."""
     if name not in known:
-        names = ", ".join(known)
+        names = abbreviate_names(known, MAX_CHOICES)
         raise WrongUsage(
             Text(f"unknown {kind}: {name}", f"没有名为 {name} 的 {kind}"),
             code="drill-target-unknown",
             where=cloud.name,
-            fix=Text(f"choose one of: {names}", f"可选：{names}"),
+            fix=Text(f"choose one of: {names.en}", f"可选：{names.zh}"),
         )
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed, WrongUsage
-from govcloud.text import Text, make_printable
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names, make_printable
 from topology.derived.production_faults import find_production_obstacle
 from topology.model import Cloud
 
@@ -35,11 +35,11 @@ def _describe(english: str, chinese: str, failures: Failures) -> Text:
 
 
 def build_unknown_target_error(fault: ActiveFault, known: Iterable[str]) -> WrongUsage:
-    names = ", ".join(known)
+    names = abbreviate_names(known, MAX_CHOICES)
     return WrongUsage(
         Text(f"unknown {fault.kind}: {fault.name}", f"没有名为 {fault.name} 的 {fault.kind}"),
         code="drill-target-unknown",
-        fix=Text(f"choose one of: {names}", f"可选：{names}"),
+        fix=Text(f"choose one of: {names.en}", f"可选：{names.zh}"),
     )
 
 

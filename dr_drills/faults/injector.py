@@ -21,7 +21,7 @@ from dr_drills.faults.sessions import AgentSessions, SshAgentSessions, read_agen
 from govcloud.errors import GovcloudError
 from govcloud.parallel import BackgroundCalls, NoAnswer, Unknown, call_parallel, convert_failure
 from govcloud.polling import poll
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from inventories.fences import site_networks
 from inventories.fleet import Fleet
 from inventories.loading import LoadedInventory
@@ -158,14 +158,6 @@ class HostFaultInjector:
     def get_evidence(self, fault: ActiveFault) -> dict[str, Any]:
         """Return, as JSON values, how the effect of an injected fault was verified."""
         return dict(self._prepared[fault].evidence)
-
-    def is_host_unreachable(self, host: str) -> bool:
-        """Return whether a fault of this injector keeps the controller from logging in to a host."""
-        return any(
-            (fault.fault, fault.name) == (servers.SERVER_FAULT, host)
-            or (host in prepared.effects and fault.kind != "link" and prepared.effects[host].cut is not None)
-            for fault, prepared in self._list_injected()
-        )
 
     def is_api_unreachable(self, site: str) -> bool:
         """Return whether an active fault simulates the loss of a site, so that plans must not use its OpenStack API."""
@@ -305,8 +297,8 @@ class HostFaultInjector:
                 if time.monotonic() >= until_s:
                     raise
                 continue
-            if names := ", ".join(left):
-                raise NoAnswer(Text(f"not restored: {names}", f"尚未恢复：{names}"), code="fault-still-active")
+            if (names := abbreviate_names(left)).en:
+                raise NoAnswer(Text(f"not restored: {names.en}", f"尚未恢复：{names.zh}"), code="fault-still-active")
             return
 
     def _read_faults(self) -> set[ActiveFault]:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Protocol
 
 from govcloud.errors import WrongUsage
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from lab.hosts import cgroups
 from lab.hosts.machine import LabMachine
 
@@ -54,12 +54,14 @@ def find_machine(sites: Iterable[SiteWithHosts], name: str) -> LabMachine:
     found = [m for full, m in names if name in {full, full.partition("/")[2], m.uuid}]
     if len(found) == 1:
         return found[0]
-    choices = ", ".join(full for full, machine in names if not found or machine in found) or "-"
+    choices = abbreviate_names([full for full, machine in names if not found or machine in found] or ["-"], MAX_CHOICES)
     if found:
         what = Text(f"several sites have a host named {name}", f"多个站点有名为 {name} 的主机")
-        raise WrongUsage(what, code="lab-host-ambiguous", fix=Text(f"specify one of: {choices}", f"请指明：{choices}"))
+        raise WrongUsage(
+            what, code="lab-host-ambiguous", fix=Text(f"specify one of: {choices.en}", f"请指明：{choices.zh}")
+        )
     what = Text(f"there is no host named {name}", f"没有名为 {name} 的主机")
-    raise WrongUsage(what, code="lab-target-unknown", fix=Text(f"choose one of: {choices}", f"可选：{choices}"))
+    raise WrongUsage(what, code="lab-target-unknown", fix=Text(f"choose one of: {choices.en}", f"可选：{choices.zh}"))
 
 
 def read_host_statuses(site: str, found: Iterable[LabMachine]) -> tuple[LabHostStatus, ...]:

@@ -14,7 +14,7 @@ from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import NoAnswer, call_parallel
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from health.probes.exporter import read_host
 from health.status.upkeep import build_host_maintenance_view
 from operations.maintenance.deployed_cloud import DeployedCloud
@@ -41,11 +41,11 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
     record_installed_packages(
         home, ((system.release, *row) for system in view.systems.values() for row in system.packages.items())
     )
-    if unreachable := ", ".join(host for host in chosen if host not in view.systems):
+    if (unreachable := abbreviate_names(host for host in chosen if host not in view.systems)).en:
         cloud.note(
             Text(
-                f"these hosts were not checked for patches because their metrics are unreachable: {unreachable}",
-                f"无法读取以下主机的指标，未检查更新：{unreachable}",
+                f"these hosts were not checked for patches because their metrics are unreachable: {unreachable.en}",
+                f"无法读取以下主机的指标，未检查更新：{unreachable.zh}",
             )
         )
         # Hosts with an interrupted patch go first, because other services may be waiting for them.
@@ -57,9 +57,9 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
             {host: partial(ssh.run, host, (PATCH_TOOL, "pending"), COMMAND_TIMEOUT_S) for host in hosts},
             COMMAND_TIMEOUT_S,
         )
-        if held := ", ".join(host for host in hosts if pending[host] == ""):
+        if (held := abbreviate_names(host for host in hosts if pending[host] == "")).en:
             cloud.note(
-                Text(f"apt is holding back package upgrades on {held}", f"apt 暂缓了以下主机的软件包升级：{held}")
+                Text(f"apt is holding back package upgrades on {held.en}", f"apt 暂缓了以下主机的软件包升级：{held.zh}")
             )
         if not (hosts := [host for host in hosts if pending[host] != ""]):
             return None

@@ -18,7 +18,7 @@ from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.parallel import Unknown, call_parallel
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
@@ -180,9 +180,11 @@ def _find_stanzas(hosts: HostRegistry, name: str, repository: str) -> dict[str, 
 
 
 def build_choice_error(option: str, names: list[str]) -> WrongUsage:
-    listed = ", ".join(names) or "-"
+    listed = abbreviate_names(names or ["-"], MAX_CHOICES)
     return WrongUsage(
-        Text(f"specify one of: {listed}", f"请指定其中之一：{listed}"), code="option-choice-required", where=option
+        Text(f"specify one of: {listed.en}", f"请指定其中之一：{listed.zh}"),
+        code="option-choice-required",
+        where=option,
     )
 
 

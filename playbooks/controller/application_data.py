@@ -14,7 +14,7 @@ from typing import Any
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.files import write_atomically
 from govcloud.home import StateDirectory
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from stacks.rollout.stack_index import known_stacks
 from topology.derived.applications import list_applications
 from topology.model import Cloud
@@ -151,7 +151,7 @@ def plan_data_changes(cloud: Cloud, home: StateDirectory, retire: Collection[str
 
 
 def _build_unknown_name_error(name: str, undeclared: list[str]) -> WrongUsage:
-    listed = ", ".join(undeclared) or "-"
+    listed = abbreviate_names(undeclared or ["-"], MAX_CHOICES)
     return WrongUsage(
         Text(
             f"{name} is not a deployed database or S3 account that the topology no longer declares",
@@ -160,8 +160,8 @@ def _build_unknown_name_error(name: str, undeclared: list[str]) -> WrongUsage:
         code="retire-data-unknown",
         where="--retire-data",
         fix=Text(
-            f"first remove it from the application's `needs`; the names that can be retired are: {listed}",
-            f"请先将其从应用的 `needs` 中移除；可停用的名称：{listed}",
+            f"first remove it from the application's `needs`; the names that can be retired are: {listed.en}",
+            f"请先将其从应用的 `needs` 中移除；可停用的名称：{listed.zh}",
         ),
     )
 

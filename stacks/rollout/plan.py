@@ -9,7 +9,7 @@ from enum import StrEnum
 from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, StateMissing
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from stacks.engine.events import Op, ResourceChange
 from stacks.messages import deduplicate_errors
 from stacks.rollout.effects import AffectedServers, ServerEffect
@@ -236,13 +236,13 @@ def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:
     if moved := [affected for affected in report.impossible_changes if affected.rule.field == "address"]:
         yield _address_change_error(moved)
     for affected in (affected for affected in report.impossible_changes if affected not in moved):
-        field, names = affected.rule.field, ", ".join(server.name for server in affected.servers)
+        field, names = affected.rule.field, abbreviate_names(server.name for server in affected.servers)
         current, wanted = getattr(affected.was, field), getattr(affected.wanted, field)
         yield GateRefused(
             Text(
-                f"{names}: cannot reduce {field} from {current} to {wanted}: a disk in use cannot shrink; nothing was"
-                " changed",
-                f"{names}：{field} 无法从 {current} 改为 {wanted}：使用中的磁盘不能缩小；未做任何修改",
+                f"{names.en}: cannot reduce {field} from {current} to {wanted}: a disk in use cannot shrink;"
+                " nothing was changed",
+                f"{names.zh}：{field} 无法从 {current} 改为 {wanted}：使用中的磁盘不能缩小；未做任何修改",
             ),
             code="disk-shrink-refused",
             where=affected.owner,
@@ -267,13 +267,13 @@ def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:
 
 
 def _address_change_error(moved: list[AffectedServers]) -> GateRefused:
-    listed = ", ".join(
+    listed = abbreviate_names(
         f"{affected.servers[0].name} {affected.was.address} -> {affected.wanted.address}" for affected in moved
     )
     return GateRefused(
         Text(
-            f"the addresses of running servers would change: {listed}; nothing was changed",
-            f"运行中的服务器将改变地址：{listed}；未做任何修改",
+            f"the addresses of running servers would change: {listed.en}; nothing was changed",
+            f"运行中的服务器将改变地址：{listed.zh}；未做任何修改",
         ),
         code="server-address-change",
         fix=Text(

@@ -12,7 +12,7 @@ from itertools import zip_longest
 from threading import Event
 
 from govcloud.errors import GovcloudError, OutsideFailed
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from stacks.engine.events import RunOutcome
 from stacks.rollout.effects import RESTARTING_EFFECTS, AffectedServers, StackServer
 from stacks.rollout.plan import PlanReport, StackPlan
@@ -108,11 +108,12 @@ def _group_by_owner(touched: Iterable[AffectedServers]) -> Mapping[str, list[Sta
 
 
 def _restart_stopped_error(service: str, remaining: Sequence[str], cause: GovcloudError) -> OutsideFailed:
-    names = ", ".join(remaining) or "-"
+    names = abbreviate_names(remaining or ["-"])
     return OutsideFailed(
         Text(
-            f"the rolling restart was stopped to keep the other servers up: {cause.what.en}; not yet changed: {names}",
-            f"已停止，以免更多服务器停机：{cause.what.zh}；尚未变更：{names}",
+            f"the rolling restart was stopped to keep the other servers up: {cause.what.en}; "
+            f"not yet changed: {names.en}",
+            f"已停止，以免更多服务器停机：{cause.what.zh}；尚未变更：{names.zh}",
         ),
         code="rolling-restart-stopped",
         where=service,

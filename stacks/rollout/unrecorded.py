@@ -7,14 +7,12 @@ from dataclasses import dataclass
 from itertools import groupby
 
 from govcloud.errors import GateRefused, GovcloudError, StateMissing
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from stacks.rollout.claims import PROJECT, ExistingObject, ReadClaims, SiteClaims
 from stacks.rollout.owners import parse_owner
 from stacks.rollout.records import BuildRecord
 from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
-
-MAX_LISTED_NAMES = 5
 
 
 @dataclass(frozen=True)
@@ -118,7 +116,7 @@ def _describe_deployed_cloud(cloud: str, new: UnrecordedStacks) -> Text:
 
 
 def _describe_deployed_stacks(deployed: Sequence[Shard]) -> Text:
-    listed = _abbreviate_names([shard.stack for shard in deployed])
+    listed = abbreviate_names([shard.stack for shard in deployed])
     return Text(
         f"these stacks are already deployed, but this machine has no state for them: {listed.en}",
         f"以下堆栈已经部署，但本机没有其状态：{listed.zh}",
@@ -141,7 +139,7 @@ def _name_conflicts(conflicts: Sequence[tuple[Shard, ExistingObject]]) -> dict[s
 
 
 def _name_conflict_error(where: str, type_: str, names: Sequence[str], owner_name: str) -> GateRefused:
-    listed, kind = _abbreviate_names(names), Text("project", "项目") if type_ == PROJECT else Text("network", "网络")
+    listed, kind = abbreviate_names(names), Text("project", "项目") if type_ == PROJECT else Text("network", "网络")
     of = Text(f"owned by {owner_name}", f"属于 {owner_name}") if owner_name else Text("owner unknown", "归属不明")
     what = Text(
         f"the name is already in use, so nothing was created or adopted: {kind.en} {listed.en}, {of.en}",
@@ -151,8 +149,3 @@ def _name_conflict_error(where: str, type_: str, names: Sequence[str], owner_nam
         "use another name in the topology, or rename the existing object", "请在拓扑中改用其他名称，或重命名现有对象"
     )
     return GateRefused(what, code="resource-name-taken", where=where, fix=fix)
-
-
-def _abbreviate_names(names: Sequence[str]) -> Text:
-    shown, more = ", ".join(names[:MAX_LISTED_NAMES]), len(names) - MAX_LISTED_NAMES
-    return Text(f"{shown} and {more} more", f"{shown} 等 {len(names)} 个") if more > 0 else Text(shown, shown)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.assess.subjects import AssessedSubject
 from topology.failure_model.components import ComponentKind, FailureComponent, FailureEffect
 from topology.failure_model.hosts import HostGroup
@@ -49,13 +49,6 @@ def label_hosts(hosts: HostGroup, subject: AssessedSubject, titles: Mapping[str,
     return Text(f"any server of {owner.en} at {hosts.site}", f"{hosts.site} 的任一服务器（{owner.zh}）")
 
 
-def abbreviate_names(names: Sequence[str]) -> Text:
-    """Return a list of names shortened for display, such as `a, b, c and 4 more`."""
-    return abbreviate_titles(names, {})
-
-
 def abbreviate_titles(names: Sequence[str], titles: Mapping[str, Text], limit: int = MAX_NAMES_SHOWN) -> Text:
     """Return a list of names shortened to `limit` entries. A name that is in `titles` is shown by its title."""
-    shown, more = [titles.get(name) or Text(name, name) for name in names[:limit]], len(names) - limit
-    en, zh = ", ".join(one.en for one in shown), "、".join(one.zh for one in shown)
-    return Text(f"{en} and {more} more", f"{zh} 等 {len(names)} 项") if more > 0 else Text(en, zh)
+    return abbreviate_names((titles.get(name) or name for name in names), limit)

@@ -9,7 +9,7 @@ from datetime import date
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.assess.comparison import TopologyComparison
 from topology.changes.baseline import checkout_baseline
 from topology.changes.judge import StackPlanner
@@ -122,17 +122,17 @@ def _list_earlier_findings(baseline: Path, today: date, comparison: TopologyComp
 
 def _find_unmatched(findings: Sequence[Finding], known: Sequence[Finding]) -> Iterator[Finding]:
     """Yield the findings that are not in `known`. Two findings match if they share a rule and a path or message."""
-    at_path = Counter((finding.id, finding.path) for finding in findings)
+    at_path = Counter((finding.id, finding.severity, finding.path) for finding in findings)
     left = Counter[tuple[str, Text]]()
     for finding in known:
-        if at_path[finding.id, finding.path]:
-            at_path[finding.id, finding.path] -= 1
+        if at_path[finding.id, finding.severity, finding.path]:
+            at_path[finding.id, finding.severity, finding.path] -= 1
         else:
             left[finding.id, finding.message] += 1
     for finding in findings:
         key = finding.id, finding.message
-        if at_path[finding.id, finding.path]:
-            at_path[finding.id, finding.path] -= 1
+        if at_path[finding.id, finding.severity, finding.path]:
+            at_path[finding.id, finding.severity, finding.path] -= 1
             if left[key]:
                 left[key] -= 1
             else:
@@ -143,10 +143,8 @@ def _summarize_changes(name: str, revision: str, old: int, fixed: Sequence[Findi
     if old:
         yield Text(f"{name}: {old} finding(s) already existed at {revision}", f"{name}：{old} 条在 {revision} 时已存在")
     if fixed:
-        listed = [f"{finding.id} {finding.path}" for finding in fixed[:MAX_LISTED]]
-        more = len(fixed) - len(listed)
-        tail = (f" and {more} more", f" 等 {len(fixed)} 条") if more else ("", "")
-        yield Text(f"{name}: fixed: {', '.join(listed)}{tail[0]}", f"{name}：已解决：{'、'.join(listed)}{tail[1]}")
+        listed = abbreviate_names((f"{finding.id} {finding.path}" for finding in fixed), MAX_LISTED)
+        yield Text(f"{name}: fixed: {listed.en}", f"{name}：已解决：{listed.zh}")
     broken = any(finding.severity is Severity.ERROR for finding in fixed)
     if broken:
         yield Text(

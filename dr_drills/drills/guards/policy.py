@@ -12,7 +12,7 @@ from dr_drills.drills.guards.stop_switch import open_stop_switch
 from dr_drills.drills.planning import PlannedDrill
 from govcloud.errors import GateRefused
 from govcloud.polling import poll
-from govcloud.text import Text
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from health.status.report import check_health
 from stacks.budget import uniform_budget
 from topology.derived.applications import list_applications
@@ -174,11 +174,12 @@ def _check_enabled(cloud: Cloud) -> Iterator[GateRefused]:
 
 def _check_consents(cloud: Cloud, impact: DrillImpact) -> Iterator[GateRefused]:
     if missing := list_missing_consents(cloud, impact):
-        names, lines = [one.name for one in missing], "".join(f"\n     {one.instruction}" for one in missing)
+        names = abbreviate_names((one.name for one in missing), MAX_CHOICES)
+        lines = "".join(f"\n     {one.instruction}" for one in missing[:MAX_CHOICES])
         yield GateRefused(
             Text(
-                f"this drill would affect services or applications that have not opted in to it: {', '.join(names)}",
-                f"该演练会影响尚未许可此类演练的服务或应用：{'、'.join(names)}",
+                f"this drill would affect services or applications that have not opted in to it: {names.en}",
+                f"该演练会影响尚未许可此类演练的服务或应用：{names.zh}",
             ),
             code="drill-not-opted-in",
             where=cloud.name,

@@ -1,29 +1,9 @@
-"""The interface of journal storage, and the errors raised when another govcloud process holds the drill lock."""
+"""The errors raised when another govcloud process holds the drill lock."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Protocol
-
-from dr_drills.evidence.journal.event import Event
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-
-
-class JournalStore(Protocol):
-    """Storage for the hash-chained events of one run, with one writer at a time."""
-
-    @property
-    def name(self) -> str: ...
-
-    def lines(self) -> bytes:
-        """Return the run's stored journal, one JSON line per event, in order; empty if it has no events."""
-
-    def write(self, events: Sequence[Event]) -> None:
-        """Append events durably. Raises GovcloudError on failure."""
-
-    def close(self) -> None:
-        """Release the writer's lock."""
 
 
 class Held(GateRefused):

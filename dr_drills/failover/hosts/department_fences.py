@@ -15,7 +15,7 @@ from threading import Lock
 
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.parallel import BackgroundCalls
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from inventories.fences import SiteNetworks, render_expiring_block
 from inventories.fleet import Host
 
@@ -49,12 +49,12 @@ class DepartmentFences:
         calls, until = self._start_commands(site, argv), time.monotonic() + REMOVAL_WAIT_S
         yield
         failed = {name for name, result in calls.collect(until - time.monotonic()).items() if result is not None}
-        if names := ", ".join(sorted(failed | calls.pending)):
+        if (names := abbreviate_names(sorted(failed | calls.pending))).en:
             self._note(
                 Text(
-                    f"{names} did not confirm that the fence around {site} is lifted; "
+                    f"{names.en} did not confirm that the fence around {site} is lifted; "
                     f"their rules expire within {BLOCK_DURATION_S // 60} minutes",
-                    f"{names} 未确认已解除对 {site} 的隔离；其规则将在 {BLOCK_DURATION_S // 60} 分钟内自行失效",
+                    f"{names.zh} 未确认已解除对 {site} 的隔离；其规则将在 {BLOCK_DURATION_S // 60} 分钟内自行失效",
                 )
             )
 

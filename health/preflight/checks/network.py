@@ -6,13 +6,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 from ipaddress import IPv4Network
 
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from health.preflight.check import PreflightCheck, PreflightFinding, failed, passed, unknown
 from health.preflight.facts import SiteFacts, SiteNetwork, SiteSubnet, TakenName, TrialResult, require_fact
 from health.preflight.requirements import EdgeNetwork, SiteRequirements, trial_name
 from stacks.rollout.owners import parse_owner
 
-MAX_NAMES_SHOWN = 5
 PROVIDER_NETWORK = Text("the provider's external network", "服务商的外部网络")
 
 
@@ -230,11 +229,11 @@ def _check_names_and_ranges(needs: SiteRequirements, facts: SiteFacts) -> Iterat
 
 def _missing_state_finding(cloud: str, ours: list[TakenName]) -> PreflightFinding:
     """Return the finding for OpenStack objects that are tagged as this cloud's but missing from the local state."""
-    listed = _abbreviate_names([existing.name for existing in ours])
+    listed = abbreviate_names([existing.name for existing in ours])
     return failed(
         Text(
-            f"these objects are already deployed, but missing from this machine's state: {listed}",
-            f"已经部署，但本机没有其状态：{listed}",
+            f"these objects are already deployed, but missing from this machine's state: {listed.en}",
+            f"已经部署，但本机没有其状态：{listed.zh}",
         ),
         Text(f"the state of {cloud}, or unused names", f"{cloud} 的状态，或未被占用的名称"),
         fix=Text(
@@ -245,17 +244,13 @@ def _missing_state_finding(cloud: str, ours: list[TakenName]) -> PreflightFindin
 
 
 def _name_conflict_finding(kind: str, names: list[str]) -> PreflightFinding:
-    listed = _abbreviate_names(names)
+    listed = abbreviate_names(names)
     return failed(
-        Text(f"these {kind} names are already in use: {listed}", f"已被他人占用的名称：{kind} {listed}"),
+        Text(f"these {kind} names are already in use: {listed.en}", f"已被他人占用的名称：{kind} {listed.zh}"),
         Text("unused names: the existing objects do not belong to this cloud", "未被占用的名称：现有对象不属于本云"),
         Text("rename or delete the existing objects if they are unused", "若现有对象无人使用，请将其改名或删除"),
-        Text(f"choose other names for {listed}", f"请更换名称：{listed}"),
+        Text(f"choose other names for {listed.en}", f"请更换名称：{listed.zh}"),
     )
-
-
-def _abbreviate_names(names: list[str]) -> str:
-    return ", ".join(names[:MAX_NAMES_SHOWN]) + (" ..." if len(names) > MAX_NAMES_SHOWN else "")
 
 
 def _check_overlaps(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:

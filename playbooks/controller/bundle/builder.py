@@ -16,7 +16,7 @@ from typing import Any
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.locks import try_lock
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from playbooks.controller.bundle import locks, sums
 from playbooks.controller.bundle.apt import APT_CONFIG_DIR, Apt
 from playbooks.controller.bundle.artifacts import ARTIFACTS_FOLDER, fetch_artifact
@@ -114,10 +114,10 @@ def verify_bundle(folder: Path) -> dict[str, str]:
     listed = sums.read_checksums(folder)
     damaged = sums.find_mismatches(listed, sums.compute_checksums(folder)) if listed else [sums.CHECKSUM_FILE]
     if damaged:
-        names = ", ".join(damaged[:5]) + (" ..." if len(damaged) > 5 else "")
+        names = abbreviate_names(damaged)
         what = Text(
-            f"the bundle is corrupt; {len(damaged)} file(s) do not match its checksum list: {names}",
-            f"软件包目录已损坏，{len(damaged)} 个文件：{names}",
+            f"the bundle is corrupt; {len(damaged)} file(s) do not match its checksum list: {names.en}",
+            f"软件包目录已损坏，{len(damaged)} 个文件：{names.zh}",
         )
         fix = Text(
             "run govcloud bundle --refresh, or copy the bundle to this machine again",

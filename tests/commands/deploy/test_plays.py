@@ -59,7 +59,7 @@ def test_plays_table_shows_failed_hosts_by_name() -> None:
     table = plays_table((PlayProgress("Base", 2, "running", "Install", 3, 1, ("b",)),))
 
     assert table.rows[0][0] == "Base"
-    assert table.rows[0][-2:] == ("b", "Install")
+    assert table.rows[0][-2:] == (("b", "b"), "Install")
 
 
 def test_watch_plays_ends_with_its_block() -> None:

@@ -31,12 +31,14 @@ def print_list(topology: Path, *, as_json: bool) -> tuple[str, str]:
 
 
 def test_coverage_of_a_large_city_fits_on_a_screen(topology: Path) -> None:
-    """Every application is named, and those with the same results share a row."""
+    """Applications with the same results share a row, and only the JSON names them all."""
     store_run(topology, "in-lab", encode_events(build_run()))
     lines = print_list(topology, as_json=False)[0].rpartition("\n\n")[2].splitlines()
     words = {word.strip(",") for line in lines for word in line.split()}
 
-    assert {one.name for one in list_applications(load_cloud(topology))} <= words
+    names = {one.name for one in list_applications(load_cloud(topology))}
+    assert 0 < len(names & words) < 24
+    assert names <= set(print_list(topology, as_json=True)[0].split('"'))
     assert len(lines) < 45
     assert max(len(line.rstrip()) for line in lines) <= 132
 

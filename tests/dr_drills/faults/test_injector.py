@@ -107,7 +107,6 @@ def test_site_cut_is_seen_and_healed_by_another_controller(cloud: SimulatedCloud
     first, second = cloud.create_injector(), cloud.create_injector()
     first.inject(*SITE_CUT)
     assert cloud.list_cut() == list_hosts("south") == set(first.get_evidence(SITE_CUT)["hosts"])
-    assert {name for name in cloud.hosts if first.is_host_unreachable(name)} == list_hosts("south")
     assert [site for site in ("north", "south", "away") if first.is_api_unreachable(site)] == ["south"]
 
     cloud.silent = list_hosts("south")
@@ -128,7 +127,6 @@ def test_partition_cuts_both_sites_but_not_their_apis_or_spared_hosts(cloud: Sim
     injector.inject(*links[0])
     assert cloud.list_cut() == list_hosts("north", "south") - {DNS}
     assert not injector.is_api_unreachable("north")
-    assert not injector.is_host_unreachable(DATABASE)
     injector.end_faults()
     assert wait_until(lambda: not cloud.list_cut(), 5.0, 0.01)
 
