@@ -9,7 +9,8 @@ from commands import options as o
 from commands.app.group import applications
 from commands.deploy import options as m
 from commands.drill import handbook
-from commands.drill.group import drill
+from commands.drill.group import approve, drill, vouch
+from commands.drill.report_group import report
 from commands.flow.group import register_flow_commands
 from commands.help.texts import ROOT_HELP
 from commands.lab.group import lab
@@ -20,22 +21,22 @@ from commands.registration import (
     Version,
     command,
     create_app,
-    create_group,
     run_and_exit,
 )
 from commands.secrets_group import secrets
 from commands.state.group import state
 from commands.terminal import create_terminal
-from commands.usage.group import register_usage_commands
+from commands.usage.group import Minutes, register_usage_commands
 from govcloud.console import Console
 from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
-report = create_group("report")
 for _group in (handbook.commands, applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
 register_usage_commands(app)
 register_flow_commands(app)
+command(app, "approve")(approve)
+command(app, "vouch")(vouch)
 
 
 def main() -> None:
@@ -90,13 +91,15 @@ def assess(
     shape: o.OutputFormat = o.Format.TEXT,
     to: o.OutputFiles = [],
     base: o.BaseRevision = None,
-    html: o.HtmlFile = None,
+    html: o.OlderHtmlFile = None,
     opened: o.OpenInBrowser = False,
 ) -> int:
     from commands.assess import run as c
     from commands.assess.formats import OutputOptions
 
-    return c.assess(console, path, base, OutputOptions(shape, tuple(to), html, open_browser=opened))
+    page = next((file for file in reversed(to) if file.suffix == ".html"), html)
+    files = tuple(file for file in to if file.suffix != ".html")
+    return c.assess(console, path, base, OutputOptions(shape, files, page, open_browser=opened))
 
 
 @command(app, "plan")
@@ -249,7 +252,7 @@ def restore(
     yes: o.Yes = False,
     rebuild: o.Rebuild = False,
     rehearse: o.Rehearse = False,
-    schedule: o.Calendar = None,
+    schedule: o.OlderCalendar = None,
     to: o.MaybeTimerFolder = None,
 ) -> int:
     from datetime import UTC, datetime
@@ -260,9 +263,9 @@ def restore(
     from operations.restore.target_time import parse_target_time
 
     restore_flags = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
-    restore_flags |= {"--rebuild": rebuild, "--beside": beside}
+    restore_flags |= {"--rebuild": rebuild, "--beside": beside, "--output": bool(to)}
     restore_flags |= {"--application": application, "--path": file, "--service": service or None}
-    c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule, "--to": to})
+    c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule})
     target_time = parse_target_time(at, datetime.now(UTC)) if at else None
     open_target = open_application if application else open_service
     with open_target(path, application or service, repository, console.note) as database_service:
@@ -344,6 +347,19 @@ def inventory(
     output_inventory(console, path, listing=listing, host=host, out=out)
 
 
+@command(app, "timers")
+def timers(
+    console: Console,
+    path: o.Topology,
+    output: o.TimerFolder = Path("timers"),
+    schedule: o.Calendar = None,
+    every: Minutes = None,
+) -> None:
+    from commands.timers import write_timers
+
+    write_timers(console, path, output, schedule, every)
+
+
 @command(app, "routes")
 def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
     import os
@@ -352,30 +368,3 @@ def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
     from inventories.routes import list_routes
 
     return console.print_report(list_routes(path, site, os.environ, console.note), routes_tables)
-
-
-@command(report, "show", "report")
-def report_show(console: Console, run: o.RunName, html: o.HtmlFile = None) -> int:
-    from commands.drill import reports as c
-
-    return c.show_report(console, run, html)
-
-
-@command(report, "metrics", "report")
-def report_metrics(console: Console, path: o.Topology) -> None:
-    from commands.drill import reports as c
-
-    c.print_metrics(console, path)
-
-
-@command(report, "verify", "report")
-def report_verify(
-    console: Console,
-    path: o.Evidence,
-    head: o.HeadFile = None,
-    head_from: o.HeadFrom = None,
-    supervisor: o.SupervisorKey = None,
-) -> int:
-    from commands.drill import reports as c
-
-    return c.verify_evidence(console, path, head, head_from, supervisor)

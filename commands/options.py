@@ -8,7 +8,9 @@ from typing import Annotated, Literal
 
 import typer
 
+from commands.default_topology import DefaultTopology
 from commands.parameters import build_argument, build_option, choose_help
+from govcloud.text import Text
 
 
 class Engine(StrEnum):
@@ -42,9 +44,14 @@ class Until(StrEnum):
     VERIFY = "verify"
 
 
-Topology = Annotated[Path, build_argument("PATH", "a topology file or folder", "拓扑文件或目录")]
-Topologies = Annotated[list[Path], build_argument("PATH...", "topology files or folders", "拓扑文件或目录")]
-MaybeTopology = Annotated[Path | None, build_argument("PATH", "a topology file or folder", "拓扑文件或目录")]
+_PATH_HELP = Text(
+    "a topology file or folder (default: GOVCLOUD_TOPOLOGY, else the one in the current folder)",
+    "拓扑文件或目录（默认取 GOVCLOUD_TOPOLOGY，其次取当前目录中的拓扑）",
+)
+Topology = Annotated[Path, build_argument("PATH", *_PATH_HELP), DefaultTopology.REQUIRED]
+Topologies = Annotated[list[Path], build_argument("PATH...", *_PATH_HELP), DefaultTopology.AS_LIST]
+MaybeTopology = Annotated[Path | None, build_argument("PATH", *_PATH_HELP), DefaultTopology.IF_FOUND]
+TopologyOrAll = Annotated[Path | None, build_argument("PATH", "a topology (default: all clouds)", "拓扑（默认所有云）")]
 Folder = Annotated[Path, build_argument("DIR", "output directory", "写入的目录")]
 BackendUrl = Annotated[
     str,
@@ -55,7 +62,7 @@ BackendUrl = Annotated[
     ),
 ]
 TopologyFolder = Annotated[
-    Path, build_option("--to", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")
+    Path, build_option("--output --to", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")
 ]
 StackName = Annotated[
     str,
@@ -85,9 +92,9 @@ OutputFormat = Annotated[Format, build_option("--format", "output format", "结�
 OutputFiles = Annotated[
     list[Path],
     build_option(
-        "--to",
-        "also write to this file; its extension sets the format: .json, .sarif, .xml (JUnit), .md (repeatable)",
-        "同时写入此文件，格式由后缀决定：.json、.sarif、.xml（JUnit）、.md（可重复）",
+        "--output --to",
+        "also write to this file: .json, .sarif, .xml (JUnit), .md or, for assess, .html (repeatable)",
+        "同时写入此文件，格式由后缀决定：.json、.sarif、.xml（JUnit）、.md，assess 另有 .html（可重复）",
         "FILE",
     ),
 ]
@@ -185,8 +192,8 @@ ApprovalFile = Annotated[
     Path | None,
     build_option(
         "--approval",
-        "approval file from `drill approve`, or a directory that contains the approval of this plan",
-        "`drill approve` 生成的批准文件；若为目录，取其中针对本计划的一份",
+        "approval file from `approve`, or a directory that contains the approval of this plan",
+        "`approve` 生成的批准文件；若为目录，取其中针对本计划的一份",
         "PATH",
     ),
 ]
@@ -195,13 +202,15 @@ ApprovedPlan = Annotated[
 ]
 ApproverName = Annotated[str, build_option("--as", "your name in the approvers file", "您在批准人文件中的名称", "NAME")]
 ApproverKey = Annotated[Path, build_option("--key", "your OpenSSH private key", "您的 OpenSSH 私钥", "FILE")]
-ApprovalTo = Annotated[Path | None, build_option("--to", "output file or directory", "写入的文件或目录", "PATH")]
+ApprovalTo = Annotated[
+    Path | None, build_option("--output --to", "output file or directory", "写入的文件或目录", "PATH")
+]
 AttestationFiles = Annotated[
     list[Path],
     build_option(
         "--vouched",
-        "power-off attestation for a lost site, from `drill vouch` (repeatable)",
-        "失效中心的断电确认，见 `drill vouch`（可重复）",
+        "power-off attestation for a lost site, from `vouch` (repeatable)",
+        "失效中心的断电确认，见 `vouch`（可重复）",
         "PATH",
     ),
 ]
@@ -234,7 +243,7 @@ Window = Annotated[
     ),
 ]
 DrillRun = Annotated[str, build_argument("RUN", "run ID, see `drill history`", "演练编号，见 `drill history`")]
-TimerFolder = Annotated[Path, build_option("--to", "output directory", "写入的目录", "DIR")]
+TimerFolder = Annotated[Path, build_option("--output --to", "output directory", "写入的目录", "DIR")]
 RefreshBundle = Annotated[
     bool,
     build_option(
@@ -254,7 +263,7 @@ MaybeHost = Annotated[
 SshExportFolder = Annotated[
     Path | None,
     build_option(
-        "--out",
+        "--output --out",
         "write addresses, private keys and SSH config to a new directory, to log in without govcloud",
         "写入新目录：地址、私钥与 ssh 配置，用于在没有本工具时登录主机",
         "DIR",
@@ -262,8 +271,10 @@ SshExportFolder = Annotated[
 ]
 RunName = Annotated[str, build_argument("RUN", "run ID or run directory", "演练编号或其目录")]
 HtmlFile = Annotated[
-    Path | None, build_option("--html", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE")
+    Path | None,
+    build_option("--output --html", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE"),
 ]
+OlderHtmlFile = Annotated[Path | None, typer.Option("--html", hidden=True)]
 Evidence = Annotated[Path, build_argument("PATH", "run directory or journal file", "演练目录或日志文件")]
 BreakGlass = Annotated[
     bool,
@@ -277,8 +288,8 @@ SignatureFiles = Annotated[
     list[Path],
     build_option(
         "--signed",
-        "signature file from `drill approve` (repeatable)",
-        "`drill approve` 生成的签名文件（可重复）",
+        "signature file from `approve` (repeatable)",
+        "`approve` 生成的签名文件（可重复）",
         "FILE",
     ),
 ]
@@ -379,6 +390,7 @@ Rehearse = Annotated[
 ]
 Calendar = Annotated[
     str | None,
-    build_option("--schedule", "write a systemd timer for the restore test", "生成恢复测试的定时器", "CALENDAR"),
+    build_option("--schedule", "when to test restores (default: weekly)", "恢复测试的时间（默认每周）", "CALENDAR"),
 ]
-MaybeTimerFolder = Annotated[Path | None, build_option("--to", "where to write the timer", "定时器写入的目录", "DIR")]
+OlderCalendar = Annotated[str | None, typer.Option("--schedule", hidden=True)]
+MaybeTimerFolder = Annotated[Path | None, typer.Option("--output", "--to", hidden=True)]

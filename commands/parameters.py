@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterable
+from pathlib import Path
 from typing import Any
 
 import typer
 
 from commands.registration import LANG
+from govcloud.errors import WrongUsage
 from govcloud.text import Text
 
 
@@ -15,8 +18,26 @@ def choose_help(en: str, zh: str) -> str:
 
 
 def build_option(name: str, en: str, zh: str, metavar: str | None = None, **limits: Any) -> Any:
-    return typer.Option(name, metavar=metavar, help=choose_help(en, zh), **limits)
+    """Return an option. `name` may be followed by older spellings, separated by spaces."""
+    return typer.Option(*name.split(), metavar=metavar, help=choose_help(en, zh), **limits)
 
 
 def build_argument(metavar: str, en: str, zh: str) -> Any:
     return typer.Argument(metavar=metavar, help=choose_help(en, zh))
+
+
+def check_extensions(files: Iterable[Path], extensions: Collection[str]) -> None:
+    """Raise WrongUsage for an --output file whose extension selects none of the command's formats."""
+    for file in files:
+        if file.suffix not in extensions:
+            known = ", ".join(extensions)
+            what = Text(
+                f"unknown output file extension; use one of {known}", f"未知的输出文件后缀；请使用 {known} 之一"
+            )
+            raise WrongUsage(what, code="output-format-unknown", where=str(file))
+
+
+def select_outputs(files: Collection[Path], **defaults: Path | None) -> list[Path | None]:
+    """Return, for each keyword, the last --output file with that extension, or else the keyword's value."""
+    check_extensions(files, [f".{extension}" for extension in defaults])
+    return list((defaults | {file.suffix[1:]: file for file in files}).values())

@@ -6,14 +6,19 @@ import inspect
 import os
 import sys
 from collections.abc import Callable
+from copy import copy
 from enum import StrEnum
 from functools import wraps
-from typing import Annotated, Any
+from itertools import dropwhile
+from typing import Annotated, Any, get_args
 
 import typer
+from typer.core import TyperArgument, TyperCommand, TyperGroup
 from typer.exceptions import TyperException
 
+from commands.default_topology import DefaultTopology, choose_topology, starts_with_topology
 from commands.help.command_help import CommandHelp
+from commands.help.sections import format_sections
 from commands.help.texts import COMMAND_HELP, GROUP_HELP
 from govcloud.console import Console, choose_language
 from govcloud.errors import GovcloudError, Interrupted, WrongUsage, convert_os_error
@@ -65,19 +70,55 @@ Version = Annotated[
 ]
 
 
+class SectionedGroup(TyperGroup):
+    """A command group whose help lists the commands by task, before the options."""
+
+    def format_help_text(self, ctx: Any, formatter: Any) -> None:
+        super().format_help_text(ctx, formatter)
+        helps = {name: one.help or "" for name, one in self.commands.items() if not one.hidden}
+        formatter.write("\n".join(format_sections(self.name or "", helps, LANG)) + "\n")
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        """Omit Typer's flat list, which cuts the summaries."""
+
+
+class GovcloudCommand(TyperCommand):
+    """A command whose optional `path` may precede other arguments. Typer alone fills them from the left."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        positional = (one for one in self.params if isinstance(one, TyperArgument))
+        arguments = list(dropwhile(lambda one: one.name != "path", positional))
+        if len(arguments) > 1 and not arguments[0].required:
+            values = self.make_parser(ctx).parse_args(list(args))[0]
+            given = [values[one.name] for one in arguments if one.name and values.get(one.name) is not None]
+            if not starts_with_topology(given, arguments[1:]):
+                shorter = copy(self)
+                shorter.params = [one for one in self.params if one is not arguments[0]]
+                return shorter.parse_args(ctx, args)
+        return super().parse_args(ctx, args)
+
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        """List the options without the older spellings of --output."""
+        shown = copy(self)
+        shown.params = [copy(one) for one in self.params]
+        for one in shown.params:
+            one.opts = ["--output"] if "--output" in one.opts else one.opts
+        TyperCommand.format_options(shown, ctx, formatter)
+
+
 def command(
-    app: typer.Typer, name: str, group: str = "", *, about: CommandHelp | None = None
-) -> Callable[[Callable[..., int | None]], Callable[..., None]]:
+    app: typer.Typer, name: str, group: str = "", *, about: CommandHelp | None = None, hidden: bool = False
+) -> Callable[[Callable[..., int | None]], Callable[..., int | None]]:
     """Register a function `(console, ...) -> exit code or None` as a command.
 
-    Its help is `about`, or else its entry in COMMAND_HELP.
+    Its help is `about`, or else its entry in COMMAND_HELP. `hidden` is for an older spelling that must keep working.
     """
     command_help = about or COMMAND_HELP[f"{group} {name}".strip()]
 
-    def register(function: Callable[..., int | None]) -> Callable[..., None]:
-        framed = _wrap_command(function)
-        app.command(name, help=command_help.text.say(LANG), epilog=_format_examples(command_help.examples))(framed)
-        return framed
+    def register(function: Callable[..., int | None]) -> Callable[..., int | None]:
+        text, examples = command_help.text.say(LANG), _format_examples(command_help.examples)
+        app.command(name, cls=GovcloudCommand, help=text, epilog=examples, hidden=hidden)(_wrap_command(function))
+        return function
 
     return register
 
@@ -86,6 +127,7 @@ def create_app(about: CommandHelp) -> typer.Typer:
     """Return the root Typer application."""
     return typer.Typer(
         name="govcloud",
+        cls=SectionedGroup,
         rich_markup_mode=None,
         pretty_exceptions_enable=False,
         help=about.text.say(LANG),
@@ -103,6 +145,7 @@ def create_group(name: str, about: CommandHelp | None = None) -> typer.Typer:
     command_help = about or GROUP_HELP[name]
     return typer.Typer(
         name=name,
+        cls=SectionedGroup,
         help=command_help.text.say(LANG),
         rich_markup_mode=None,
         epilog=_format_examples(command_help.examples),
@@ -110,6 +153,15 @@ def create_group(name: str, about: CommandHelp | None = None) -> typer.Typer:
 
 
 def _wrap_command(function: Callable[..., int | None]) -> Callable[..., None]:
+    declared = inspect.signature(function, eval_str=True).parameters.values()
+    topologies = {
+        p.name: mark for p in declared for mark in get_args(p.annotation) if isinstance(mark, DefaultTopology)
+    }
+
+    def call(console: Console, given: dict[str, Any]) -> int | None:
+        chosen = {name: given.get(name) or choose_topology(console, mark) for name, mark in topologies.items()}
+        return function(console, **given | chosen)
+
     @wraps(function)
     def framed(*, as_json: bool, lang: Lang | None, debug: bool, context: typer.Context, **given: Any) -> None:
         before = context.find_root().params
@@ -119,17 +171,14 @@ def _wrap_command(function: Callable[..., int | None]) -> Callable[..., None]:
             debug=debug or bool(before.get("debug")),
         )
         _silence_library_logs(debug=console.debug)
-        raise typer.Exit(run_command(console, lambda: function(console, **given)))
+        raise typer.Exit(run_command(console, lambda: call(console, given)))
 
     shared = [inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)]
     shared += [
         inspect.Parameter(n, inspect.Parameter.KEYWORD_ONLY, annotation=t, default=_DEFAULTS[n])
         for n, t in _GLOBAL_OPTIONS.items()
     ]
-    own = [
-        p.replace(kind=inspect.Parameter.KEYWORD_ONLY)
-        for p in inspect.signature(function, eval_str=True).parameters.values()
-    ]
+    own = [p.replace(kind=p.KEYWORD_ONLY, default=None if p.name in topologies else p.default) for p in declared]
     parameters = [*own[1:], *shared]
     framed.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # the signature Typer reads
     framed.__annotations__ = {p.name: p.annotation for p in parameters}

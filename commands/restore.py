@@ -26,7 +26,7 @@ REQUIRED_OPTIONS = (
     ("--beside", ("--application",)),
     ("--approval", ("--put-back", "--rebuild")),
     ("--schedule", ("--rehearse",)),
-    ("--to", ("--schedule",)),
+    ("--output", ("--schedule",)),
 )
 CONFLICTING_OPTIONS = (
     ("--at", "--rehearse"),
@@ -200,15 +200,9 @@ def run_restore_test(console: Console, service: RestoreService) -> int:
 def schedule_restore_test(
     console: Console, service: RestoreService, calendar: str, repository: str, folder: Path
 ) -> int:
-    from commands.timers import capture_unit_environment, write_units
-    from operations.restore.timer import build_rehearsal_units
-    from topology.language.time_zones import add_time_zone
+    from commands.timers import build_restore_units, write_units
 
-    argv = ["restore", str(service.path.absolute()), "--service", service.name, "--rehearse"]
-    argv += ["--from", repository] if repository else []
-    texts = build_rehearsal_units(
-        f"{service.cloud.name}-{service.name}", add_time_zone(service.cloud, calendar), argv, capture_unit_environment()
-    )
+    texts = build_restore_units(service.cloud, service.path, service.name, calendar, repository)
     write_units(console, texts, folder.absolute())
     return 0
 

@@ -25,8 +25,8 @@ _FOLLOW_UP_NOTES = {
         "云外客户端需要新的 CA 证书：`govcloud secrets authority PATH`",
     ),
     "ssh-key": Text(
-        "directories written by `govcloud inventory --out` must be regenerated",
-        "由 `govcloud inventory --out` 生成的目录须重新生成",
+        "directories written by `govcloud inventory --output` must be regenerated",
+        "由 `govcloud inventory --output` 生成的目录须重新生成",
     ),
 }
 
@@ -100,21 +100,12 @@ def renew(
     return code
 
 
-@command(secrets, "schedule", "secrets")
+@command(secrets, "schedule", "secrets", hidden=True)
 def schedule(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None) -> None:
-    from commands.timers import capture_unit_environment, write_units
-    from dr_drills.drills.timers import render_service_unit, render_timer_unit
+    from commands.timers import build_renewal_units, write_units
     from topology.load import load_cloud
 
-    name, note = load_cloud(path).name, "# Written by `govcloud secrets schedule`.\n"
-    line = ["secrets", "renew", str(path.absolute()), "--due", "--yes"]
-    units = {
-        f"govcloud-secrets-{name}.service": render_service_unit(
-            f"renewal of {name}", line, capture_unit_environment(), note
-        ),
-        f"govcloud-secrets-{name}.timer": render_timer_unit(f"renewal of {name}", "*-*-* 04:00", note),
-    }
-    write_units(console, units, (to or Path()).absolute())
+    write_units(console, build_renewal_units(load_cloud(path), path), (to or Path()).absolute())
 
 
 def _load_credentials(console: Console, path: Path) -> CloudSecrets:

@@ -1,4 +1,4 @@
-"""Shared code of the commands that write systemd timers."""
+"""`govcloud timers`, and what it shares with the older commands that each write one kind of systemd timer."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ import pwd
 import shlex
 import sys
 from collections.abc import Mapping
+from itertools import cycle
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Console
 from govcloud.errors import InputInvalid
@@ -16,7 +17,11 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.drills.timers import UnitEnvironment
+    from topology.model import Cloud
 
+USAGE_INTERVAL_MINUTES = 15
+RESTORE_TEST_DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri")
+"""Database services are tested on different days, because their temporary instances share the repository hosts."""
 PATH_VARIABLES = (
     *("HOME", "GOVCLOUD_HOME", "GOVCLOUD_CACHE", "GOVCLOUD_LAB_ROOT", "OS_CLIENT_CONFIG_FILE"),
     *("GOVCLOUD_PASSPHRASE_FILE", "PULUMI_CONFIG_PASSPHRASE_FILE", "AWS_SHARED_CREDENTIALS_FILE", "PGPASSFILE"),
@@ -33,6 +38,55 @@ SECRET_FILES = {
 
 Secrets are never written into a systemd unit, so a timer must read them from files.
 """
+
+
+def write_timers(console: Console, path: Path, folder: Path, calendar: str | None, every: int | None) -> None:
+    """Write the timers for certificate renewal, restore tests, usage readings and drills."""
+    from commands.drill.timers import schedule_drills
+    from topology.derived.service_kind import list_databases
+    from topology.load import load_cloud
+
+    cloud = load_cloud(path)
+    units = build_renewal_units(cloud, path)
+    if cloud.of_kind("object-store"):  # Without one there are no backups.
+        for service, day in zip(list_databases(cloud), cycle(RESTORE_TEST_DAYS)):
+            units |= build_restore_units(cloud, path, service, calendar or f"{day} 05:00 {cloud.time_zone or 'UTC'}")
+    if cloud.billing or every:
+        units |= build_usage_units(cloud, path, every)
+    schedule_drills(console, path, folder, units)
+
+
+def build_renewal_units(cloud: Cloud, path: Path) -> dict[str, str]:
+    argv = ["secrets", "renew", str(path.absolute()), "--due", "--yes"]
+    return _render_units(f"secrets-{cloud.name}", f"renewal of {cloud.name}", argv, "*-*-* 04:00")
+
+
+def build_usage_units(cloud: Cloud, path: Path, every: int | None) -> dict[str, str]:
+    minutes = every or USAGE_INTERVAL_MINUTES
+    argv, calendar = ["usage", "record", str(path.absolute())], "hourly" if minutes == 60 else f"*:0/{minutes}"
+    return _render_units(f"usage-{cloud.name}", f"usage reading of {cloud.name}", argv, calendar, timeout="1h")
+
+
+def build_restore_units(cloud: Cloud, path: Path, service: str, calendar: str, repository: str = "") -> dict[str, str]:
+    from operations.restore.timer import build_rehearsal_units
+    from topology.language.time_zones import add_time_zone
+
+    argv = ["restore", str(path.absolute()), "--service", service, "--rehearse"]
+    argv += ["--from", repository] if repository else []
+    return build_rehearsal_units(
+        f"{cloud.name}-{service}", add_time_zone(cloud, calendar), argv, capture_unit_environment()
+    )
+
+
+def _render_units(name: str, title: str, argv: list[str], calendar: str, **settings: Any) -> dict[str, str]:
+    from dr_drills.drills.timers import render_service_unit, render_timer_unit
+    from operations.restore.timer import UNIT_HEADER
+
+    service = render_service_unit(title, argv, capture_unit_environment(), UNIT_HEADER, **settings)
+    return {
+        f"govcloud-{name}.service": service,
+        f"govcloud-{name}.timer": render_timer_unit(title, calendar, UNIT_HEADER),
+    }
 
 
 def capture_unit_environment() -> UnitEnvironment:

@@ -39,8 +39,8 @@ if TYPE_CHECKING:
 
 
 _RENEWAL_HINT = Text(
-    "certificates expire within 180 days; `govcloud secrets schedule PATH` writes a timer that renews them",
-    "证书将在 180 天内到期；`govcloud secrets schedule PATH` 可生成自动续期的定时器",
+    "certificates expire within 180 days; `govcloud timers PATH` writes a timer that renews them",
+    "证书将在 180 天内到期；`govcloud timers PATH` 可生成自动续期的定时器",
 )
 
 

@@ -22,6 +22,9 @@ settings.load_profile("steady")
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
+# A command without a path must not reach the developer's own cloud.
+os.environ.pop("GOVCLOUD_TOPOLOGY", None)
+
 # What tests/tools.sh has unpacked.
 os.environ["PATH"] += os.pathsep + str(Path(sys.prefix, "tools"))
 

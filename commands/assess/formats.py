@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.options import Format
+from commands.parameters import check_extensions
 from govcloud.console import Console, Table
-from govcloud.errors import GovcloudError, WrongUsage
+from govcloud.errors import GovcloudError
 from govcloud.text import Text
 
 if TYPE_CHECKING:
@@ -89,13 +90,7 @@ class OutputOptions:
     open_browser: bool = False
 
     def __post_init__(self) -> None:
-        for file in self.files:
-            if file.suffix not in FORMAT_BY_EXTENSION:
-                known = ", ".join(FORMAT_BY_EXTENSION)
-                what = Text(
-                    f"unknown output file extension; use one of {known}", f"未知的输出文件后缀；请使用 {known} 之一"
-                )
-                raise WrongUsage(what, code="output-format-unknown", where=str(file))
+        check_extensions(self.files, FORMAT_BY_EXTENSION)
 
 
 def emit_result(console: Console, result: AnalysisResult, output: OutputOptions) -> int:

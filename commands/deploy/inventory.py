@@ -27,8 +27,8 @@ def output_inventory(console: Console, path: Path, *, listing: bool, host: str |
     if [listing, host is not None, out is not None].count(True) != 1:
         raise WrongUsage(
             Text(
-                "specify exactly one of --list, --host NAME and --out DIR",
-                "请指定 --list、--host NAME 或 --out DIR 之一",
+                "specify exactly one of --list, --host NAME and --output DIR",
+                "请指定 --list、--host NAME 或 --output DIR 之一",
             ),
             code="inventory-mode-required",
             fix=Text(f"govcloud inventory {path} --list", f"govcloud inventory {path} --list"),

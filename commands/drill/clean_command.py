@@ -17,7 +17,7 @@ commands = typer.Typer()
 
 _HELP = CommandHelp(
     Text(
-        "Delete the test rows, objects and application records left by one run, or by all finished runs.",
+        "Delete the test data of one run, or of all finished runs. That is its rows, objects and application records.",
         "删除一次或所有已结束的执行所遗留的测试行、对象和应用记录。",
     ),
     (f"govcloud drill clean {EXAMPLE_TOPOLOGY}",),

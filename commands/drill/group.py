@@ -101,8 +101,8 @@ def drill_run(
     return run_and_record(console, path, invocation, lambda: c.run_drill(console, path, scenario, options))
 
 
-@command(drill, "approve", "drill")
-def drill_approve(
+@command(drill, "approve", hidden=True)
+def approve(
     console: Console,
     path: o.Topology,
     plan: o.ApprovedPlan,
@@ -115,8 +115,8 @@ def drill_approve(
     return c.write_approval(console, path, plan, who, key, to)
 
 
-@command(drill, "vouch", "drill")
-def drill_vouch(
+@command(drill, "vouch", hidden=True)
+def vouch(
     console: Console,
     path: o.Topology,
     site: o.AttestedSite,
@@ -167,7 +167,7 @@ def drill_history(console: Console, path: o.Topology) -> int:
     return c.show_history(console, path)
 
 
-@command(drill, "schedule", "drill")
+@command(drill, "schedule", "drill", hidden=True)
 def drill_schedule(console: Console, path: o.Topology, to: o.TimerFolder = Path("timers")) -> int:
     from commands.drill import timers as c
 

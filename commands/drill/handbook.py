@@ -19,11 +19,11 @@ from govcloud.text import Text
 commands = typer.Typer()
 HELP = CommandHelp(
     Text(
-        "Write a printable handbook in Chinese and English from the topology and the drill evidence: workflow, "
+        "Write a printable handbook from the topology and the drill evidence. In Chinese and English: workflow, "
         "supervision, duties, performance figures, technical rules and security measures.",
-        "根据拓扑文件和演练证据生成管理手册（中英文，可打印）：工作流程、监管机制、职责分工、绩效指标、技术规范和安全措施。",
+        "根据拓扑文件和演练证据生成管理手册（中英文，可打印）。包括工作流程、监管机制、职责分工、绩效指标、技术规范和安全措施。",
     ),
-    ("govcloud handbook topology/hangzhou.yaml", "govcloud handbook topology/hangzhou.yaml --to papers --offline"),
+    ("govcloud handbook topology/hangzhou.yaml", "govcloud handbook topology/hangzhou.yaml --output papers --offline"),
 )
 
 

@@ -71,7 +71,7 @@ Expired = Annotated[
     "test-failover",
     about=CommandHelp(
         Text(
-            "Start test instances of applications in an isolated network at the DR site, probe them, and remove them.",
+            "Test applications in an isolated network at the DR site. Starts, probes and removes test instances.",
             "在灾备中心的隔离网络中启动应用的测试实例，探测后将其清除。",
         ),
         (
@@ -108,7 +108,7 @@ def drill_test_failover(
     "remove-test-failover",
     about=CommandHelp(
         Text(
-            "Remove kept, expired and abandoned test failovers, and verify that their resources are gone.",
+            "Remove kept, expired and abandoned test failovers. Verify that their resources are gone.",
             "清除已保留、已过期或被遗弃的隔离切换测试，并确认其资源已删除。",
         ),
         ("govcloud drill remove-test-failover city.yaml",),

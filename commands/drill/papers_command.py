@@ -12,6 +12,7 @@ import typer
 
 from commands import options as o
 from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
+from commands.parameters import build_option
 from commands.registration import LANG, command
 from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed, WrongUsage
@@ -22,19 +23,18 @@ if TYPE_CHECKING:
 
 FIRST_YEAR, LAST_YEAR = 2000, 2198
 """The allowed range of `--year`. systemd evaluates calendar expressions only until 2199."""
-MAX_NAMED_RUNS = 5
 
 commands = typer.Typer()
 HELP = CommandHelp(
     Text(
-        "Write the yearly drill plan, and each run's record and summary, as printable pages in Chinese and English "
+        "Write the yearly drill plan, and each run's record and summary. Pages are printable, in Chinese and English "
         "(based on annex A of GB/T 38645-2020).",
-        "参照 GB/T 38645—2020 附录 A，生成年度演练计划以及每次执行的记录单和总结报告（中英文，可打印）。",
+        "生成年度演练计划以及每次执行的记录单和总结报告。中英文，可打印，参照 GB/T 38645—2020 附录 A。",
     ),
     (
         f"govcloud drill papers {EXAMPLE_TOPOLOGY}",
         f"govcloud drill papers {EXAMPLE_TOPOLOGY} --year 2027 --plan-only",
-        f"govcloud drill papers {EXAMPLE_TOPOLOGY} --run latest --to papers",
+        f"govcloud drill papers {EXAMPLE_TOPOLOGY} --run latest --output papers",
     ),
 )
 
@@ -65,7 +65,7 @@ RunNames = Annotated[
     ),
 ]
 PlanOnly = Annotated[bool, _build_option("--plan-only", Text("write only the yearly plan", "仅生成年度计划"))]
-PaperFolder = Annotated[Path, _build_option("--to", Text("output directory", "写入的目录"), "DIR")]
+PaperFolder = Annotated[Path, build_option("--output --to", "output directory", "写入的目录", "DIR")]
 Offline = Annotated[
     bool,
     _build_option(
@@ -116,7 +116,7 @@ class PapersResult:
 
     def _format_run_names(self, state: str) -> str:
         names = [run.name for run in self.written.runs if run.verification.state == state]
-        return ", ".join(names[:MAX_NAMED_RUNS]) + (", ..." if len(names) > MAX_NAMED_RUNS else "")
+        return ", ".join(names)
 
 
 @command(commands, "papers", about=HELP)

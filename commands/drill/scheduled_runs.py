@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 CODE_BY_EXIT_CODE = {AnswerNo.exit_code: "drill-failed", OutcomeUnknown.exit_code: "drill-inconclusive"}
 _STALE_TIMER = Text(
     "this run matches no scheduled drill of the topology, so it is not recorded as one; "
-    "if a timer started it, run govcloud drill schedule and install the units again",
+    "if a timer started it, run govcloud timers and install the units again",
     "本次运行与拓扑中的任何定时演练都不对应，因此不记为定时演练；"
-    "若由定时器启动，请重新执行 govcloud drill schedule 并安装单元文件",
+    "若由定时器启动，请重新执行 govcloud timers 并安装单元文件",
 )
 
 

@@ -1,4 +1,4 @@
-"""`govcloud drill schedule`: write systemd timers for the drills of a topology."""
+"""Writes systemd timers for the drills of a topology."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from topology.model import Cloud
 
 
-def schedule_drills(console: Console, path: Path, folder: Path) -> int:
-    """Write a systemd service and timer for each drill of the topology that has a schedule."""
+def schedule_drills(console: Console, path: Path, folder: Path, others: dict[str, str] | None = None) -> int:
+    """Write a systemd service and timer for each drill of the topology that has a schedule, and the `others`."""
     from commands.timers import capture_unit_environment, write_units
     from dr_drills.drills.scenarios.catalogue import load_named_scenario
     from dr_drills.drills.timers import needs_approval, render_drill_units
@@ -46,7 +46,7 @@ def schedule_drills(console: Console, path: Path, folder: Path) -> int:
                 "拓扑中没有监控服务，演练被错过、被拒绝或未通过时不会产生告警",
             )
         )
-    write_units(console, texts, folder, approved=losing, removed=removed)
+    write_units(console, texts | (others or {}), folder, approved=losing, removed=removed)
     return 0
 
 
@@ -81,8 +81,8 @@ def _prepare_approvals_folder(console: Console, drills: list[str], home: StateDi
     console.note(
         Text(
             f"{names}: may lose data, so each run needs a second person's approval of its plan, at most 24 hours old."
-            f" Run govcloud drill plan, then govcloud drill approve ... --to {folder}",
+            f" Run govcloud drill plan, then govcloud approve ... --output {folder}",
             f"{names}：可能丢失数据，每次须由第二人在此前 24 小时内对计划签名，否则拒绝执行："
-            f"govcloud drill plan，再 govcloud drill approve ... --to {folder}",
+            f"govcloud drill plan，再 govcloud approve ... --output {folder}",
         )
     )

@@ -23,7 +23,7 @@ _START = CommandHelp(
 )
 _CUT_OVER = CommandHelp(
     Text(
-        "Compare the databases, close the old ones, open the new ones and reverse the replication.",
+        "Switch to the new databases. Compare them, close the old ones, open the new ones and reverse the replication.",
         "比对数据库，关闭原库，开放新库，并改为反向复制。",
     ),
     (f"govcloud wave cut-over {_EXAMPLE} --approval li.na.approval",),

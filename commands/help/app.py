@@ -11,7 +11,7 @@ _HOTLINE = f"{EXAMPLE_TOPOLOGY} petitions-hotline"
 APP_COMMAND_HELP: dict[str, CommandHelp] = {
     "app add": CommandHelp(
         Text(
-            "Add an application to the topology file, after checking quota, site capacity and database connections.",
+            "Add an application to the topology file. Checks quota, site capacity and database connections.",
             "将新应用写入拓扑文件；须通过校验，且配额、中心容量与数据库连接数均足够。",
         ),
         (
@@ -31,14 +31,14 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "app list": CommandHelp(
         Text(
-            "List the applications, whether each is managed or self-managed, and whether its data is protected.",
+            "List the applications, who manages each, and whether its data is protected.",
             "列出各应用、其运行方式及数据是否受到保护。",
         ),
         (f"govcloud app list {EXAMPLE_TOPOLOGY}",),
     ),
     "app load": CommandHelp(
         Text(
-            "Copy existing files into a managed application's folder or bucket, or a dump into a MySQL database.",
+            "Load existing data into a managed application. Files go into a folder or bucket, a dump into MySQL.",
             "将现有文件复制到托管应用的文件夹或存储桶，或将转储文件载入 MySQL 数据库。",
         ),
         (

@@ -8,7 +8,7 @@ from govcloud.text import Text
 STATE_BACKEND_COMMAND_HELP: dict[str, CommandHelp] = {
     "state sync": CommandHelp(
         Text(
-            "Repair a state backend that is empty, was restored from a backup, or has diverged from the local state.",
+            "Repair a state backend. Use it if the backend is empty, restored from a backup or has diverged.",
             "修复为空、已从备份恢复或与本机状态分叉的状态后端。",
         ),
         (f"govcloud state sync {EXAMPLE_TOPOLOGY}", f"govcloud state sync {EXAMPLE_TOPOLOGY} --prefer local"),

@@ -17,7 +17,7 @@ ROOT_HELP = CommandHelp(
         "Deploy, monitor and test a government cloud: two same-city active sites and one remote DR site.",
         "部署、监控和演练“同城双活、异地灾备”的政务云。",
     ),
-    ("govcloud init mycity", f"govcloud deploy {_EXAMPLE}", f"govcloud status {_EXAMPLE} --json"),
+    ("govcloud init mycity", "cd mycity && govcloud deploy", f"govcloud status {_EXAMPLE} --json"),
 )
 
 GROUP_HELP: dict[str, CommandHelp] = {
@@ -31,7 +31,7 @@ GROUP_HELP: dict[str, CommandHelp] = {
     "usage": USAGE_GROUP_HELP,
     "state": CommandHelp(
         Text(
-            "List, export, import and verify the deployment state, and repair or move its backend.",
+            "Inspect the deployment state, and repair or move its backend.",
             "列出、导出、导入和校验部署状态，修复或迁移状态后端。",
         ),
         (f"govcloud state list {_EXAMPLE}",),
@@ -42,7 +42,8 @@ GROUP_HELP: dict[str, CommandHelp] = {
     ),
     "drill": CommandHelp(
         Text(
-            "Run failure drills: inject faults, measure from the clients, always undo the faults, and write a report.",
+            "Run failure drills and test failovers. Drills inject faults, measure from the clients, "
+            "always undo the faults, and write a report.",
             "演练各类故障：从外部测量，无论如何都会撤除故障，并出具报告。",
         ),
         (f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",),
@@ -76,21 +77,21 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "validate": CommandHelp(
         Text(
-            "Validate topologies: report all errors at once, then warn about risky design choices.",
+            "Check topologies for errors and risks. Report all errors at once, then warn about risky design choices.",
             "校验拓扑文件：一次列出全部错误，再对有风险的设计给出警告。",
         ),
         (
             f"govcloud validate {_EXAMPLE} --strict",
             f"govcloud validate {_EXAMPLE} --strict --base origin/main",
-            f"govcloud validate {_EXAMPLE} --to findings.sarif --to tests.xml",
+            f"govcloud validate {_EXAMPLE} --output findings.sarif --output tests.xml",
         ),
     ),
     "assess": CommandHelp(
         Text(
-            "Report which failures the design survives, which it does not and why, without deploying anything.",
+            "Report which failures the design survives, which it does not, and why. Deploys nothing.",
             "在建设之前说明各中心能承受哪些故障、不能承受哪些及其原因。",
         ),
-        (f"govcloud assess {_EXAMPLE} --open", f"govcloud assess {_EXAMPLE} --base origin/main --to comment.md"),
+        (f"govcloud assess {_EXAMPLE} --open", f"govcloud assess {_EXAMPLE} --base origin/main --output comment.md"),
     ),
     "plan": CommandHelp(
         Text(
@@ -133,21 +134,23 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "recover": CommandHelp(
         Text(
-            "Diagnose failures and their client impact; after confirmation, repair them or run the recovery plan.",
+            "Diagnose failures and recover from them. "
+            "Shows their client impact and, after confirmation, repairs them or runs the recovery plan.",
             "指出故障组件及其对客户端的影响；确认后执行修复或恢复方案。",
         ),
         (f"govcloud recover {_EXAMPLE} --plan-only", f"govcloud recover {_EXAMPLE}"),
     ),
     "switchover": CommandHelp(
         Text(
-            "Move the database primary to another site without data loss, for planned maintenance.",
+            "Move the database primary to another site for planned maintenance. Loses no data.",
             "计划内切换：由另一数据中心接替主库，不丢失数据。",
         ),
         (f"govcloud switchover {_EXAMPLE} --to anxi",),
     ),
     "restore": CommandHelp(
         Text(
-            "Point-in-time restore (PITR) of an application with its files, or of a cluster, database or table. "
+            "Restore data to a point in time (PITR). Restores an application with its files, a cluster, a database "
+            "or a table. "
             "Compares the result with the live data, and can replace the live data with it.",
             "将应用（含文件）、集群、数据库或单个表按时间点恢复，与现网比对，并可回写到现网。",
         ),
@@ -161,14 +164,14 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "migrate": CommandHelp(
         Text(
-            "Move an application's data to another database service, such as the next major version.",
+            "Move an application's data to another database service. Use it for a major version upgrade.",
             "将应用的数据迁移到另一个数据库服务，例如下一个主版本。",
         ),
         (f"govcloud migrate {_EXAMPLE} certificates --to citizen-db-17",),
     ),
     "drift": CommandHelp(
         Text(
-            "Compare the deployed resources with the topology, and check that each department matches across sites.",
+            "Compare the deployed resources with the topology. Also check that each department matches across sites.",
             "比对现网与拓扑，以及各数据中心之间部门的一致性。",
         ),
         (f"govcloud drift {_EXAMPLE}",),
@@ -185,15 +188,23 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         (
             f"govcloud inventory {_EXAMPLE} --list",
             f"govcloud inventory {_EXAMPLE} --host quorum-donghai-1",
-            f"govcloud inventory {_EXAMPLE} --out by-hand",
+            f"govcloud inventory {_EXAMPLE} --output by-hand",
         ),
     ),
     "routes": CommandHelp(
         Text(
-            "List the department subnets and their next hops, for the network team to configure routes.",
+            "List the department subnets and their next hops. The network team needs them to configure routes.",
             "列出各部门子网及其下一跳，供网络管理方配置路由。",
         ),
         (f"govcloud routes {_EXAMPLE}", f"govcloud routes {_EXAMPLE} --site donghai --json"),
+    ),
+    "timers": CommandHelp(
+        Text(
+            "Write the systemd timers for certificates, restore tests, drills and usage. "
+            "Usage is recorded if the topology has `billing`, or with --every.",
+            "生成证书续期、恢复测试、演练与用量采集的 systemd 定时器。拓扑含 `billing` 或指定 --every 时才采集用量。",
+        ),
+        (f"govcloud timers {_EXAMPLE}", f"govcloud timers {_EXAMPLE} --schedule 'Tue 03:00' --output units"),
     ),
     "secrets list": CommandHelp(
         Text("List the certificates and their expiry dates.", "列出各证书的到期日。"),
@@ -209,7 +220,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "secrets schedule": CommandHelp(
         Text("Write a daily systemd timer that renews expiring certificates.", "生成每日续期到期证书的定时器。"),
-        (f"govcloud secrets schedule {_EXAMPLE} --to timers",),
+        (f"govcloud secrets schedule {_EXAMPLE} --output timers",),
     ),
     "state list": CommandHelp(
         Text("List the stacks of one cloud or of all clouds.", "列出某个云或所有云的堆栈。"),
@@ -246,14 +257,14 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     **STATE_BACKEND_COMMAND_HELP,
     "join": CommandHelp(
         Text(
-            "Set up this machine from a shared state backend: fetch the state and the last deployed topologies.",
+            "Set up this machine from a shared state backend. Fetch the state and the last deployed topologies.",
             "让本机接入共享的状态后端：取得状态和最近部署的拓扑文件。",
         ),
-        ("govcloud join s3://govcloud/state", "govcloud join file:///mnt/shared --to cities"),
+        ("govcloud join s3://govcloud/state", "govcloud join file:///mnt/shared --output cities"),
     ),
     "drill list": CommandHelp(
         Text(
-            "List the drill scenarios and, for a topology, when each service was last drilled and which are overdue.",
+            "List the drill scenarios and what is overdue. For a topology, show when each service was last drilled.",
             "列出全部演练场景；指定拓扑时，还列出各项最近一次演练及逾期情况。",
         ),
         ("govcloud drill list", f"govcloud drill list {_EXAMPLE}"),
@@ -264,16 +275,16 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "drill plan": CommandHelp(
         Text(
-            "Show the steps and predicted times of a drill without running it (tabletop exercise).",
+            "Show the steps and predicted times of a drill. Runs nothing (tabletop exercise).",
             "显示演练将执行的步骤与预计时间；不做任何操作（桌面推演）。",
         ),
         (f"govcloud drill plan {_EXAMPLE} site-network-loss --site donghai",),
     ),
     "drill run": CommandHelp(
         Text(
-            "Run a drill: check health, measure a baseline, inject faults, recover, check stability, undo the faults, "
+            "Run a drill. Check health, measure a baseline, inject faults, recover, check stability, undo the faults, "
             "count lost writes and write the report.",
-            "执行演练：门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
+            "执行演练。步骤为门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
         ),
         (
             f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",
@@ -281,24 +292,24 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             f"govcloud drill run {_EXAMPLE} failback --site donghai",
         ),
     ),
-    "drill approve": CommandHelp(
+    "approve": CommandHelp(
         Text(
             "Sign, as the second approver, a plan that may lose data. Your key must be in the approvers file.",
             "作为第二人对可能丢失数据的计划签名；执行时依据批准人文件核验。",
         ),
-        (f"govcloud drill approve {_EXAMPLE} --plan SHA256 {_SIGNER} --to li.na.approval",),
+        (f"govcloud approve {_EXAMPLE} --plan SHA256 {_SIGNER} --output li.na.approval",),
     ),
-    "drill vouch": CommandHelp(
+    "vouch": CommandHelp(
         Text(
             "Sign an attestation that the databases of a lost site are powered off. "
             "Needed when both the site's hosts and its OpenStack API are unreachable.",
             "签署断电确认，证明失效中心的数据库已关闭；在其主机与云平台均不可达时使用。",
         ),
-        (f"govcloud drill vouch {_EXAMPLE} --site donghai {_SIGNER} --to donghai.off",),
+        (f"govcloud vouch {_EXAMPLE} --site donghai {_SIGNER} --output donghai.off",),
     ),
     "drill resume": CommandHelp(
         Text(
-            "Resume a drill whose govcloud process died, first checking whether its interrupted steps took effect.",
+            "Resume a drill whose govcloud process died. First checks whether its interrupted steps took effect.",
             "继续执行因控制程序终止而中断的演练；结果未知的步骤会先到现网核实。",
         ),
         (f"govcloud drill resume {_EXAMPLE}",),
@@ -319,7 +330,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Write systemd timers for the topology's drills. A missed drill runs late only within its time window.",
             "为拓扑中的演练生成 systemd 定时器；错过的演练仅在时间窗口内补做。",
         ),
-        (f"govcloud drill schedule {_EXAMPLE} --to timers",),
+        (f"govcloud drill schedule {_EXAMPLE} --output timers",),
     ),
     **APP_COMMAND_HELP,
     **USAGE_COMMAND_HELP,
@@ -331,7 +342,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         ),
         (
             "govcloud report show site-network-loss-20261122T020000Z",
-            "govcloud report show site-network-loss-20261122T020000Z --html report.html",
+            "govcloud report show site-network-loss-20261122T020000Z --output report.html",
         ),
     ),
     "report metrics": CommandHelp(

@@ -20,14 +20,14 @@ USAGE_COMMAND_HELP = {
     ),
     "usage schedule": CommandHelp(
         Text("Write a systemd timer that takes the readings.", "生成定期采集用量的 systemd 定时器。"),
-        (f"govcloud usage schedule {_EXAMPLE} --to timers",),
+        (f"govcloud usage schedule {_EXAMPLE} --output timers",),
     ),
     "usage report": CommandHelp(
         Text(
             "Show the usage, cost, budgets and savings of a month or a year.",
             "显示某月或某年的用量、费用、预算与节省额。",
         ),
-        (f"govcloud usage report {_EXAMPLE} --csv bill.csv --html bill.html",),
+        (f"govcloud usage report {_EXAMPLE} --output bill.csv --output bill.html",),
     ),
     "usage plan": CommandHelp(
         Text("Check a year's demand requests against the sites' capacity.", "对照各中心的容量检查年度需求计划。"),
@@ -35,6 +35,6 @@ USAGE_COMMAND_HELP = {
     ),
     "usage advise": CommandHelp(
         Text("Find servers that are larger than their measured load needs.", "根据实测负载找出规格过大的服务器。"),
-        (f"govcloud usage advise {_EXAMPLE} --patch smaller.patch",),
+        (f"govcloud usage advise {_EXAMPLE} --output smaller.patch",),
     ),
 }

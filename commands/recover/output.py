@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.drill.tables import planned_steps_table
 from govcloud.console import Console
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.planning.cluster_state import Tristate, tristate_all
 
 if TYPE_CHECKING:
@@ -81,8 +81,8 @@ def show_diagnosis(
 
 def show_warnings(console: Console, warnings: Sequence[RepairFinding]) -> None:
     for cause in dict.fromkeys(one.cause for one in warnings):
-        names = ", ".join(dict.fromkeys(one.where for one in warnings if one.cause == cause))
-        console.say(Text(f"warning: {names}: {cause.en}", f"警告：{names}：{cause.zh}"))
+        names = abbreviate_names(dict.fromkeys(one.where for one in warnings if one.cause == cause))
+        console.say(Text(f"warning: {names.en}: {cause.en}", f"警告：{names.zh}：{cause.zh}"))
 
 
 def show_repairs(console: Console, findings: Sequence[RepairFinding]) -> None:
@@ -127,8 +127,8 @@ def _list_findings(findings: Sequence[RepairFinding]) -> Iterator[Text]:
     for one in (*causes, *listed):
         groups.setdefault((one.component, one.cause, one.command), []).append(one.where)
     for (component, cause, command), places in groups.items():
-        names = ", ".join(dict.fromkeys(places))
-        yield Text(f"{component} {names}: {cause.en}", f"{COMPONENTS[component]} {names}：{cause.zh}")
+        names = abbreviate_names(dict.fromkeys(places))
+        yield Text(f"{component} {names.en}: {cause.en}", f"{COMPONENTS[component]} {names.zh}：{cause.zh}")
         if command.startswith("journalctl"):
             yield Text(f"  log: {command}", f"  日志：{command}")
         elif command:
@@ -177,8 +177,8 @@ def _summarize_plan(planned: PlannedDrill, assessment: RecoveryAssessment) -> It
     if off := " ".join(dict.fromkeys(one.step.target for one in planned.steps if one.step.rule.id in PROVE_OFF_STEPS)):
         yield Text(
             f"  must be powered off: {off}; if its hosts and OpenStack API are unreachable, "
-            "someone on site must attest to this: govcloud drill vouch",
-            f"  须已断电：{off}；如其主机与云平台均不可达，须由现场人员签署断电确认：govcloud drill vouch",
+            "someone on site must attest to this: govcloud vouch",
+            f"  须已断电：{off}；如其主机与云平台均不可达，须由现场人员签署断电确认：govcloud vouch",
         )
 
 

@@ -24,7 +24,7 @@ NewBackendUrl = Annotated[str, typer.Option("--to", metavar="STORE", help=_TO_HE
 
 
 @command(state, "list", "state")
-def state_list(console: Console, path: o.MaybeTopology = None) -> int:
+def state_list(console: Console, path: o.TopologyOrAll = None) -> int:
     from commands.tables import stack_tables
     from stacks.rollout.states import list_states
 
@@ -71,7 +71,7 @@ def state_recover(
 
 
 @command(state, "verify", "state")
-def state_verify(console: Console, path: o.MaybeTopology = None) -> int:
+def state_verify(console: Console, path: o.TopologyOrAll = None) -> int:
     from commands.tables import verify_tables
     from stacks.rollout.states import verify_states
 

@@ -11,7 +11,7 @@ from typing import Annotated, Literal
 import typer
 
 from commands import options as o
-from commands.parameters import build_option
+from commands.parameters import build_option, select_outputs
 from commands.registration import command, create_group
 from govcloud.console import Console, Table
 from govcloud.errors import OutsideFailed
@@ -28,15 +28,26 @@ Grouping = Annotated[
     Literal["department", "owner", "site", "month"],
     build_option("--by", "what the table's rows are", "表格的汇总方式"),
 ]
-CsvFile = Annotated[
-    Path | None,
-    build_option("--csv", "also write the details as CSV for Excel", "同时把明细写成可用 Excel 打开的 CSV", "FILE"),
+ReportFiles = Annotated[
+    list[Path] | None,
+    build_option(
+        "--output",
+        "also write to this file: .csv for Excel, .html or, for advise, .patch for `git apply` (repeatable)",
+        "同时写入此文件：.csv（Excel）、.html，advise 另有供 `git apply` 使用的 .patch（可重复）",
+        "FILE",
+    ),
 ]
+OlderCsvFile = Annotated[Path | None, typer.Option("--csv", hidden=True)]
 Year = Annotated[
     int | None,
     build_option("--year", "the year (default: this year)", "年份（默认今年）", "YYYY", min=2000, max=2999),
 ]
-Minutes = Annotated[int, build_option("--every", "time between readings", "采集间隔（分钟）", "MINUTES", min=1, max=60)]
+Minutes = Annotated[
+    int | None,
+    build_option(
+        "--every", "time between usage readings (default: 15)", "用量采集间隔（默认 15 分钟）", "MINUTES", min=1, max=60
+    ),
+]
 Days = Annotated[
     int, build_option("--days", "use the load of this many days", "采用最近多少天的负载", "N", min=1, max=3660)
 ]
@@ -44,12 +55,7 @@ MinHours = Annotated[
     int,
     build_option("--min-hours", "hours of measurement that advice needs", "给出建议所需的最少测量小时数", "N", min=0),
 ]
-PatchFile = Annotated[
-    Path | None,
-    build_option(
-        "--patch", "write the advice as a patch for `git apply`", "把建议写成供 `git apply` 使用的补丁", "FILE"
-    ),
-]
+OlderPatchFile = Annotated[Path | None, typer.Option("--patch", hidden=True)]
 
 
 def register_usage_commands(app: typer.Typer) -> None:
@@ -91,21 +97,12 @@ def record_reading(console: Console, path: o.Topology) -> int:
     return code
 
 
-@command(usage, "schedule", "usage")
-def write_timer(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None, every: Minutes = 15) -> None:
-    from commands.timers import capture_unit_environment, write_units
-    from dr_drills.drills.timers import render_service_unit, render_timer_unit
+@command(usage, "schedule", "usage", hidden=True)
+def write_timer(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None, every: Minutes = None) -> None:
+    from commands.timers import build_usage_units, write_units
     from topology.load import load_cloud
 
-    name, note = load_cloud(path).name, "# Written by `govcloud usage schedule`.\n"
-    title, line = f"usage reading of {name}", ["usage", "record", str(path.absolute())]
-    units = {
-        f"govcloud-usage-{name}.service": render_service_unit(
-            title, line, capture_unit_environment(), note, timeout="1h"
-        ),
-        f"govcloud-usage-{name}.timer": render_timer_unit(title, "hourly" if every == 60 else f"*:0/{every}", note),
-    }
-    write_units(console, units, (to or Path()).absolute())
+    write_units(console, build_usage_units(load_cloud(path), path, every), (to or Path()).absolute())
 
 
 @command(usage, "report", "usage")
@@ -114,8 +111,9 @@ def show_bill(
     path: o.Topology,
     period: Period = None,
     by: Grouping = "department",
-    csv: CsvFile = None,
-    html: o.HtmlFile = None,
+    output: ReportFiles = None,
+    csv: OlderCsvFile = None,
+    html: o.OlderHtmlFile = None,
 ) -> int:
     from commands.usage.bill import build_bill_view
     from commands.usage.output import publish_view
@@ -124,6 +122,7 @@ def show_bill(
     from topology.derived.prices import get_billing_zone
     from topology.load import load_cloud
 
+    csv, html = select_outputs(output or (), csv=csv, html=html)
     cloud = load_cloud(path)
     now = datetime.now(get_billing_zone(cloud))
     with open_usage_store(locate_usage_file(cloud.name, os.environ)) as store:
@@ -133,13 +132,19 @@ def show_bill(
 
 @command(usage, "plan", "usage")
 def show_demand_plan(
-    console: Console, path: o.Topology, year: Year = None, csv: CsvFile = None, html: o.HtmlFile = None
+    console: Console,
+    path: o.Topology,
+    year: Year = None,
+    output: ReportFiles = None,
+    csv: OlderCsvFile = None,
+    html: o.OlderHtmlFile = None,
 ) -> int:
     from commands.usage.output import publish_view
     from commands.usage.plan import build_plan_view
     from topology.derived.prices import get_billing_zone
     from topology.load import load_cloud
 
+    csv, html = select_outputs(output or (), csv=csv, html=html)
     cloud = load_cloud(path)
     return publish_view(
         console, cloud, build_plan_view(cloud, year or datetime.now(get_billing_zone(cloud)).year), csv, html
@@ -152,9 +157,10 @@ def show_advice(
     path: o.Topology,
     days: Days = 35,
     min_hours: MinHours = 168,
-    patch: PatchFile = None,
-    csv: CsvFile = None,
-    html: o.HtmlFile = None,
+    patch: OlderPatchFile = None,
+    output: ReportFiles = None,
+    csv: OlderCsvFile = None,
+    html: o.OlderHtmlFile = None,
 ) -> int:
     from commands.usage.advice import build_advice_view
     from commands.usage.output import publish_view
@@ -164,6 +170,7 @@ def show_advice(
     from topology.editing.resize import build_resize_patch, find_patch_root
     from topology.load import load_cloud
 
+    csv, html, patch = select_outputs(output or (), csv=csv, html=html, patch=patch)
     cloud = load_cloud(path)
     with open_usage_store(locate_usage_file(cloud.name, os.environ)) as store:
         advice = advise_sizes(cloud, store, datetime.now(get_billing_zone(cloud)), days, min_hours)

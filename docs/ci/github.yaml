@@ -25,8 +25,8 @@ jobs:
         run: |
           mkdir -p govcloud-report
           code=0
-          govcloud assess "$TOPOLOGY" --base "$BASE" --to govcloud-report/assess.sarif --to govcloud-report/assess.md || code=$?
-          govcloud validate "$TOPOLOGY" --base "$BASE" --strict --to govcloud-report/validate.sarif --to govcloud-report/validate.md || code=$?
+          govcloud assess "$TOPOLOGY" --base "$BASE" --output govcloud-report/assess.sarif --output govcloud-report/assess.md || code=$?
+          govcloud validate "$TOPOLOGY" --base "$BASE" --strict --output govcloud-report/validate.sarif --output govcloud-report/validate.md || code=$?
           {
             echo "<!-- govcloud assess $TOPOLOGY -->"  # identifies the comment in later runs
             sed 1,2d govcloud-report/validate.md || echo "❌ **govcloud could not check this change; see the log of the job**"

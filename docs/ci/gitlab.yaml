@@ -14,8 +14,8 @@ govcloud:
     - |
       mkdir -p govcloud-report
       code=0
-      govcloud assess "$TOPOLOGY" --base "$BASE" --to govcloud-report/assess.xml --to govcloud-report/assess.md || code=$?
-      govcloud validate "$TOPOLOGY" --base "$BASE" --strict --to govcloud-report/validate.xml --to govcloud-report/validate.md || code=$?
+      govcloud assess "$TOPOLOGY" --base "$BASE" --output govcloud-report/assess.xml --output govcloud-report/assess.md || code=$?
+      govcloud validate "$TOPOLOGY" --base "$BASE" --strict --output govcloud-report/validate.xml --output govcloud-report/validate.md || code=$?
       {
         echo "<!-- govcloud assess $TOPOLOGY -->"  # identifies the comment in later runs
         sed 1,2d govcloud-report/validate.md || echo "❌ **govcloud could not check this change; see the log of the job**"

@@ -92,7 +92,7 @@ def _verify_attestation(connection: CloudConnection, signed: Approval, where: st
             Text(f"not a power-off attestation: {error}", f"不是断电确认文件：{error}"),
             code="attestation-malformed",
             where=where,
-            fix=Text("create an attestation with `govcloud drill vouch`", "请用 `govcloud drill vouch` 生成"),
+            fix=Text("create an attestation with `govcloud vouch`", "请用 `govcloud vouch` 生成"),
         ) from error
     _, names, keys = verify_signer(
         signed,

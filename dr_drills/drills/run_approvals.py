@@ -97,7 +97,7 @@ def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow
     found = _load_approval(connection, approval, _build_expected_approval(connection, planned.digest, used))
     approvals = RunApprovals(get_operator_name(), found, allow_data_loss)
     if can_lose_data and not approvals.allows_data_loss_steps:
-        sign = f"govcloud drill approve {connection.path} --plan {planned.digest}"
+        sign = f"govcloud approve {connection.path} --plan {planned.digest}"
         missing = f"--approval FILE --allow-data-loss --plan {planned.digest}"
         raise GateRefused(
             Text("this plan can lose data, so a second person must sign it", "该计划可能丢失数据：需第二人签名"),

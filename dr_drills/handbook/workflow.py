@@ -23,9 +23,7 @@ PROCEDURES = {
     },
     Text("Handling failures", "故障处置"): {
         "recover": Text("Diagnose the failure, then confirm the recovery plan.", "诊断故障，确认并执行恢复方案。"),
-        "drill approve": Text(
-            "A second person signs a plan that can lose data.", "可能丢失数据的方案由第二人签署批准。"
-        ),
+        "approve": Text("A second person signs a plan that can lose data.", "可能丢失数据的方案由第二人签署批准。"),
         "restore": Text("Restore a database from its backups.", "从备份恢复数据库。"),
     },
     Text("Drills", "应急演练"): {

@@ -67,7 +67,7 @@ def require_second_person(
     require_named_operator()
     approval = find_approval(file, plan) if file else None
     if approval is None:
-        sign = f"govcloud drill approve {service.path} --plan {plan}"
+        sign = f"govcloud approve {service.path} --plan {plan}"
         raise GateRefused(
             Text(
                 "this changes live data, so a second person must approve the plan",

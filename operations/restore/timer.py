@@ -10,7 +10,7 @@ from govcloud.errors import OutsideFailed, WrongUsage
 from govcloud.text import Text
 from topology.language.time_zones import has_time_zone
 
-UNIT_HEADER = "# Written by `govcloud restore --rehearse --schedule`.\n"
+UNIT_HEADER = "# Written by `govcloud timers`.\n"
 
 
 def build_rehearsal_units(name: str, calendar: str, argv: list[str], caller: UnitEnvironment) -> dict[str, str]:

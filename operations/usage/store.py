@@ -212,7 +212,7 @@ def _hold_recording_lock(path: Path) -> Iterator[None]:
 
 def build_no_readings_error(where: str) -> GateRefused:
     fix = Text(
-        "run this command on the machine that records usage, or start recording with `govcloud usage schedule`",
-        "请在记录用量的机器上执行本命令，或用 `govcloud usage schedule` 开始记录",
+        "run this command on the machine that records usage, or start recording with `govcloud timers --every 15`",
+        "请在记录用量的机器上执行本命令，或用 `govcloud timers --every 15` 开始记录",
     )
     return GateRefused(Text("no usage was recorded", "没有用量记录"), code="usage-not-recorded", where=where, fix=fix)

@@ -129,7 +129,7 @@ def _join_cloud(state_dir: StateDirectory, address: str, folder: Path, note: Not
                 ),
                 code="join-file-conflict",
                 where=str(target / name),
-                fix=Text("choose another folder with --to", "请用 --to 选择其他目录"),
+                fix=Text("choose another folder with --output", "请用 --output 选择其他目录"),
             )
     for name, data in files.items():
         write_atomically(target / name, data)

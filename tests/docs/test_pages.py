@@ -36,10 +36,10 @@ def list_anchors(page: Path) -> set[str]:
 
 
 def commands() -> set[str]:
-    """Return the full name of every command that runs: `deploy`, `lab up`, ..."""
+    """Return the full name of every command that --help lists: `deploy`, `lab up`, ..."""
     names = set()
     for name, entry in get_command(cli.app).commands.items():  # type: ignore[attr-defined] # the root is a group
-        names |= {f"{name} {sub}" for sub in getattr(entry, "commands", {})} or {name}
+        names |= {f"{name} {sub}" for sub, one in getattr(entry, "commands", {}).items() if not one.hidden} or {name}
     return names
 
 

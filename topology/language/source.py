@@ -85,13 +85,13 @@ def printable_path(path: Path) -> str:
     return text if text.isprintable() else ascii(text)[1:-1]
 
 
-def read_head(file: Path) -> bytes:
+def read_head(file: Path, size: int = HEAD_BYTES) -> bytes:
     """Return the first bytes of a file, or nothing if it cannot be read."""
     try:
         if not file.is_file():  # reading a named pipe would block
             return b""
         with file.open("rb") as stream:
-            return stream.read(HEAD_BYTES)
+            return stream.read(size)
     except OSError:
         return b""
 
@@ -106,7 +106,7 @@ def _list_files(path: Path) -> list[Path]:
     if not stat.S_ISDIR(mode):
         what = Text("the topology path is neither a file nor a folder", "拓扑路径既不是文件也不是文件夹")
         raise InputInvalid(what, code="topology-not-regular-file", where=printable_path(path), fix=_FIX)
-    files = sorted(_walk(path))
+    files = sorted(walk_topology_files(path))
     if not files:
         what = Text("there is no *.yaml file in this folder", "该文件夹中没有 *.yaml 文件")
         raise InputInvalid(what, code="topology-folder-empty", where=printable_path(path), fix=_FIX)
@@ -116,9 +116,9 @@ def _list_files(path: Path) -> list[Path]:
     return files
 
 
-def _walk(folder: Path) -> Iterator[Path]:
+def walk_topology_files(folder: Path) -> Iterator[Path]:
     for parent, _, names in _walk_folders(folder):
-        yield from (parent / name for name in names if _is_topology_file(name))
+        yield from (parent / name for name in names if is_topology_file(name))
 
 
 def _walk_folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
@@ -133,7 +133,7 @@ def _walk_folders(folder: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
         yield Path(parent), folders, names
 
 
-def _is_topology_file(name: str) -> bool:
+def is_topology_file(name: str) -> bool:
     # Windows and some editors write file extensions in upper case.
     small = name.lower()
     hidden = name.startswith(".")

@@ -99,7 +99,7 @@ def read_approval(path: Path) -> Approval:
             Text("the file is not a valid approval", "该文件不是有效的批准文件"),
             code="approval-malformed",
             where=str(path),
-            fix=Text("create one with `govcloud drill approve`", "请用 `govcloud drill approve` 生成"),
+            fix=Text("create one with `govcloud approve`", "请用 `govcloud approve` 生成"),
         ) from error
 
 
@@ -194,7 +194,7 @@ def require_valid_approval(
                 code="approval-rejected",
                 where=statement.who,
                 fix=Text(
-                    f"govcloud drill approve TOPOLOGY --plan {required.plan_sha256} --as NAME --key FILE",
-                    f"govcloud drill approve 拓扑文件 --plan {required.plan_sha256} --as 姓名 --key 密钥",
+                    f"govcloud approve TOPOLOGY --plan {required.plan_sha256} --as NAME --key FILE",
+                    f"govcloud approve 拓扑文件 --plan {required.plan_sha256} --as 姓名 --key 密钥",
                 ),
             )

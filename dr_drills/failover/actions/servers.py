@@ -117,8 +117,8 @@ def prove_off(tools: HostAccess, hosts: Sequence[Host], step: PlanStep, stop: Se
         code="power-off-unconfirmed",
         where=step.target,
         fix=Text(
-            "power the site's servers off, or have someone on site attest that they are off: govcloud drill vouch",
-            "请关闭该中心的云服务器，或由现场人员出具断电确认：govcloud drill vouch",
+            "power the site's servers off, or have someone on site attest that they are off: govcloud vouch",
+            "请关闭该中心的云服务器，或由现场人员出具断电确认：govcloud vouch",
         ),
     )
 

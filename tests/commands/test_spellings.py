@@ -1,0 +1,91 @@
+"""Tests of the command list in --help, and that new and released spellings do the same."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+from rich.cells import cell_len
+from typer.main import get_command
+
+import cli
+from commands.help.sections import SECTIONS
+from commands.registration import run_cli
+from tests.house.sources import ROOT
+
+APP: Any = get_command(cli.app)
+GROUPS = {"govcloud": APP} | {f"govcloud {name}": one for name, one in APP.commands.items() if hasattr(one, "commands")}
+RELEASED = Path(__file__).with_name("released-commands.txt").read_text(encoding="utf-8").splitlines()
+QUANZHOU = str(ROOT / "topology/quanzhou.yaml")
+
+
+@pytest.fixture(autouse=True)
+def workdir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
+
+
+def list_visible(group: Any) -> set[str]:
+    return {name for name, one in group.commands.items() if not one.hidden}
+
+
+def test_every_command_is_in_a_section() -> None:
+    """Only a group of at most five commands may do without sections."""
+    for group in GROUPS.values():
+        if group.name in SECTIONS or len(list_visible(group)) > 5:
+            assert list_visible(group) <= {name for names in SECTIONS[group.name].values() for name in names}
+
+
+@pytest.mark.parametrize("locale", ["C.UTF-8", "zh_CN.UTF-8"])
+def test_summaries_are_whole_and_fit_100_columns(locale: str) -> None:
+    """A summary is the first sentence of the command's help: shorten that if this fails."""
+    argv = [sys.executable, "-m", "tests.docs.speak", *(f"{name} --help" for name in GROUPS)]
+    environ = {**os.environ, "LC_ALL": locale, "PYTHONUTF8": "1"}
+    helps = json.loads(subprocess.check_output(argv, cwd=ROOT, env=environ, timeout=60))
+    for name, group in GROUPS.items():
+        lines = [line for line in helps[f"{name} --help"].splitlines()[1:] if line]
+        assert list_visible(group) <= {line.split()[0] for line in lines}
+        assert [line for line in lines if cell_len(line) > 100 or line.endswith(("...", "…"))] == []
+
+
+def test_released_commands_and_options_still_exist() -> None:
+    """Scripts and installed timers use them. Add to the file at each release, and never remove from it."""
+    for line in RELEASED:
+        entry, (names, options) = APP, line.split(":")
+        for name in names.split():
+            entry = entry.commands[name]
+        assert set(options.split()) <= {option for one in entry.params for option in one.opts}, names
+
+
+@pytest.mark.parametrize(
+    ("name", "older", "suffix"),
+    [("validate", "--to", "sarif"), ("assess", "--html", "html"), ("usage plan", "--csv", "csv")],
+)
+def test_output_selects_the_format_by_extension(name: str, older: str, suffix: str) -> None:
+    """The format is that of the older option. An unknown extension is a usage error."""
+    line = [*name.split(), str(ROOT / "topology/hangzhou.yaml")]
+    assert run_cli(cli.app, [*line, older, f"a.{suffix}"]) == run_cli(cli.app, [*line, "--output", f"b.{suffix}"])
+    assert Path(f"a.{suffix}").read_bytes()[:100] == Path(f"b.{suffix}").read_bytes()[:100]
+    assert run_cli(cli.app, [*line, "--output", "c.doc"]) == 2
+
+
+def test_timers_writes_the_units_of_the_older_commands() -> None:
+    """It adds the restore tests, and a second run removes nothing."""
+    for group in ("drill", "secrets", "usage"):
+        assert run_cli(cli.app, [group, "schedule", QUANZHOU, "--to", "older"]) == 0
+    for _ in range(2):
+        assert run_cli(cli.app, ["timers", QUANZHOU, "--every", "15"]) == 0
+    older, units = ({file.name: file.read_text() for file in Path(name).iterdir()} for name in ("older", "timers"))
+    assert older.items() < units.items()
+    assert "--rehearse" in units["govcloud-restore-quanzhou-citizen-db.service"]
+
+
+def test_timers_with_invalid_schedule_writes_nothing() -> None:
+    """A partial set of timers could be installed unnoticed."""
+    assert run_cli(cli.app, ["timers", QUANZHOU, "--schedule", "sometimes"]) == 2
+    assert not Path("timers").exists()
