@@ -11,10 +11,10 @@ from dr_drills.evidence.phases import PHASE_BY_ACTION
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.drivers import DatabaseDriver
 from dr_drills.failover.next_steps import STATUS_HINT
-from dr_drills.failover.observe.progress import ProgressWatch, join_texts
+from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.time_source import TimeSource
 from govcloud.errors import GateRefused, OutcomeUnknown
-from govcloud.text import Text
+from govcloud.text import Text, join_texts
 from topology.planning.cluster_state import Tristate
 from topology.planning.plan import build_plan, find_rule_index
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, RequiredApproval, StepAction
@@ -139,7 +139,7 @@ class PlanExecutor:
 
 
 def _build_guard_error(service: str, refusal: PlanRefusal, stall: Text) -> GateRefused:
-    step, why = refusal.step, join_texts([refusal.unmet, stall]) if stall.en else refusal.unmet
+    step, why = refusal.step, join_texts(refusal.unmet, stall)
     return GateRefused(
         Text(
             f"step {step.id} is blocked: its precondition is still not met after {GUARD_TIMEOUT_S:.0f} s: {why.en}",

@@ -13,10 +13,10 @@ from typing import Any
 
 from dr_drills.failover.actions.errors import NeedsOperator, Refused
 from dr_drills.failover.actions.safety import InvariantViolation, find_violations
-from dr_drills.failover.observe.progress import ProgressWatch, join_texts
+from dr_drills.failover.observe.progress import ProgressWatch
 from govcloud.errors import GovcloudError, OutcomeUnknown
 from govcloud.parallel import BackgroundCalls, describe_unexpected
-from govcloud.text import Text
+from govcloud.text import Text, join_texts
 from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.condition_texts import describe_unmet_conditions
 from topology.planning.steps import PlanContext, PlanStep, StepAction
@@ -160,7 +160,7 @@ def _report_stall(run: _StepRun, state: ClusterState, detail: Text) -> StepResul
         texts += [detail, Text("the primary was not stopped", "主库未被停止")]
     else:
         texts += [detail, run.action.progress.describe_stall()]
-    result = run.build_result(Tristate.UNKNOWN, join_texts([text for text in texts if text.en]), state, acted=True)
+    result = run.build_result(Tristate.UNKNOWN, join_texts(*texts), state, acted=True)
     is_futile = is_preparation or (run.action.progress.is_paused and run.step.rule.serves)
     return replace(result, is_final=is_futile or idle_s >= FINAL_STALL_S)
 

@@ -12,9 +12,9 @@ from dr_drills.failover.actions.servers import allow_bootstrap, wipe_databases
 from dr_drills.failover.actions.timelines import TimelineHistory, read_timeline_histories
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT, build_script_command, parse_lsn
-from dr_drills.failover.observe.progress import format_bytes, join_texts
+from dr_drills.failover.observe.progress import format_bytes
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
-from govcloud.text import Text
+from govcloud.text import Text, join_texts
 from topology.planning.city_rules import SAVE_LOST
 from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.steps import PlanContext, PlanStep
@@ -147,7 +147,7 @@ def describe_saved_writes(copies: Iterable[Mapping[str, Any]]) -> Text:
             )
         )
     if texts:
-        return join_texts(texts)
+        return join_texts(*texts)
     return Text(
         "the returning sites committed nothing after the timeline fork; nothing was copied",
         "重新加入的中心在时间线分叉点之后没有提交，无需保存",

@@ -16,7 +16,7 @@ from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.hosts.postgresql import build_script_command
 from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from govcloud.parallel import Unknown, call_parallel
-from govcloud.text import NOTHING, Text
+from govcloud.text import Text, join_texts
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PORT, parse_patroni_status
@@ -75,10 +75,6 @@ def format_bytes(count: int) -> str:
         if count >> shift:
             return f"{count / (1 << shift):.1f} {unit}"
     return f"{count} B"
-
-
-def join_texts(texts: Sequence[Text]) -> Text:
-    return Text("; ".join(text.en for text in texts), "；".join(text.zh for text in texts))
 
 
 def read_replays(client: ProbeClient, servers: Sequence[Host]) -> dict[str, ReplayStatus]:
@@ -158,7 +154,7 @@ class ProgressWatch:
         if advancing:
             self._advances += 1
             if time.monotonic() >= self._reported_s + REPORT_INTERVAL_S:
-                self._reported_s, text = time.monotonic(), join_texts(advancing)
+                self._reported_s, text = time.monotonic(), join_texts(*advancing)
                 self._note(Text(f"in progress: {text.en}", f"进行中：{text.zh}"))
 
     @property
@@ -172,7 +168,7 @@ class ProgressWatch:
         descriptions = [
             replay.describe(host) for host, replay in replays if replay.paused or replay.lag > CAUGHT_UP_LAG_BYTES
         ]
-        return join_texts(descriptions) if descriptions else NOTHING
+        return join_texts(*descriptions)
 
     def _compare_replays(self, sample: ProgressSample) -> Iterator[Text]:
         """Yield a message for each standby whose lag is shrinking. A constant lag does not count as progress."""
