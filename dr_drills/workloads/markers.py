@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from functools import partial
 from hashlib import sha256
+from itertools import chain
 from typing import Any
 
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
+from govcloud.parallel import BackgroundCalls, NoAnswer, describe_exception
+from govcloud.text import Text, join_texts
 from health.probes.credentials import ProbeCredentials
+from health.probes.database import DatabaseLogin
 from inventories.fleet import Fleet
 from topology.derived.service_kind import import_kind_module
 
@@ -43,22 +48,40 @@ class MarkerTables:
 
     def prepare(self) -> None:
         """Create in each database the table that the drill's test clients write to. Raises NoAnswer."""
-        for table in self._list_tables():
-            table.create()
+        self._run_in_each_database(lambda table: table.create())
 
     def read_markers(self) -> frozenset[str]:
         """Return the IDs of the test writes now on the primaries. Raises NoAnswer if any database cannot be read."""
-        return frozenset(marker for table in self._list_tables() for marker in table.read())
+        return frozenset(chain(*self._run_in_each_database(lambda table: table.read())))
 
     def delete_markers(self) -> None:
         """Delete the table and the rows that the drill's test clients wrote. Idempotent. Raises NoAnswer."""
-        for table in self._list_tables():
-            table.drop()
+        self._run_in_each_database(lambda table: table.drop())
 
-    def _list_tables(self) -> list[Any]:
+    def _run_in_each_database(self, work: Callable[[Any], Any]) -> list[Any]:
         targets = {one.service: one for one in list_database_targets(self.fleet, self.credentials, self.services)}
-        name, hosts = get_marker_table_name(self.run), {host.address: host.name for host in self.fleet.hosts}
-        return [
-            load_engine(target).MarkerTable(name, target, self.credentials, hosts, DATABASE_TIMEOUT_S)
-            for target in targets.values()
-        ]
+        return [self._run_on_primary(target, work) for target in targets.values()]
+
+    def _run_on_primary(self, target: DatabaseTarget, work: Callable[[Any], Any]) -> Any:
+        """Call `work` with the table through the first proxy that works, and return its result.
+
+        All proxies are tried at once. Waiting in turn for those at lost sites would add to the measured outage.
+        """
+        engine, name = load_engine(target), get_marker_table_name(self.run)
+
+        def log_in(login: DatabaseLogin) -> None:
+            engine.SESSION(login, self.credentials, DATABASE_TIMEOUT_S, writes=True).close()
+
+        logins = BackgroundCalls({login: partial(log_in, login) for login in target.write_logins})
+        hosts = {host.address: host.name for host in self.fleet.hosts}
+        reasons = [Text(f"{target.service}: no proxy leads to a primary", f"{target.service}：没有代理可访问主库")]
+        while finished := logins.take_next(None):
+            login, error = finished
+            if error is None:
+                try:
+                    return work(engine.MarkerTable(name, target, login, self.credentials, DATABASE_TIMEOUT_S))
+                except NoAnswer as failure:
+                    error = failure
+            host, why = hosts.get(login.address, login.address), describe_exception(error)
+            reasons.append(Text(f"{host}: {why.en}", f"{host}：{why.zh}"))
+        raise NoAnswer(join_texts(*reasons), code="marker-database-unavailable")

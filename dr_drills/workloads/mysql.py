@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
 
 from dr_drills.workloads.database_targets import DatabaseTarget
 from dr_drills.workloads.session import StatementRejected, StatementResult
 from govcloud.parallel import NoAnswer
-from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
 from health.probes.mysql import MISSING_OBJECTS, REJECTIONS, MysqlConnection, StatementFailed
@@ -54,12 +53,12 @@ def build_marker_insert(table: str) -> bytes:
 
 @dataclass(frozen=True)
 class MarkerTable:
-    """One drill's table in one database. `host_names` are by address. Its methods raise NoAnswer."""
+    """One drill's table in one database, reached through one proxy. Its methods raise NoAnswer."""
 
     name: str
     target: DatabaseTarget
+    login: DatabaseLogin
     credentials: ProbeCredentials
-    host_names: Mapping[str, str]
     timeout_s: float
 
     def create(self) -> None:
@@ -72,14 +71,11 @@ class MarkerTable:
         self._run_on_primary("DROP TABLE IF EXISTS {}")
 
     def _run_on_primary(self, template: str) -> list[str]:
-        """Return the first column of the rows, through the first login that works. A lost table counts as empty."""
-        reason, where = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库"), self.target.service
-        for login in self.target.write_logins:
-            try:
-                with closing(MysqlConnection(login, self.credentials, self.timeout_s, writes=True)) as connection:
-                    return [str(row[0]) for row in connection.run(template.format(self.name))]
-            except NoAnswer as error:
-                if isinstance(error, StatementFailed) and error.number in MISSING_OBJECTS:
-                    return []
-                reason, where = error.what, self.host_names.get(login.address, login.address)
-        raise NoAnswer(Text(f"{where}: {reason.en}", f"{where}：{reason.zh}"), code="marker-database-unavailable")
+        """Return the first column of the rows. A lost table counts as empty."""
+        try:
+            with closing(MysqlConnection(self.login, self.credentials, self.timeout_s, writes=True)) as connection:
+                return [str(row[0]) for row in connection.run(template.format(self.name))]
+        except StatementFailed as error:
+            if error.number in MISSING_OBJECTS:
+                return []
+            raise

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -11,10 +11,10 @@ from psycopg import sql
 
 from dr_drills.workloads.database_targets import DatabaseTarget
 from dr_drills.workloads.session import DatabaseSession
-from govcloud.parallel import NoAnswer, NotReached
+from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.database import open_connection
+from health.probes.database import DatabaseLogin, open_connection
 from health.probes.service_probe import load_service_probe
 
 SESSION, READ_QUERY = DatabaseSession, b"SELECT host(inet_server_addr())"
@@ -34,12 +34,12 @@ def build_marker_insert(table: str) -> bytes:
 
 @dataclass(frozen=True)
 class MarkerTable:
-    """One drill's table in one database. `host_names` are by address. Its methods raise NoAnswer."""
+    """One drill's table in one database, reached through one proxy. Its methods raise NoAnswer."""
 
     name: str
     target: DatabaseTarget
+    login: DatabaseLogin
     credentials: ProbeCredentials
-    host_names: Mapping[str, str]
     timeout_s: float
 
     def create(self) -> None:
@@ -66,16 +66,11 @@ class MarkerTable:
             connection.execute(load_service_probe().sql.delete_by_label, [self.name])
 
     def _run_on_primary(self, work: Callable[[Connection], Result]) -> Result:
-        """Call `work` with a connection to the primary, through the first login that works, and return its result."""
-        reason = Text("no database proxy routes to a primary", "没有数据库代理可路由到主库")
-        for login in self.target.write_logins:
-            try:
-                with open_connection(
-                    login, self.credentials, self.timeout_s, writes=True, target_session_attrs="read-write"
-                ) as connection:
-                    return work(connection)
-            except (psycopg.Error, NotReached) as error:
-                name, message = self.host_names.get(login.address, login.address), " ".join(str(error).split())
-                reason = Text(f"through {name}: {message}", f"经由 {name}：{message}")
-        what = Text(f"{self.target.service}: {reason.en}", f"{self.target.service}：{reason.zh}")
-        raise NoAnswer(what, code="marker-database-unavailable")
+        try:
+            with open_connection(
+                self.login, self.credentials, self.timeout_s, writes=True, target_session_attrs="read-write"
+            ) as connection:
+                return work(connection)
+        except psycopg.Error as error:
+            message = " ".join(str(error).split())
+            raise NoAnswer(Text(message, message), code="marker-database-unavailable") from error

@@ -216,6 +216,18 @@ def test_markers_are_read_through_any_working_proxy(server: Server) -> None:
         MarkerTables(build_fleet(free_port()), KEYS, RUN).read_markers()
 
 
+def test_markers_are_read_without_waiting_for_a_proxy_that_hangs(server: Server) -> None:
+    """The login through the first proxy is still waiting when the result arrives."""
+    writer(server.port).attempt("m1")
+
+    with socket.create_server(("127.0.0.1", 0)) as hung:
+        assert MarkerTables(build_fleet(hung.getsockname()[1], server.port), KEYS, RUN).read_markers() == {"m1"}
+        with hung.accept()[0] as waiting:
+            assert waiting.recv(1024)
+            with pytest.raises(BlockingIOError):
+                waiting.recv(1024, socket.MSG_DONTWAIT)
+
+
 def test_markers_are_not_read_from_standby(server: Server) -> None:
     """A standby may lack rows of the primary, although a reader may use it."""
     writer(server.port).attempt("m1")
