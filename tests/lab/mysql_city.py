@@ -172,7 +172,9 @@ def hang_threads(city: ApplicationCity, host: str, name: str, seconds: int) -> N
 
 
 def create_operator(city: ApplicationCity, folder: Path) -> OnCallOperator:
-    govcloud = Govcloud(Path(), Path())
+    """A real controller has its own machine. Here it gets CPU priority, which Linux may assign by session."""
+    priority = '[ ! -e /proc/self/autogroup ] || echo -10 >/proc/self/autogroup; exec nice -n -10 "$@"'
+    govcloud = Govcloud(Path(), Path(), through=("setsid", "sh", "-c", priority, "sh"))
     govcloud.environ = city.environ
     folder.mkdir(exist_ok=True)
     return OnCallOperator(govcloud, city.path, create_approvers(folder, city.path, ("li.na", "chen.jing")))

@@ -5,6 +5,7 @@ GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of mysq
 
 from __future__ import annotations
 
+import json
 import secrets
 import time
 from collections.abc import Iterator
@@ -218,6 +219,14 @@ def test_a_single_instance_moves_with_its_lease_in_mysql_and_sql_probes_work(cit
     assert found.text == "n=1"
 
 
+def assert_one_passing_run(recovery: dict) -> None:
+    """The exit code of `recover` says only whether the cloud is healthy."""
+    (run,) = recovery["runs"]
+    report = json.loads(Path(run["folder"], "report.json").read_text())
+    results = {one["name"]: one["result"] for one in report["applications"]}
+    assert (run["verdict"], results[WORDPRESS], results[WIKI]) == ("pass", "pass", "pass"), report["reasons"]
+
+
 @pytest.mark.last
 def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: ApplicationCity, tmp_path: Path) -> None:
     """The DR site is cut off first, so the city acknowledges writes that the failback must save."""
@@ -230,7 +239,7 @@ def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: Applicati
 
     operator = create_operator(city, tmp_path / "out")
     assert operator.wait_for_recovery_plan()["may_lose"]["seconds"] > 8
-    assert len(operator.recover(1, "north", "south")["runs"]) == 1
+    assert_one_passing_run(operator.recover(1, "north", "south"))
 
     assert (lost := ledger.list_lost(city, site=-1))
     for name in (WORDPRESS, WIKI):
@@ -239,7 +248,7 @@ def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: Applicati
     query(city, ARCHIVE, "REPLACE INTO ledger VALUES ('written-at-dr')", site=-1)
     city.run("lab power on", "--site", "north", "--site", "south")
     city.run("lab up")
-    create_operator(city, tmp_path / "back").recover(0, signed=True)
+    assert_one_passing_run(create_operator(city, tmp_path / "back").recover(0, signed=True))
 
     assert wait_for_group(city) != "away"
     assert find_cache_primary(city) != "caches-away-1"
