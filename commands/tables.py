@@ -1,4 +1,4 @@
-"""Renders the reports of plan, deploy, status, drift and the state commands as tables."""
+"""Renders the reports of plan, deploy, drift and the state commands as tables."""
 
 from __future__ import annotations
 
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from stacks.rollout.recover_report import RecoverReport
     from stacks.rollout.report import RunReport
     from stacks.rollout.states import StatesReport
-    from stacks.rollout.status import SiteStatus, StatusReport
 
 _SITE = Text("site", "数据中心")
 _STACK = Text("stack", "堆栈")
@@ -163,52 +162,7 @@ def _headline(report: RunReport) -> Text:
     return Text(f"{scope.en}: {outcome.en} ({took})", f"{scope.zh}：{outcome.zh}（{took}）")
 
 
-def status_tables(report: StatusReport) -> Iterator[Table]:
-    """Yield a table with one row per site; `?` marks a value that could not be determined."""
-    columns = (
-        _SITE,
-        Text("role", "角色"),
-        Text("API", "API"),
-        Text("services", "服务"),
-        Text("stacks deployed", "已部署堆栈"),
-        Text("changed", "已变更"),
-        Text("not deployed", "未部署"),
-        Text("failed", "未完成"),
-        Text("to remove", "待移除"),
-        Text("departments", "部门"),
-        Text("servers active/all", "服务器 运行/总数"),
-        Text("last deploy", "最近部署"),
-    )
-    yield Table(columns, tuple(_status_row(site) for site in report.sites), title=Text(report.cloud, report.cloud))
-
-
-def _status_row(site: SiteStatus) -> tuple[Cell, ...]:
-    seen = site.observation
-    count: Counter[Any] = site.stacks
-    answering = sum(1 for well in seen.services.values() if well)
-    return (
-        site.site,
-        site.role,
-        _describe_api_status(site),
-        f"{answering}/{len(seen.services)}" if seen.services else "?",
-        *(str(count[kind] or "-") for kind in _STATUS_ORDER),
-        f"{_format_count(seen.projects)}/{site.departments}",
-        f"{_format_count(seen.active)}/{_format_count(seen.servers)}",
-        site.deployed or Text("never", "从未"),
-    )
-
-
-def _describe_api_status(site: SiteStatus) -> Text:
-    if site.error:
-        return Text("unknown", "未知")
-    seconds = site.observation.seconds
-    return Text(f"slow, {seconds:.1f} s", f"缓慢，{seconds:.1f} 秒") if site.is_slow else Text("reachable", "可达")
-
-
-_STATUS_ORDER = ("unchanged", "changed", "new", "unfinished", "gone")
-
-
-def _format_count(number: int | None) -> str:
+def format_count(number: int | None) -> str:
     return "?" if number is None else str(number)
 
 
@@ -260,7 +214,7 @@ def stack_tables(report: StatesReport | RecoverReport) -> Iterator[Table]:
         Text("resources", "资源"),
         Text("time", "时间"),
     )
-    rows = tuple((r.stack, r.engine, r.result, _format_count(r.resources), r.at or "-") for r in report.rows)
+    rows = tuple((r.stack, r.engine, r.result, format_count(r.resources), r.at or "-") for r in report.rows)
     yield Table(columns, rows)
 
 

@@ -29,11 +29,12 @@ WATCH_SECONDS = 5.0
 
 @dataclass(frozen=True)
 class Table:
-    """A table to print. A cell is a plain string or a bilingual Text."""
+    """A table to print. A cell is a plain string or a bilingual Text. Cells wrap to fit `max_width` columns."""
 
     columns: tuple[Text, ...]
     rows: tuple[tuple[Cell, ...], ...]
     title: Text = NOTHING
+    max_width: int | None = None
 
 
 class CommandReport(Protocol):
@@ -147,7 +148,7 @@ class Console:
             self._write(target, self._localize(table.title) + "\n")
         # Rich would exit the process if it wrote to a closed pipe itself.
         with (renderer := self.create_rich_console(target)).capture() as rendered:
-            renderer.print(self.build_rich_table(table))
+            renderer.print(self.build_rich_table(table), width=table.max_width)
         self._write(target, rendered.get())
 
     def build_rich_table(self, table: Table) -> RichTable:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple, Protocol, TypeVar, runtime_checkable
+from collections.abc import Iterator
+from typing import Any, Literal, NamedTuple, Protocol, TypeVar, runtime_checkable
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
@@ -43,6 +44,21 @@ class ElectingGroupView(Protocol):
         """Return the host that serves clients, or "" if none is known to."""
 
 
+class Replica(NamedTuple):
+    """One server of a service that has a primary. `lag_s` is None if it is unknown or does not apply."""
+
+    host: str
+    role: Literal["primary", "synchronous", "standby", "down", "unknown"]
+    lag_s: float | None = None
+
+
+@runtime_checkable
+class ReplicatedView(Protocol):
+    """The status view of a service that has a primary."""
+
+    def list_replicas(self) -> Iterator[Replica]: ...
+
+
 class HealthFinding(NamedTuple):
     """A problem that a health rule found. `where` is a host or site, or empty if it concerns the whole service."""
 
@@ -68,6 +84,10 @@ def probe_failure(where: str, result: Unknown) -> HealthFinding:
     """Return the finding for a failed probe: FAIL if the host refused the connection, otherwise UNKNOWN."""
     verdict = Verdict.FAIL if result.is_refused else Verdict.UNKNOWN
     return HealthFinding(verdict, where, result.reason, is_probe_failure=True)
+
+
+def describe_unprobed_replica(host: str, result: Unknown) -> Replica:
+    return Replica(host, "down" if result.is_refused else "unknown")
 
 
 def known_or_none(result: Response | Unknown) -> Response | None:

@@ -55,12 +55,14 @@ class ServiceChecks:
     """The health rules, smoke tests and probes of one service kind; each `health.kinds` module exports one.
 
     `find_primaries` returns whether each database service has a primary; None if a server that did not answer may be.
+    `role_reader` is the probe that tells which server is primary. It must be cheap enough to run every second.
     """
 
     rule_groups: tuple[RuleGroup, ...]
     smoke_tests: tuple[HealthRule, ...]
     probes: Callable[[Fleet, ProbeClient], Iterator[ProbeCall]] = lambda _fleet, _web: iter(())
     find_primaries: Callable[[Fleet, Readings], dict[str, bool | None]] = lambda _fleet, _readings: {}
+    role_reader: Callable[..., Any] | None = None
 
 
 def probe_hosts_running(

@@ -10,7 +10,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.findings import HealthFinding, failed, probe_failure, unknown, warning
+from health.findings import HealthFinding, Replica, describe_unprobed_replica, failed, probe_failure, unknown, warning
 from health.probes.database import DatabaseLogin
 from health.probes.mysql import make_test_write, read_member
 from health.probes.step_sql import list_proxy_logins
@@ -62,6 +62,15 @@ class GroupView:
     @property
     def versions(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(f"MySQL {one.version}" for one in self.members if one.version))
+
+    def list_replicas(self) -> Iterator[Replica]:
+        for host, one in self.readings.items():
+            if isinstance(one, Unknown):
+                yield describe_unprobed_replica(host, one)
+            elif one.is_serving or one.state != ONLINE:
+                yield Replica(host, "primary" if one.is_serving else "down")
+            else:
+                yield Replica(host, "standby", one.lag_s)
 
     def summary(self) -> Text:
         primary, total = ", ".join(one.name for one in self.primaries) or "?", len(self.readings)
@@ -186,4 +195,5 @@ KIND = ServiceChecks(
     SMOKE_TESTS,
     probe_hosts_running(read_member, Component.MYSQL),
     _find_primaries,
+    read_member,
 )

@@ -9,7 +9,15 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health import database_watches, durability
-from health.findings import HealthFinding, failed, known_or_none, probe_failure, unknown
+from health.findings import (
+    HealthFinding,
+    Replica,
+    describe_unprobed_replica,
+    failed,
+    known_or_none,
+    probe_failure,
+    unknown,
+)
 from health.probes.database import build_platform_login
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
@@ -117,6 +125,15 @@ class DatabaseView:
     @property
     def versions(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(version for member in self.members for version in member.versions))
+
+    def list_replicas(self) -> Iterator[Replica]:
+        for one in self.members:
+            if one.unknown:
+                yield describe_unprobed_replica(one.host, one.unknown)
+            elif not one.is_running or one.role == "primary":
+                yield Replica(one.host, "primary" if one.is_running else "down")
+            else:
+                yield Replica(one.host, "synchronous" if one.synchronous else "standby", one.lag_seconds)
 
     def summary(self) -> Text:
         leaders = ", ".join(member.host for member in self.leaders)
@@ -376,4 +393,4 @@ RULES = (
     HealthRule("S18", Text("Every connection pooler serves queries.", "每个连接池均可执行查询。"), _check_poolers),
     *database_watches.RULES,
 )
-KIND = ServiceChecks((RuleGroup(list_database_views, RULES),), SMOKE_TESTS, _list_probes, _find_primaries)
+KIND = ServiceChecks((RuleGroup(list_database_views, RULES),), SMOKE_TESTS, _list_probes, _find_primaries, read_patroni)

@@ -9,7 +9,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.findings import HealthFinding, failed, probe_failure, unknown
+from health.findings import HealthFinding, Replica, describe_unprobed_replica, failed, probe_failure, unknown
 from health.probes.http_client import ProbeClient
 from health.readings import Readings
 from health.service_checks import HealthRule, RuleGroup, ServiceChecks, probe_hosts_running
@@ -52,6 +52,15 @@ class CacheView:
     @property
     def may_lose(self) -> int | None:
         return None if any(_check_primaries(self)) else int(not any(_check_replicas(self)))
+
+    def list_replicas(self) -> Iterator[Replica]:
+        """Yield each host, as a primary if it serves any of the caches."""
+        serving = {host for hosts in self.primaries.values() for host in hosts}
+        for host, one in self.readings.items():
+            if isinstance(one, Unknown):
+                yield describe_unprobed_replica(host, one)
+            else:
+                yield Replica(host, "primary" if host in serving else "standby" if all(one.values()) else "down")
 
     def summary(self) -> Text:
         served, total = sum(len(hosts) == 1 for hosts in self.primaries.values()), len(self.primaries)
@@ -102,5 +111,8 @@ SMOKE_TESTS = (
     HealthRule("V15", Text("Every cache has a primary and two replicas.", "每个缓存有一主两从。"), _list_tests),
 )
 KIND = ServiceChecks(
-    (RuleGroup(list_cache_views, RULES),), SMOKE_TESTS, probe_hosts_running(read_caches, Component.REDIS)
+    (RuleGroup(list_cache_views, RULES),),
+    SMOKE_TESTS,
+    probe_hosts_running(read_caches, Component.REDIS),
+    role_reader=read_caches,
 )

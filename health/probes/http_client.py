@@ -70,6 +70,10 @@ class ProbeClient:
         self._pool = create_pool_manager("", seconds, num_pools=64, maxsize=4, retries=False, ssl_context=trust)
         self._limits = urllib3.Timeout(connect=self.connect_timeout, read=seconds)
 
+    def close(self) -> None:
+        """Close the idle connections. Requests that are still running continue."""
+        self._pool.clear()
+
     def get(self, url: str) -> HttpResponse:
         """Send a GET request and return the response, whatever its status. Raises NoAnswer."""
         return self._call("GET", url, None)

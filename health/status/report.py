@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import closing
+from dataclasses import dataclass, field
 from typing import Any
 
-from govcloud.parallel import call_parallel
+from govcloud.parallel import Unknown, call_parallel
 from health.findings import StatusView
 from health.kinds.object_store import ObjectStoreView
 from health.probes.credentials import ProbeCredentials
+from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.readings import Readings, probe_fleet
 from health.service_checks import HealthRule, load_service_checks
@@ -26,7 +28,7 @@ from health.status.hosts import HOSTS_RULES, list_hosts_views
 from health.status.links import LINK_RULES, list_link_views
 from health.status.upkeep import UPKEEP_RULES, build_host_maintenance_view
 from health.verdicts import CheckResult, Verdict, combine_verdicts, exit_code_for
-from inventories.fleet import Fleet, HostVariables
+from inventories.fleet import Fleet, Host, HostVariables
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, TimeBudget
 from topology.derived.links import link_names
 from topology.derived.protection import Protection, list_protection
@@ -83,6 +85,9 @@ class HealthReport:
 
     views: tuple[EvaluatedView, ...]
     applications: tuple[EvaluatedApplication, ...] = ()
+    hosts: Mapping[str, Host] = field(default_factory=dict)
+    unreachable_sites: tuple[str, ...] = ()
+    """The sites at which no host answered, not even by refusing the connection."""
 
     @property
     def findings(self) -> tuple[CheckResult, ...]:
@@ -98,6 +103,10 @@ class HealthReport:
     def exit_code(self) -> int:
         """0 if everything is healthy, 1 if a rule failed, 5 if none failed but a result is unknown."""
         return exit_code_for(finding.verdict for finding in self.findings)
+
+    def find_site(self, finding: CheckResult) -> str:
+        """Return the site of a finding's host, or its `where` if that is not a host."""
+        return self.hosts[finding.where].site if finding.where in self.hosts else finding.where
 
     def document(self) -> dict[str, Any]:
         """Return the JSON report: {kind: {name: {verdict, may_lose, versions, facts}}} and the findings."""
@@ -118,17 +127,18 @@ class HealthReport:
 
 
 def check_health(cloud: Cloud, hosts: HostVariables, keys: ProbeCredentials | None, budget: TimeBudget) -> HealthReport:
-    """Check all services, links and hosts within a time budget. Without credentials, TLS probes are unknown.
+    """Check all services, links and hosts within a time budget. Without credentials, TLS probes are unknown."""
+    fleet, protection = Fleet.from_variables(hosts), list_protection(cloud)
+    return evaluate_health(fleet, probe_cloud(fleet, keys, budget, protection), link_names(cloud), protection)
 
-    The connect timeout is short so that unreachable hosts fail fast; slow hosts get the full response timeout.
-    """
-    fleet = Fleet.from_variables(hosts)
-    web = ProbeClient(keys, max(budget.timeouts.values()), SITE_CONNECT_TIMEOUT_S)
-    protection = list_protection(cloud)
-    readings = probe_fleet(
-        fleet, web, budget.remaining, call_parallel, (), list_certificate_probes(fleet, web, protection)
-    )
-    return evaluate_health(fleet, readings, link_names(cloud), protection)
+
+def probe_cloud(
+    fleet: Fleet, keys: ProbeCredentials | None, budget: TimeBudget, protection: Sequence[Protection]
+) -> Readings:
+    """Run every probe once. Unreachable hosts fail fast; slow hosts get the full response timeout."""
+    with closing(ProbeClient(keys, max(budget.timeouts.values()), SITE_CONNECT_TIMEOUT_S)) as web:
+        certificates = list_certificate_probes(fleet, web, protection)
+        return probe_fleet(fleet, web, budget.remaining, call_parallel, (), certificates)
 
 
 def evaluate_health(
@@ -146,7 +156,15 @@ def evaluate_health(
             EvaluatedApplication(view, _evaluate_view(view, APPLICATION_RULES).findings)
             for view in list_application_status(fleet, readings, protection, stores)
         ),
+        {host.name: host for host in fleet.hosts},
+        _list_unreachable_sites(fleet, readings),
     )
+
+
+def _list_unreachable_sites(fleet: Fleet, readings: Readings) -> tuple[str, ...]:
+    results = ((host.site, readings.of(read_host)[host.name]) for host in fleet.hosts)
+    reached = {site for site, result in results if not isinstance(result, Unknown) or result.is_refused}
+    return tuple(site for site in fleet.sites if site not in reached)
 
 
 def _list_views_with_rules(

@@ -10,16 +10,19 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from rich.cells import cell_len
 
+import health.status.cloud
 import health.status.report
-import stacks.rollout.status
-from commands.status.health import CloudStatus, cloud_tables, collect_status
+from commands.status.health import print_status
+from commands.status.summary import summarize_status
 from govcloud.console import Console
 from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from health.probes.patroni import read_patroni
 from health.readings import Readings
+from health.status.cloud import CloudStatus, collect_status
 from health.status.report import evaluate_health
 from inventories.credentials import refresh_secrets
 from inventories.hosts import build_host_registry
@@ -58,39 +61,54 @@ def seen(readings: Readings, *dark: str) -> CloudStatus:
 
 def printed(report: CloudStatus, lang: str) -> str:
     out = io.StringIO()
-    Console(lang, out=out, err=io.StringIO()).print_report(report, cloud_tables)
-    return " ".join(out.getvalue().split())
+    assert print_status(Console(lang, out=out, err=io.StringIO()), report, Path("city.yaml")) == report.exit_code
+    return out.getvalue()
 
 
 def test_healthy_status_prints_services_and_exits_0() -> None:
-    """The output shows the primary and the failures tolerated, with no findings."""
+    """The output shows the primary, and suggests no command."""
     report = seen(city.well())
+    summary, text = summarize_status(report, Path()), printed(report, "en")
 
-    assert report.exit_code == 0
-    text = printed(report, "en")
-    assert "citizen-db postgresql healthy 1 primary" in text
-    assert "UNHEALTHY" not in text
-    assert "rule" not in text
+    assert (report.exit_code, summary.verdict, summary.problems, summary.command) == (0, "pass", (), "")
+    assert city.PRIMARY in text
 
 
-def test_status_with_a_failure_exits_one_and_says_why_in_both_languages() -> None:
-    """The finding and its rule are printed below the table."""
+@pytest.mark.parametrize("lang", ["en", "zh"])
+def test_status_with_a_failure_opens_with_the_verdict_and_the_problem(lang: str) -> None:
+    """The command to run and the failed rule come before any healthy service."""
     report = seen(city.swapped(read_patroni, {city.PRIMARY: city.patroni(city.PRIMARY, followers=())}))
+    summary, text = summarize_status(report, Path()), printed(report, lang)
 
-    assert report.exit_code == 1
-    assert "S02 UNHEALTHY citizen-db" in printed(report, "en")
-    assert "同步备库" in printed(report, "zh")
+    assert (report.exit_code, summary.verdict) == (1, "fail")
+    assert summary.label.say(lang) in text.splitlines()[0]
+    assert text.index("govcloud recover city.yaml") < text.index("S02") < text.index("etcd")
     assert [error.code for error in report.messages] == ["services-unhealthy"]
 
 
 def test_status_with_unreachable_site_is_unknown() -> None:
-    """Hosts with the same finding share a line, and the exit code reports an external failure."""
+    """One problem stands for all of the site's hosts, which the JSON document still lists."""
     report = seen(city.dark("anxi"), "anxi")
+    summary = summarize_status(report, Path())
 
-    assert report.exit_code == 5
-    hosts = [row for table in cloud_tables(report) for row in table.rows if row[0] == "S71"]
-    assert len(hosts) == 1
-    assert str(hosts[0][3]).count("anxi") == sum(host.site == "anxi" for host in city.everyone().hosts)
+    assert (report.exit_code, summary.verdict, summary.problems[0].subject) == (5, "unknown", "anxi")
+    assert "S71" not in {problem.rule for problem in summary.problems}
+    hosts = {one["where"] for one in report.document()["remarks"] if one["rule"] == "S71"}
+    assert hosts == {host.name for host in city.everyone().hosts if host.site == "anxi"}
+
+
+def test_cloud_that_was_never_configured_is_not_called_healthy() -> None:
+    """Its sites answer, so its exit code is 0."""
+    report = CloudStatus(sites(), None)
+
+    assert (report.exit_code, summarize_status(report, Path()).verdict) == (0, "unknown")
+
+
+@pytest.mark.parametrize("lang", ["en", "zh"])
+@pytest.mark.parametrize("lost", [(), ("anxi", "donghai")])
+def test_status_fits_100_columns_in_a_pipe(lang: str, lost: tuple[str, ...]) -> None:
+    """A Chinese character takes two columns."""
+    assert max(map(cell_len, printed(seen(city.dark(*lost), *lost), lang).splitlines())) <= 100
 
 
 def test_status_document_extends_the_site_document() -> None:
@@ -102,15 +120,13 @@ def test_status_document_extends_the_site_document() -> None:
     assert (found["ok"], found["exit_code"], found["remarks"]) == (True, 0, [])
 
 
-def test_status_names_every_application_in_a_short_table() -> None:
+def test_status_names_every_application_only_in_json() -> None:
     """Applications that are not protected share rows, are never healthy, and leave the exit code at 0."""
     report, protection = seen(city.well()), list_protection(city.cloud())
-    (table,) = (table for table in cloud_tables(report) if table.columns[0].en == "application")
-    cells = " ".join(cell.zh for row in table.rows for cell in row if isinstance(cell, Text))
+    text = printed(report, "zh")
     found = json.loads(json.dumps(report.document()))["applications"]
 
-    assert len(table.rows) < 8 < len(protection)
-    assert all(one.application.title.zh in cells for one in protection)
+    assert 0 < sum(one.application.title.zh in text for one in protection) < len(protection) / 2
     assert {name: one["protection"] for name, one in found.items()} == {
         one.application.name: one.state for one in protection
     }
@@ -127,7 +143,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     def silent(entries: Mapping[str, str], *_: Any) -> Mapping[str, bool | GovcloudError]:
         return {site: SiteUnreachable(Text("silent", "无应答"), where=site) for site in entries}
 
-    monkeypatch.setattr(stacks.rollout.status, "workspace_status", lambda space: workspace_status(space, silent))
+    monkeypatch.setattr(health.status.cloud, "workspace_status", lambda space: workspace_status(space, silent))
     monkeypatch.setattr(health.status.report, "probe_fleet", lambda *_: city.well())
     return tmp_path
 
@@ -151,7 +167,7 @@ def test_status_after_configuration_uses_stored_credentials(home: Path, monkeypa
     vault.write(
         refresh_secrets(build_host_registry(city.cloud(), load_address_plan(city.cloud(), city.QUANZHOU)), None, NOW)
     )
-    monkeypatch.setattr(health.status.report, "ProbeClient", lambda found, *_: keys.append(found))
+    monkeypatch.setattr(health.status.report, "probe_fleet", lambda _, web, *__: keys.append(web.keys) or city.well())
 
     report = collect_status(city.QUANZHOU)
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from commands.tables import status_tables
+from commands.status.health import build_site_row
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
 from stacks.rollout.deploy import deploy
@@ -109,7 +109,7 @@ def test_slow_site_is_reported_with_its_latency(city: Path, tmp_path: Path, monk
     assert (east.is_slow, west.is_slow) == (True, False)
     assert (east.observation.projects, east.observation.servers, east.observation.active) == (1, 2, 2)
     assert report.document()["sites"]["east"]["seconds"] >= 1.2
-    assert str(next(status_tables(report)).rows[0][2].en).startswith("slow, 1.")
+    assert "slow" in build_site_row(report.sites[0])[2].en
 
 
 def test_status_counts_stacks_by_status(city: Path, tmp_path: Path) -> None:

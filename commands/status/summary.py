@@ -1,0 +1,120 @@
+"""The verdict, the problems and the next command, as `status` and the dashboard both show them."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from govcloud.text import NOTHING, Text, abbreviate_names, join_texts
+
+if TYPE_CHECKING:
+    from health.status.cloud import CloudStatus
+    from health.status.report import EvaluatedApplication, HealthReport
+
+HEALTH_LABELS = {
+    "fail": Text("UNHEALTHY", "异常"),
+    "unknown": Text("unknown", "未知"),
+    "warning": Text("warning", "警告"),
+    "pass": Text("healthy", "健康"),
+}
+APPLICATION_LABELS = {
+    "down": Text("DOWN", "中断"),
+    "unhealthy": Text("UNHEALTHY", "异常"),
+    "unknown": Text("unknown", "未知"),
+    "running": Text("running", "运行中"),
+    "healthy": Text("healthy", "健康"),
+    "not-probed": Text("not probed", "未探测"),
+}
+"""The keys of both tables are in the order in which their rows are shown."""
+
+
+class StatusProblem(NamedTuple):
+    """One line of the list of problems. `verdict` is a key of HEALTH_LABELS, and `places` are hosts or sites."""
+
+    verdict: str
+    subject: str
+    message: Text
+    rule: str = ""
+    places: tuple[str, ...] = ()
+
+    @property
+    def description(self) -> Text:
+        where, message = abbreviate_names(self.places, 3), self.message
+        return Text(f"{where.en}: {message.en}", f"{where.zh}：{message.zh}") if self.places else message
+
+
+class StatusSummary(NamedTuple):
+    """The first lines of a status. `verdict` is pass, fail or unknown, and `command` is what to run next, if any."""
+
+    verdict: str
+    headline: Text
+    problems: tuple[StatusProblem, ...]
+    command: str = ""
+
+    @property
+    def label(self) -> Text:
+        return Text(*(word.upper() for word in HEALTH_LABELS[self.verdict]))
+
+
+def summarize_status(status: CloudStatus, path: Path) -> StatusSummary:
+    """Return the verdict that the exit code and the health rules imply, with the most serious problem first."""
+    health, topology = status.services, shlex.quote(str(path))
+    lost = health.unreachable_sites if health else ()
+    problems = (
+        *(
+            StatusProblem("unknown", site, Text("no host of this site answers", "该中心的主机均无应答"))
+            for site in lost
+        ),
+        *sorted(_list_problems(status), key=lambda problem: list(HEALTH_LABELS).index(problem.verdict)),
+    )
+    if health is None and (status.has_services or not any(site.deployed for site in status.sites.sites)):
+        headline = Text("this machine has no record of a finished deployment", "本机没有已完成部署的记录")
+        return StatusSummary("unknown", headline, problems, f"govcloud plan {topology}")
+    if not status.exit_code:
+        return StatusSummary("pass", _describe_healthy_cloud(status), problems)
+    verdict = "fail" if health and health.exit_code == 1 else "unknown"
+    command = "recover" if health and health.findings else "preflight"
+    return StatusSummary(verdict, _describe_failure(status, lost, problems), problems, f"govcloud {command} {topology}")
+
+
+def sort_applications(status: CloudStatus) -> list[EvaluatedApplication]:
+    order = {health: number for number, health in enumerate(APPLICATION_LABELS)}
+    return sorted(status.applications, key=lambda one: order[one.health])
+
+
+def _describe_healthy_cloud(status: CloudStatus) -> Text:
+    total, protected = len(status.applications), sum(one.view.protection.is_pass for one in status.applications)
+    share = Text(f"protected applications: {protected:,} of {total:,}", f"{total:,} 个应用中 {protected:,} 个已保护")
+    return join_texts(Text("all checks pass", "所有检查均通过"), share if total else NOTHING)
+
+
+def _describe_failure(status: CloudStatus, lost: tuple[str, ...], problems: tuple[StatusProblem, ...]) -> Text:
+    count, sites = sum(problem.verdict != "warning" for problem in problems), abbreviate_names(lost, 3)
+    down = sum(one.health == "down" for one in status.applications)
+    return join_texts(
+        Text(f"{sites.en} unreachable", f"{sites.zh} 不可达") if lost else NOTHING,
+        Text(f"{down} application{'s' * (down > 1)} down", f"{down} 个应用中断") if down else NOTHING,
+        Text(f"{count} problem{'s' * (count > 1)}", f"{count} 个问题"),
+    )
+
+
+def _list_problems(status: CloudStatus) -> Iterator[StatusProblem]:
+    report = status.sites
+    errors = [("unknown", report.cloud, status.trouble), *(("unknown", f"{s.site} API", s.error) for s in report.sites)]
+    errors += [("warning", report.cloud, error) for error in (report.missing_state_error, report.unverified)]
+    for verdict, subject, error in errors:
+        if error:
+            yield StatusProblem(verdict, subject, join_texts(error.what, error.fix))
+    if status.services:
+        yield from _group_findings(status.services)
+
+
+def _group_findings(health: HealthReport) -> Iterator[StatusProblem]:
+    """Yield one problem for all hosts with the same finding. Omit unknown results at unreachable sites."""
+    alike: dict[StatusProblem, list[str]] = {}
+    for one in health.findings + health.warnings:
+        if one.verdict != "unknown" or health.find_site(one) not in health.unreachable_sites:
+            alike.setdefault(StatusProblem(str(one.verdict), one.subject, one.message, one.rule), []).append(one.where)
+    return (problem._replace(places=tuple(filter(None, places))) for problem, places in alike.items())
