@@ -70,8 +70,8 @@ def _acquire(descriptor: int, path: Path) -> None:
     for _ in poll(BACKEND_READ_WAIT_S, 0.05):
         if try_lock(descriptor):
             return
-        who = read_lock_holder(path)
-        if who is None or who.command != BACKEND_READ_COMMAND:
+        who = read_lock_holder(path)  # None for a moment after the lock is taken, and before it is released
+        if who and who.command != BACKEND_READ_COMMAND:
             break
     raise _build_locked_error(path)
 

@@ -102,6 +102,7 @@ class PortForwarder:
 
 _routes: dict[str, tuple[str, PortForwarder | None]] = {}
 """The address to connect to and the forwarder, by fixed IP. Hosts that are not listed are reached directly."""
+_forwarders: dict[tuple[JumpChain, Path], PortForwarder] = {}
 
 
 def set_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
@@ -109,21 +110,18 @@ def set_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
 
     `routes` is keyed by the host's fixed IP. `folder` is this process's temporary directory.
     """
-    _routes.clear()
     add_routes(routes, folder)
+    for address in _routes.keys() - routes.keys():
+        del _routes[address]
 
 
 def add_routes(routes: Mapping[str, HostRoute], folder: Path) -> None:
     """Register the routes to more hosts (see `set_routes`), keeping the routes that are already registered."""
-    jumps = dict.fromkeys(route.jump for route in routes.values() if route.jump)
-    chains = {jump: PortForwarder(jump, folder / f"forwards-{n}") for n, jump in enumerate(jumps, len(_routes))}
-    _routes.update(
-        {
-            address: (route.address, chains[route.jump] if route.jump else None)
-            for address, route in routes.items()
-            if route.jump or route.address != address
-        }
-    )
+    for address, route in routes.items():
+        # A process that sets its routes repeatedly must not open the same forwards again.
+        if route.jump and (route.jump, folder) not in _forwarders:
+            _forwarders[route.jump, folder] = PortForwarder(route.jump, folder / f"forwards-{len(_forwarders)}")
+        _routes[address] = route.address, _forwarders[route.jump, folder] if route.jump else None
 
 
 def resolve_endpoint(address: str, port: int) -> Endpoint:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from commands.assess.impact_matrix import IMPACT_LABELS, IMPACT_SYMBOLS, build_matrix
 from commands.assess.tables import assess_tables
+from commands.pages import load_page_templates
 from govcloud.console import Console, Table
 from govcloud.text import Text
 
@@ -56,16 +57,12 @@ def write_assessment_page(
 
 def render_page(report: AssessmentReport, lang: str, changes: Sequence[Text | Table] = ()) -> str:
     """Return the assessment as HTML. `lang` is the initial language; `changes` (from --base) are shown at the top."""
-    from jinja2 import ChoiceLoader, PackageLoader
-
-    from dr_drills.evidence.report.page import TEMPLATES, compute_style_hash
+    from dr_drills.evidence.report.page import compute_style_hash
     from dr_drills.evidence.report.site_map import BOX_H, BOX_W
     from topology.assess.summary import summarize_assessment
     from topology.derived.links import link_names
 
-    pages = TEMPLATES.overlay(
-        loader=ChoiceLoader([PackageLoader("commands"), PackageLoader("dr_drills.evidence.report")])
-    )
+    pages = load_page_templates()
     document, cloud = report.document(), report.assessment.cloud
     css = "".join(pages.get_template(name).render() for name in ("style.css", "assessment.css"))
     return pages.get_template("assessment.html").render(

@@ -148,6 +148,7 @@ def describe_result(drill: dict[str, Any], site: str, topology: str, seconds: fl
     yield Text("Next, after `. .venv/bin/activate`:", "接下来，先执行 `. .venv/bin/activate`，再尝试：")
     for command, meaning in (
         (f"govcloud status {topology}", Text("health of the sites and services", "各中心和服务的健康状况")),
+        (f"govcloud dashboard {topology}", Text("the same, live in a browser", "在浏览器中实时查看")),
         (f"govcloud drill list {topology}", Text("other failures to rehearse", "其他可演练的故障")),
         ("make demo", Text("the full Quanzhou example", "完整的泉州示例")),
         ("make clean", Text("stop the labs", "停止实验环境")),

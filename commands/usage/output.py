@@ -11,6 +11,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
+from commands.pages import load_page_templates
 from govcloud.console import Console, Table, strip_control_characters
 from govcloud.text import Text
 from topology.model import Cloud
@@ -96,13 +97,9 @@ def _format_csv_cell(cell: UsageCell, lang: str) -> UsageCell:
 
 def render_usage_page(cloud: Cloud, view: UsageView, lang: str) -> str:
     """Return a self-contained HTML page without scripts. `lang` is the language that it opens in."""
-    from jinja2 import ChoiceLoader, PackageLoader
+    from dr_drills.evidence.report.page import compute_style_hash
 
-    from dr_drills.evidence.report.page import TEMPLATES, compute_style_hash
-
-    pages = TEMPLATES.overlay(
-        loader=ChoiceLoader([PackageLoader("commands"), PackageLoader("dr_drills.evidence.report")])
-    )
+    pages = load_page_templates()
     css = "".join(pages.get_template(name).render() for name in ("style.css", "assessment.css", "usage.css"))
     return pages.get_template("usage.html").render(
         css=css,

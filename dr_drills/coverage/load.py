@@ -47,7 +47,7 @@ def load_coverage(
     journals: list[JournalEvents] = [run.events for run in runs]
     if topology and home.folder.exists():  # Without the state, this machine has no credentials for etcd.
         journals += _fetch_other_journals(cloud, topology, {run.name for run in runs}, note)
-    return compute_coverage(cloud, _list_all_rehearsals(cloud, home, journals), now)
+    return compute_coverage(cloud, list_all_rehearsals(cloud, home, journals), now)
 
 
 def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallback) -> Iterator[JournalEvents]:
@@ -72,7 +72,7 @@ def _fetch_other_journals(
         note(_describe_missing_runs(error))
 
 
-def _list_all_rehearsals(cloud: Cloud, home: StateDirectory, journals: Iterable[JournalEvents]) -> Iterator[Rehearsal]:
+def list_all_rehearsals(cloud: Cloud, home: StateDirectory, journals: Iterable[JournalEvents]) -> Iterator[Rehearsal]:
     for events in journals:
         yield from list_rehearsals(cloud, events)
     for test in read_isolated_failovers(home):

@@ -74,11 +74,18 @@ def read_attempt_log(path: Path) -> tuple[Attempt, ...]:
 
     Raises GovcloudError if the file is unreadable or a complete line is malformed.
     """
+    return read_new_attempts(path, 0)[0]
+
+
+def read_new_attempts(path: Path, offset: int) -> tuple[tuple[Attempt, ...], int]:
+    """Read a log like `read_attempt_log`, but from a byte offset. Also return the offset at which to continue."""
     try:
-        text = _drop_incomplete_line(path.read_bytes())
+        with path.open("rb") as file:
+            file.seek(offset)
+            text = _drop_incomplete_line(file.read())
     except OSError as error:
         raise convert_os_error(error) from error
-    return tuple(_parse_attempts(text, path))
+    return tuple(_parse_attempts(text, path)), offset + len(text)
 
 
 def _drop_incomplete_line(text: bytes) -> bytes:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import html
 import re
-import shutil
 import subprocess
 from dataclasses import replace
 from html.parser import HTMLParser
@@ -20,9 +19,9 @@ from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.page import compute_style_hash, render_report_html
 from dr_drills.evidence.report.words import PHASES
 from dr_drills.workloads.attempts import ClientKind
+from tests.browser import find_browser
 from tests.dr_drills.evidence.report.runs import FAULT, SITES, attempts, measured, site_lost, without
 
-BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome")
 NASTY = "</style><script>alert(1)</script><img src=x onerror=alert(1)>\"'{{ 7*7 }}"
 
 
@@ -170,9 +169,7 @@ def test_page_in_a_browser_has_no_errors_and_prints(tmp_path: Path) -> None:
 
 def drawn_by_a_browser(folder: Path, text: str, size: str) -> tuple[str, Path]:
     """Return the browser's log and its screenshot of a page; page.pdf is written next to the screenshot."""
-    browser = next(filter(None, map(shutil.which, BROWSERS)), None)
-    if browser is None:
-        pytest.skip(f"no browser to look at the page with: none of {', '.join(BROWSERS)} is on PATH")
+    browser = find_browser()
     file = folder / "report.html"
     file.write_text(text, encoding="utf-8")
     argv = [browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"]

@@ -1,0 +1,1 @@
+"""`govcloud dashboard`: a read-only web page with the status and the drills of a cloud."""

@@ -1,0 +1,96 @@
+"""Follows the journals of drills and recoveries: this machine's on disk, and those of other machines in etcd."""
+
+from __future__ import annotations
+
+import socket
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from dr_drills.drills.runs import get_drills_directory
+from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
+from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, build_events_prefix, join_event_lines
+from dr_drills.evidence.journal.local import JOURNAL, LOCK
+from dr_drills.evidence.journal.lock_holder import DrillLockHolder
+from dr_drills.evidence.journal.replication import HEADS_PREFIX, parse_run_id
+from dr_drills.evidence.journal.verify import read_intact_prefix
+from dr_drills.evidence.report.record import RunRecord
+from govcloud.locks import read_lock_holder
+from govcloud.text import Text
+from health.status.cloud import StatusTarget
+
+
+class FollowedRun(NamedTuple):
+    """A drill or recovery. `folder` is None if it is on another machine.
+
+    `is_running` is true only if a live controller is known to hold the run's lock.
+    """
+
+    name: str
+    record: RunRecord
+    folder: Path | None
+    is_running: bool
+
+    @property
+    def title(self) -> Text:
+        title = self.record.facts.get("title") or {}
+        return Text(title.get("en") or self.name, title.get("zh") or self.name)
+
+
+class JournalFollower:
+    """Reads each journal again only when it has changed. A damaged one ends at its last intact event."""
+
+    def __init__(self) -> None:
+        self._local: dict[Path, tuple[tuple[int, int], RunRecord]] = {}
+        self._remote: dict[str, tuple[int, RunRecord]] = {}
+        self._locked_run = ""
+        self._target: StatusTarget | None = None
+        self._clients: tuple[EtcdClient, ...] = ()
+
+    def list_runs(self, target: StatusTarget) -> list[FollowedRun]:
+        """Return the runs on disk and those last read from etcd, the most recently active last."""
+        runs = {
+            name: FollowedRun(name, record, None, not record.ended and name == self._locked_run)
+            for name, (_, record) in self._remote.copy().items()
+        }
+        for journal in get_drills_directory(target.workspace.home).glob(f"*/{JOURNAL}"):
+            with suppress(FileNotFoundError):  # the run was deleted meanwhile
+                folder, record = journal.parent, self._read_file(journal)
+                # etcd has more events if another machine has resumed the run.
+                if folder.name not in runs or len(record.events) >= len(runs[folder.name].record.events):
+                    is_running = not record.ended and (_has_live_holder(folder) or folder.name == self._locked_run)
+                    runs[folder.name] = FollowedRun(folder.name, record, folder, is_running)
+        return sorted((run for run in runs.values() if run.record.facts), key=lambda run: run.record.events[-1].at)
+
+    def read_etcd(self, target: StatusTarget) -> int:
+        """Fetch the journals that have changed in etcd, and return how many it has. Raises NoAnswer."""
+        if target is not self._target:  # a client remembers which member answers
+            self._target = target
+            self._clients = build_etcd_clients(target.fleet, target.keys) if target.fleet and target.keys else ()
+        if not self._clients:
+            return 0
+        etcd, holder = self._clients[0], None
+        try:
+            lock = etcd.get_key(DRILL_LOCK_KEY)
+            holder = DrillLockHolder.parse(lock.text) if lock else None
+            for head in etcd.get_prefix(HEADS_PREFIX):
+                name = parse_run_id(head)
+                if name not in self._remote or self._remote[name][0] != head.changed:
+                    lines = join_event_lines(etcd.get_prefix(build_events_prefix(name)))
+                    self._remote[name] = head.changed, RunRecord(read_intact_prefix(lines))
+        finally:
+            self._locked_run = holder.command.rpartition(" ")[2] if holder and not holder.is_dead else ""
+        return len(self._remote)
+
+    def _read_file(self, journal: Path) -> RunRecord:
+        stat = journal.stat()
+        version = stat.st_mtime_ns, stat.st_size
+        if journal not in self._local or self._local[journal][0] != version:
+            self._local[journal] = version, RunRecord(read_intact_prefix(journal.read_bytes()))
+        return self._local[journal][1]
+
+
+def _has_live_holder(folder: Path) -> bool:
+    """Look for the lock's process. Trying the lock itself could make a simultaneous `drill resume` fail."""
+    holder = read_lock_holder(folder / LOCK)
+    return holder is not None and holder.host == socket.gethostname() and Path(f"/proc/{holder.pid}").exists()

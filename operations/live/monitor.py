@@ -1,0 +1,96 @@
+"""Observes one cloud continuously. Each source has its own thread, so one that hangs does not delay the others."""
+
+from __future__ import annotations
+
+import gc
+import os
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from threading import Event
+
+from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
+from govcloud.console import WATCH_SECONDS
+from health.probes.http_client import ProbeClient
+from health.readings import Readings, probe_fleet
+from health.service_checks import load_service_checks
+from health.status.cloud import CloudStatus, StatusTarget, load_status_target
+from operations.live.history import HistoryReader
+from operations.live.journals import JournalFollower
+from operations.live.poller import Poller
+from operations.live.progress import ProgressReader
+from stacks.budget import SITE_CONNECT_TIMEOUT_S, cloud_budget
+from stacks.rollout.status import StatusReport, workspace_status
+from stacks.rollout.workspace import open_workspace
+from topology.language.source import read_sources
+
+LIVE_INTERVAL_S, ETCD_INTERVAL_S, SLOW_INTERVAL_S = 1.0, 2.0, 30.0
+ROLE_TIMEOUT_S = SITE_CONNECT_TIMEOUT_S
+STALE_MARGIN_S = 4.0
+
+
+class CloudMonitor:
+    """The newest status, run and history of a cloud. Raises GovcloudError if the topology cannot be loaded."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, self._sources = path, read_sources(path)
+        self.target = load_status_target(open_workspace(path, os.environ))
+        # It stops waiting for a lost primary after one round, so the successor is shown without that delay.
+        self._role_caller = AdaptivePoller(ROLE_TIMEOUT_S)
+        journals, progress, history = JournalFollower(), ProgressReader(), HistoryReader()
+        self.topology = Poller(self._reload_target, SLOW_INTERVAL_S)
+        self.sites = Poller(self._query_sites, SLOW_INTERVAL_S)
+        self.probes = Poller(self._probe_everything, WATCH_SECONDS)
+        self.status = Poller(self._evaluate_with_current_roles, LIVE_INTERVAL_S)
+        self.other_runs = Poller(lambda: journals.read_etcd(self.target), ETCD_INTERVAL_S)
+        self.progress = Poller(lambda: progress.read(journals.list_runs(self.target)), LIVE_INTERVAL_S)
+        self.history = Poller(lambda: history.read(self.target, journals.list_runs(self.target)), WATCH_SECONDS)
+
+    @contextmanager
+    def run(self) -> Iterator[None]:
+        """Poll until the block ends."""
+        stop = Event()
+        for one in (self.topology, self.sites, self.probes, self.status, self.other_runs, self.progress, self.history):
+            one.start(stop)
+        try:
+            yield
+        finally:
+            stop.set()
+
+    @property
+    def is_stale(self) -> bool:
+        """Whether any part of the status is older than its interval and its timeouts can explain."""
+        round_s = cloud_budget(self.target.workspace.cloud).remaining
+        timeouts = ((self.status, ROLE_TIMEOUT_S), (self.probes, 2 * round_s), (self.sites, 2 * round_s))
+        return any(one.age_s > one.interval_s + timeout_s + STALE_MARGIN_S for one, timeout_s in timeouts)
+
+    def _reload_target(self) -> StatusTarget:
+        """Follow changes of the topology and the secrets, and renew the client certificate."""
+        sources = read_sources(self.path)
+        workspace = self.target.workspace if sources == self._sources else open_workspace(self.path, os.environ)
+        self.target, self._sources = load_status_target(workspace), sources
+        return self.target
+
+    def _query_sites(self) -> StatusReport:
+        gc.collect()  # the SDK's earlier connections are in reference cycles, and keep their sockets until collected
+        return workspace_status(self.target.workspace)
+
+    def _probe_everything(self) -> tuple[StatusTarget, Readings]:
+        target = self.target
+        return target, target.probe()
+
+    def _evaluate_with_current_roles(self) -> CloudStatus | None:
+        if self.probes.value is None or self.sites.value is None:
+            return None
+        roles = self._probe_roles(self.probes.value[0])
+        target, readings = self.probes.value
+        newer = {reader: {**readings.of(reader), **results} for reader, results in roles.responses.items()}
+        return target.evaluate(self.sites.value, replace(readings, responses={**readings.responses, **newer}))
+
+    def _probe_roles(self, target: StatusTarget) -> Readings:
+        if target.fleet is None:
+            return Readings()
+        readers = [kind.role_reader for kind in load_service_checks() if kind.role_reader]
+        with closing(ProbeClient(target.keys, ROLE_TIMEOUT_S)) as client:
+            return probe_fleet(target.fleet, client, ROLE_TIMEOUT_S, self._role_caller, readers)

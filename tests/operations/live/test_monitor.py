@@ -1,0 +1,23 @@
+"""A monitor follows its topology, and survives a broken one."""
+
+from __future__ import annotations
+
+from operations.live.monitor import CloudMonitor
+from tests.lab.serve.deployed_city import STAGE, DeployedCity
+
+
+def test_invalid_edit_keeps_the_last_topology_until_it_is_corrected(tmp_path, monkeypatch):
+    """The failed reading does not make the old value look newer."""
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
+    (city := DeployedCity(tmp_path, STAGE)).copy_topology()
+    monitor, text = CloudMonitor(city.path), city.path.read_text()
+    began_at = monitor.topology._began_at
+
+    city.path.write_text("cloud: [")
+    monitor.topology.refresh()
+    assert monitor.topology.error
+    assert (monitor.target.workspace.cloud.title.en, monitor.topology._began_at) == ("Drill City", began_at)
+
+    city.path.write_text(text.replace("Drill City", "Renamed"))
+    monitor.topology.refresh()
+    assert (monitor.target.workspace.cloud.title.en, monitor.topology.error) == ("Renamed", None)
