@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from commands.drill.tables import drill_table, scenario_table
 from govcloud.console import Console, Table
-from govcloud.text import MAX_CHOICES, Text, abbreviate_names
+from govcloud.text import Text, abbreviate_names
 from topology.language.time_zones import drill_calendars, to_local_time
 from topology.model.values import duration
 
@@ -83,7 +83,7 @@ def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> T
     )
     wrap = TextWrapper(NAMES_WIDTH, break_on_hyphens=False, break_long_words=False).fill
     rows = tuple(
-        (Text(*(wrap(text.replace("、", ", ")) for text in abbreviate_names(names, MAX_CHOICES))), *cells)
+        (Text(*(wrap(text.replace("、", ", ")) for text in abbreviate_names(names))), *cells)
         for cells, names in groups.items()
     )
     overdue = sum(one.is_overdue for one in coverage)

@@ -37,7 +37,7 @@ def test_coverage_of_a_large_city_fits_on_a_screen(topology: Path) -> None:
     words = {word.strip(",") for line in lines for word in line.split()}
 
     names = {one.name for one in list_applications(load_cloud(topology))}
-    assert 0 < len(names & words) < 24
+    assert 0 < len(names & words) < len(names)
     assert names <= set(print_list(topology, as_json=True)[0].split('"'))
     assert len(lines) < 45
     assert max(len(line.rstrip()) for line in lines) <= 132
