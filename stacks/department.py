@@ -37,7 +37,8 @@ def _build_networks(
     spec: inputs.DepartmentInputs, foundation: pulumi.StackReference, tenancy: Tenancy
 ) -> dict[str, ZoneNetwork]:
     edge = None if spec.edge_zone is None else foundation_output(foundation, "external")[spec.edge_zone]["id"]
-    return {net.zone: ZoneNetwork(net, tenancy, edge) for net in spec.nets}
+    fixed = [server.address for servers in spec.sets for server in servers.servers if server.address]
+    return {net.zone: ZoneNetwork(net, tenancy, edge, fixed) for net in spec.nets}
 
 
 def _floating_ip_pool(spec: inputs.DepartmentInputs, foundation: pulumi.StackReference) -> pulumi.Input[str] | None:

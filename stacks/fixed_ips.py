@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from topology.addressing.addresses import AddressPlan, fixed_range
+from topology.addressing.addresses import AddressPlan, fixed_range, get_slot_layout
 from topology.addressing.server_slots import assign_slots, servers_by_subnet
 from topology.model import Cloud
 
@@ -18,16 +18,16 @@ def fixed_addresses(
 
     The keys are (service name, server number). A self-managed application is named by `name_address_owner`.
 
-    Raises InputInvalid if the subnet reserves fewer addresses than there are servers.
+    Raises InputInvalid if the subnet has fewer addresses than there are servers.
     """
     subnet = addresses.subnet(zone, site, department)
-    reserved = fixed_range(subnet)
+    reserved, layout = fixed_range(subnet), get_slot_layout(subnet)
     wanted = servers_by_subnet(cloud, addresses.ledger.servers, department).get((department, zone, site), [])
-    if len(wanted) > len(reserved):
+    if len(wanted) > layout.capacity:
         raise InputInvalid(
             Text(
-                f"{len(wanted)} servers need a fixed IP, but {subnet} reserves only {len(reserved)} addresses",
-                f"{len(wanted)} 台服务器需要固定地址，但子网 {subnet} 只保留 {len(reserved)} 个地址",
+                f"{len(wanted)} servers need a fixed IP, but {subnet} has only {layout.capacity} addresses",
+                f"{len(wanted)} 台服务器需要固定地址，但子网 {subnet} 只有 {layout.capacity} 个地址",
             ),
             code="fixed-addresses-exhausted",
             where=f"{site}.{department}",
@@ -36,5 +36,5 @@ def fixed_addresses(
                 "请减少服务器，或把某个服务或应用改到其他网络区或部门",
             ),
         )
-    offsets = assign_slots(wanted, len(reserved), addresses.ledger.servers)
+    offsets = assign_slots(wanted, layout, addresses.ledger.servers)
     return {(server.service, server.number): str(reserved.first + offsets[server.key]) for server in wanted}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
+from ipaddress import IPv4Address
 from typing import Any
 
 import pulumi
@@ -11,10 +13,21 @@ from stacks import inputs
 from stacks.tenancy import Tenancy
 
 
+def split_pool(net: inputs.NetworkInput, fixed: Iterable[str]) -> Iterator[tuple[str, str]]:
+    """Yield the ranges of a subnet's pool without the fixed addresses, which Neutron must not give to other ports."""
+    first, last = IPv4Address(net.first), IPv4Address(net.last)
+    for gap in (*sorted(one for one in map(IPv4Address, fixed) if first <= one <= last), last + 1):
+        if first < gap:
+            yield str(first), str(gap - 1)
+        first = gap + 1
+
+
 class ZoneNetwork(pulumi.ComponentResource):
     """One department's network, subnet and router in one zone. Floating IPs must depend on `routed`."""
 
-    def __init__(self, net: inputs.NetworkInput, tenancy: Tenancy, edge_id: pulumi.Output[str] | None) -> None:
+    def __init__(
+        self, net: inputs.NetworkInput, tenancy: Tenancy, edge_id: pulumi.Output[str] | None, fixed: Iterable[str]
+    ) -> None:
         super().__init__("govcloud:stacks:ZoneNetwork", net.name)
         self._own = pulumi.ResourceOptions(parent=self, provider=tenancy.own)
         self.network = networking.Network(net.name, name=net.name, admin_state_up=True, opts=self._own)
@@ -26,7 +39,9 @@ class ZoneNetwork(pulumi.ComponentResource):
             ip_version=4,
             gateway_ip=net.gateway,
             enable_dhcp=True,
-            allocation_pools=[networking.SubnetAllocationPoolArgs(start=net.first, end=net.last)],
+            allocation_pools=[
+                networking.SubnetAllocationPoolArgs(start=first, end=last) for first, last in split_pool(net, fixed)
+            ],
             opts=self._own,
         )
         self.router = None if edge_id is None else self._router(net, tenancy, edge_id)

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from typing import Any, NamedTuple
 
 from govcloud.text import Text
 from stacks.engine.events import Op, ResourceChange
 from stacks.engine.urns import name_of
 from stacks.inputs import ServerSet
-from topology.addressing.addresses import FIXED_HOSTS
 from topology.assess.server_changes import SERVER_CHANGE_KINDS, WritePause, serialize_write_pause
 
 FLAVOR = "openstack:compute/flavor:Flavor"
@@ -42,16 +41,22 @@ RESTARTING_EFFECTS = frozenset({ServerEffect.RESTARTS, ServerEffect.RESIZES})
 
 
 class ServerSize(NamedTuple):
-    """A server's root disk and volume sizes in GB (0 if absent or unknown), and its fixed address."""
+    """A server's root disk and volume sizes in GB (0 if absent or unknown), and its fixed address.
+
+    `pool_address` is the address that Neutron chose, if none is fixed. `subnets` are the planned CIDRs of its stack.
+    """
 
     disk_gb: int = 0
     volume_gb: int = 0
     address: str = ""
+    pool_address: str = ""
+    subnets: tuple[str, ...] = ()
 
 
-def address_offset(old: ServerSize, new: ServerSize) -> int:
-    """Return how far a server's fixed IP would move (new minus old, as integers), or 0 if either IP is not fixed."""
-    return int(IPv4Address(new.address)) - int(IPv4Address(old.address)) if old.address and new.address else 0
+def _moves_within_subnet(old: ServerSize, new: ServerSize) -> bool:
+    """Return whether a server's fixed IP would change although its subnet is not renumbered."""
+    is_changed = bool(old.address and new.address) and old.address != new.address
+    return is_changed and any(IPv4Address(old.address) in IPv4Network(cidr) for cidr in new.subnets)
 
 
 @dataclass(frozen=True)
@@ -96,7 +101,7 @@ EFFECT_RULES = (
         "fixedIps",
         ServerEffect.REFUSED,
         Text("the address of a running server cannot change", "运行中的服务器不能更改地址"),
-        lambda old, new: 0 < abs(address_offset(old, new)) < FIXED_HOSTS - 1,
+        _moves_within_subnet,
         "address",
     ),
     EffectRule(
@@ -108,7 +113,7 @@ EFFECT_RULES = (
             "given a fixed IP address: unreachable until they are restarted or renew their DHCP lease",
             "改用固定地址：重启或续订 DHCP 租约之前无法访问",
         ),
-        lambda old, new: bool(new.address) and not old.address,
+        lambda old, new: new.address not in {"", old.pool_address} and not old.address,
     ),
     EffectRule("resize", INSTANCE, "flavorId", ServerEffect.RESIZES, _ACTION_DESCRIPTIONS["resize"]),
     EffectRule("power", INSTANCE, "powerState", ServerEffect.RESTARTS, Text("stopped or started", "停止或启动")),
@@ -167,6 +172,7 @@ class StackChanges:
     sets: tuple[ServerSet, ...]
     was: Mapping[str, ServerSize]
     disks: Mapping[str, int]
+    subnets: tuple[str, ...] = ()
 
 
 def may_affect_server(change: ResourceChange) -> bool:
@@ -193,9 +199,9 @@ def find_affected_servers(
                     ServerSize(stack.disks[owner.flavor], owner.volume_gb),
                 )
                 if change.type == PORT:
-                    wanted = wanted._replace(address=addresses[server.name])
+                    wanted = wanted._replace(address=addresses[server.name], subnets=stack.subnets)
                 else:  # ignore the address so that servers of the same size are grouped
-                    was = was._replace(address="")
+                    was = was._replace(address="", pool_address="")
                 if rule := next(
                     (rule for rule in EFFECT_RULES if _rule_matches(rule, change) and rule.fits(was, wanted)), None
                 ):
@@ -223,7 +229,9 @@ def server_sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, i
         elif resource["type"] == VOLUME:
             found[name] = found.get(name, ServerSize())._replace(volume_gb=int(inputs.get("size") or 0))
         elif resource["type"] == PORT and inputs.get("fixedIps"):
-            found[name] = found.get(name, ServerSize())._replace(address=inputs["fixedIps"][0].get("ipAddress") or "")
+            fixed = inputs["fixedIps"][0].get("ipAddress") or ""
+            chosen = "" if fixed else next(iter((resource.get("outputs") or {}).get("allFixedIps") or ()), "")
+            found[name] = found.get(name, ServerSize())._replace(address=fixed, pool_address=chosen)
     return found
 
 

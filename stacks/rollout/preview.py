@@ -156,7 +156,8 @@ def _affected_servers(
             assert isinstance(spec, DepartmentInputs)
             wanted = {flavor.name: flavor.disk_gb for flavor in foundation.typed.flavors}
             was = server_sizes(read_resources(plan.stack), disks(foundation.stack))
-            yield StackChanges(plan.stack, plan.site, plan.changes, spec.sets, was, wanted)
+            subnets = tuple(net.cidr for net in spec.nets)
+            yield StackChanges(plan.stack, plan.site, plan.changes, spec.sets, was, wanted, subnets)
 
     departments = list(list_department_changes())
     yield from find_affected_servers(departments, partial(predict_write_pause, workspace.cloud))

@@ -14,10 +14,11 @@ from stacks.access import read_generations
 from stacks.image_files import image_hashes
 from stacks.names import parse_department
 from stacks.program_version import PROGRAM_VERSION
+from stacks.rollout.pool_addresses import keep_pool_addresses, read_pool_addresses
 from stacks.rollout.records import BuildRecord, BuildRecordStore
 from stacks.shards import Shard, plan_shards
 from topology.addressing.addresses import AddressPlan
-from topology.addressing.ledger import load_address_plan
+from topology.addressing.ledger import ledger_path, load_address_plan, read_ledger
 from topology.diagnostics.findings import Severity
 from topology.language.suggestions import suggest_value
 from topology.load import read
@@ -91,10 +92,11 @@ def open_workspace(
         raise TopologyInvalid([f for f in reading.findings if f.severity is Severity.ERROR])
     cloud = reading.cloud
     selected, owners = _select_sites(cloud, sites), select_departments(cloud, departments)
-    addresses = load_address_plan(cloud, source)
+    home = get_state_directory(cloud.name, environ)
+    planned, recorded = load_address_plan(cloud, source), read_ledger(ledger_path(source)).servers
+    addresses = keep_pool_addresses(cloud, planned, recorded, lambda stack: read_pool_addresses(home, stack))
     images = image_hashes(cloud, topology_folder(source))
     shards = tuple(shard for shard in plan_shards(cloud, addresses, images, owners) if shard.site in selected)
-    home = get_state_directory(cloud.name, environ)
     return Workspace(cloud, source, reading.digest, images, addresses, shards, selected, home, departments=owners)
 
 

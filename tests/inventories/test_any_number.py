@@ -98,7 +98,7 @@ def service(kind: str, department: str = "town-hall", **placement: int) -> dict[
         ({}, ""),
         ({"a-far": service("repository", south=1), "a": service("repository", **{"far-south": 1})}, "topology-invalid"),
         ({"a": service("repository", "port", south=1)}, "department-not-at-site"),
-        ({"a": service("repository", south=4)}, "fixed-addresses-exhausted"),
+        ({"a": service("repository", south=9)}, "fixed-addresses-exhausted"),
         ({"files": service("object-store", north=1, south=1)}, "backup-site-missing"),
         ({"a": service("etcd", north=1)}, "topology-invalid"),
         ({"quorum": service("repository", north=1)}, "topology-invalid"),
@@ -111,6 +111,7 @@ def test_validate_rejects_everything_that_the_inventory_rejects(
     """There is one topology for each error, because the random ones may miss some."""
     data = yaml.safe_load((ROOT / "tests/lab/serve/stage.yaml").read_text("utf-8").replace("away", "far-south"))
     data["services"] |= services
+    next(iter(data["zones"].values()))["subnet_prefix"] = 28
     data["departments"]["port"] = data["departments"]["town-hall"] | {"sites": ["north"]}
     path = write_topology(tmp_path, data)
 

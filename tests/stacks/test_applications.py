@@ -99,9 +99,10 @@ def test_ledger_keeps_the_longest_names_on_one_line() -> None:
 
 
 def test_too_many_routed_servers_are_refused() -> None:
-    """A subnet has eight fixed addresses."""
+    """A /28 has ten fixed addresses."""
     data = application_clouds.topology()
-    data["departments"]["roads"]["applications"]["portal"]["count"] = 9
+    data["departments"]["roads"]["applications"]["portal"]["count"] = 11
+    data["zones"]["extranet"]["subnet_prefix"] = 28
 
     with pytest.raises(InputInvalid) as caught:
         build_inputs(data)

@@ -163,11 +163,12 @@ def test_duplicate_server_name_is_refused() -> None:
 
 
 def test_more_servers_than_reserved_addresses_is_refused() -> None:
-    """Eight reserved addresses are too few for nine service servers."""
+    """The ten fixed addresses of a /28 are too few for eleven service servers."""
     data = small.topology()
-    data["services"]["citizen-db"]["placement"] = {"east": 9}
+    data["services"]["citizen-db"]["placement"] = {"east": 11}
+    data["zones"]["extranet"]["subnet_prefix"] = 28
 
-    with pytest.raises(InputInvalid, match=r"\b9 .* 8 ") as caught:
+    with pytest.raises(InputInvalid, match=r"\b11 .* 10 ") as caught:
         small.shards(data)
     assert caught.value.code == "fixed-addresses-exhausted"
 

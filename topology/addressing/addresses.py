@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network
 
 from govcloud.errors import TopologyInvalid
-from topology.addressing.server_slots import assign_slots, servers_by_subnet
+from topology.addressing.server_slots import SlotLayout, assign_slots, servers_by_subnet
 from topology.addressing.slots import SITE_BITS, ZONE_SLOT, AddressLedger, assign_numbers, find_allocation_errors
 from topology.model import Cloud, External, Zone
 
@@ -44,6 +44,11 @@ def allocation_pool(subnet: IPv4Network) -> AddressRange:
     A subnet with fewer than 18 host addresses reserves its first half instead.
     """
     return AddressRange(subnet.network_address + _count_reserved(subnet) + 1, subnet.broadcast_address - 1)
+
+
+def get_slot_layout(subnet: IPv4Network) -> SlotLayout:
+    reserved = len(fixed_range(subnet))
+    return SlotLayout(reserved, reserved + len(allocation_pool(subnet)))
 
 
 def edge_gateway(subnet: IPv4Network, external: External) -> IPv4Address:
@@ -149,6 +154,6 @@ def _assign_server_slots(cloud: Cloud, held: AddressLedger) -> dict[str, int]:
     found: dict[str, int] = {}
     for (_, zone, _), servers in servers_by_subnet(cloud, held.servers).items():
         if zone in cloud.zones:
-            capacity = len(fixed_range(IPv4Network((0, cloud.zones[zone].subnet_prefix))))
-            found |= assign_slots(servers, capacity, held.servers)
+            layout = get_slot_layout(IPv4Network((0, cloud.zones[zone].subnet_prefix)))
+            found |= assign_slots(servers, layout, held.servers)
     return found

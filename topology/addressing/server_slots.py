@@ -12,6 +12,9 @@ from typing import NamedTuple
 from topology.derived.network_flows import list_source_applications
 from topology.model import Cloud
 
+DHCP_PORTS = 3
+"""The addresses left in every allocation pool, one for each DHCP agent of a highly available Neutron."""
+
 
 class ServerIdentity(NamedTuple):
     """Identifies one server with a fixed IP address. `department`, `zone` and `site` together identify its subnet.
@@ -89,19 +92,38 @@ def _list_self_managed_servers(cloud: Cloud, department: str, held: Container[st
                     yield server
 
 
-def assign_slots(servers: Sequence[ServerIdentity], capacity: int, held: Mapping[str, int]) -> dict[str, int]:
+class SlotLayout(NamedTuple):
+    """The slots of a subnet: `reserved` lie before its allocation pool, and `total` includes the pool."""
+
+    reserved: int
+    total: int
+
+    @property
+    def overflow(self) -> range:
+        """The slots that new servers may take from the pool, last first, because DHCP ports take the first ones."""
+        return range(self.total - 1, self.reserved + DHCP_PORTS - 1, -1)
+
+    @property
+    def capacity(self) -> int:
+        return self.reserved + len(self.overflow)
+
+
+def assign_slots(servers: Sequence[ServerIdentity], layout: SlotLayout, held: Mapping[str, int]) -> dict[str, int]:
     """Return the slot (index of the fixed IP address) of each server of one subnet, by server key.
 
-    Slots are below `capacity`; servers that do not fit get none.
-
-    Servers in `held` keep their slot. A new server takes the first free slot from its name's hash onwards. If possible
-    it avoids the slots of servers being removed, because their ports still exist when new ports are created.
+    Servers in `held` keep their slot. A new server takes the first free reserved slot from its name's hash onwards,
+    or else one from the pool. If possible it avoids the other slots in `held`, such as those of servers being removed,
+    because their ports still exist when new ports are created. Servers that do not fit get no slot.
     """
-    assigned = {one.key: held[one.key] for one in servers if held.get(one.key, capacity) < capacity}
-    for one in [one for one in servers if one.key not in assigned][: capacity - len(assigned)]:
+    assigned = {one.key: held[one.key] for one in servers if held.get(one.key, layout.total) < layout.total}
+    for one in [one for one in servers if one.key not in assigned][: max(0, layout.capacity - len(assigned))]:
         taken = set(assigned.values())
-        avoided = taken | {n for key, n in held.items() if subnet_of(key) == subnet_of(one.key) and n < capacity}
-        assigned[one.key] = find_free_slot(
-            f"{one.service}-{one.number}", capacity, avoided if len(avoided) < capacity else taken
-        )
+        avoided = taken | {slot for key, slot in held.items() if subnet_of(key) == subnet_of(one.key)}
+        assigned[one.key] = next(slot for used in (avoided, taken) for slot in _list_free_slots(one, layout, used))
     return assigned
+
+
+def _list_free_slots(server: ServerIdentity, layout: SlotLayout, used: set[int]) -> Iterator[int]:
+    if not used.issuperset(range(layout.reserved)):
+        yield find_free_slot(f"{server.service}-{server.number}", layout.reserved, used)
+    yield from (slot for slot in layout.overflow if slot not in used)

@@ -35,7 +35,8 @@ def test_address_of_a_removed_server_is_reused_last() -> None:
     old = plan_ledger(None, records=4)
 
     assert not set(old.servers.values()) & set(plan_ledger(old, quorum=4).servers.values())
-    assert sorted(plan_ledger(old, quorum=8).servers.values()) == list(range(8))
+    assert not set(old.servers.values()) & set(plan_ledger(old, quorum=8).servers.values())
+    assert len(set(plan_ledger(old, quorum=30, other=28).servers.values())) == 58
 
 
 def test_two_servers_with_one_address_are_refused() -> None:
