@@ -128,6 +128,7 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
         "ssl_cert_file": "/etc/govcloud/tls/host.crt",
         "ssl_key_file": "/etc/govcloud/tls/host.key",
         "log_min_error_statement": "panic",
+        "log_min_duration_statement": -1,  # the statements that fill the copy hold passwords and rows
     }
     clients = [
         f'hostssl "{need.storage_name}" "{need.storage_name}" {address}/32 scram-sha-256\n'

@@ -12,6 +12,9 @@ from topology.model import Cloud, Service
 RESERVED_CONNECTIONS = 10
 """Connections allowed in addition to a service's `connections`, for Patroni, pg_rewind, backups and monitoring."""
 MIN_POOLER_CLIENTS = 2000
+MIN_SLOW_QUERY_MS = 100
+"""A lower threshold would log ordinary statements, with the row contents that they quote."""
+_UNIT_MS = {"": 1, "ms": 1, "s": 1000, "min": 60_000}
 CLUSTER_WIDE = {"max_locks_per_transaction": 32, "max_prepared_transactions": 0, "max_worker_processes": 2}
 """Parameters that Patroni reads only from the cluster-wide configuration, with the minimum that it accepts."""
 # An allowlist, because each PostgreSQL release adds parameters that could weaken durability or run code.
@@ -26,7 +29,7 @@ TUNABLE = re.compile(
     | enable_\w+ | (seq|random)_page_cost | cpu_\w+_cost | geqo(_\w+)? | jit(_\w*above_cost)? | plan_cache_mode
     | default_statistics_target | (from|join)_collapse_limit | constraint_exclusion | cursor_tuple_fraction
     | default_toast_compression | timezone | track_(functions|io_timing|wal_io_timing|activity_query_size)
-    | log_(autovacuum_min_duration|checkpoints|connections|disconnections|lock_waits|temp_files)
+    | log_(autovacuum_min_duration|checkpoints|connections|disconnections|lock_waits|min_duration_statement|temp_files)
     | shared_preload_libraries | pg_stat_statements\.(max|save|track|track_planning|track_utility)
     """,
     re.VERBOSE,
@@ -49,7 +52,10 @@ _REASONS = (
     ),
     (
         r"log_(statement|min|error|parameter)\w*",
-        Text("it can write row contents to the logs", "它可能将行内容写入日志"),
+        Text(
+            "it can write row contents to the logs (for slow queries, use log_min_duration_statement)",
+            "它可能将行内容写入日志（慢查询请使用 log_min_duration_statement）",
+        ),
     ),
     (
         r"(statement|lock|idle_session|transaction)_timeout",
@@ -80,6 +86,11 @@ def _find_unsafe_parameters(cloud: Cloud) -> Iterator[Problem]:
             yield Problem(path, Text(f"{name} cannot be set: {why.en}", f"不能设置 {name}：{why.zh}"), _REMOVE)
 
 
+def _logs_only_slow_queries(threshold: str) -> bool:
+    found = re.fullmatch(r"([1-9][0-9]{0,8}) ?(ms|s|min|)", threshold)
+    return int(found[1]) * _UNIT_MS[found[2]] >= MIN_SLOW_QUERY_MS if found else threshold == "-1"
+
+
 def _find_unsafe_values(cloud: Cloud) -> Iterator[Problem]:
     for path, name, value in _list_parameters(cloud):
         message = Text(f"{name} cannot be {value}", f"{name} 不能为 {value}")
@@ -87,6 +98,12 @@ def _find_unsafe_values(cloud: Cloud) -> Iterator[Problem]:
             yield Problem(
                 path, message, Text(f"write {' or '.join(CHOICES[name])}", f"请写 {' 或 '.join(CHOICES[name])}")
             )
+        elif name == "log_min_duration_statement" and not _logs_only_slow_queries(value):
+            fix = Text(
+                f"write at least {MIN_SLOW_QUERY_MS}ms, or -1 for off; logged statements can quote rows",
+                f"请写不小于 {MIN_SLOW_QUERY_MS}ms 的值，或写 -1 关闭；日志中的语句可能含有行内容",
+            )
+            yield Problem(path, message, fix)
         elif name in CLUSTER_WIDE and not (value.isdigit() and int(value) >= CLUSTER_WIDE[name]):
             least = CLUSTER_WIDE[name]
             yield Problem(
