@@ -53,7 +53,7 @@ links:
 # each block into /subnet_prefix subnets, one per department. An `edge` zone provides the floating IPs (浮动 IP).
 zones:
   extranet: {cidr: 10.64.0.0/12, title: {zh: 政务外网, en: Government extranet}}
-  private: {cidr: 10.128.0.0/12, title: {zh: 业务专网, en: Private networks of single trades}}
+  private: {cidr: 10.128.0.0/12, exposure: isolated, title: {zh: 业务专网, en: Private networks of single trades}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
 # Operator access, drills and measurement probes are allowed only from the management network (运维网).

@@ -27,7 +27,7 @@ links:
 
 zones:
   extranet: {cidr: 10.64.0.0/12, title: {zh: 政务外网, en: Government extranet}}
-  private: {cidr: 10.128.0.0/12, title: {zh: 同等级业务专网, en: Private networks of the same grade}}
+  private: {cidr: 10.128.0.0/12, exposure: isolated, title: {zh: 同等级业务专网, en: Private networks of the same grade}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
 # GB/T 20988 level 2: if the main site is lost, its data survives off-site, but replacement servers must be obtained.

@@ -151,20 +151,20 @@ def add_change_verdict(answer: AnalysisResult, checked: Checked) -> AnalysisResu
 
     New warnings about the design fail only `validate --strict`, but the pull request comment shows a warning sign.
     """
-    blocking = [one for one in checked.findings if one.id in CHANGE_RULE_IDS or one.severity is Severity.ERROR]
-    messages = tuple(_list_failures(blocking))
+    reported = [one for one in checked.findings if one.id in CHANGE_RULE_IDS or one.severity is Severity.ERROR]
+    messages = tuple(_list_failures([one for one in reported if one.severity is not Severity.NOTE]))
     exit_code = messages[0].exit_code if messages else 0
     acknowledged = tabulate_acknowledged(checked)
     document = {
         "ok": not exit_code,
         "exit_code": exit_code,
-        "findings": [one.document() for one in blocking],
+        "findings": [one.document() for one in reported],
         "acknowledged": [serialize_acceptance(one) for one in checked.acknowledged],
     }
     suites = [suite if exit_code else _drop_failures(suite) for suite in answer.suites]
-    if blocking:
-        suites.append(JunitSuite(f"{checked.topologies[0][0]} (change)", tuple(map(build_case, blocking))))
-    lines = (Text(one.say("en"), one.say("zh")) for one in blocking)
+    if reported:
+        suites.append(JunitSuite(f"{checked.topologies[0][0]} (change)", tuple(map(build_case, reported))))
+    lines = (Text(one.say("en"), one.say("zh")) for one in reported)
     return replace(
         answer,
         exit_code=exit_code,
@@ -172,7 +172,7 @@ def add_change_verdict(answer: AnalysisResult, checked: Checked) -> AnalysisResu
         suites=tuple(suites),
         headline=build_headline(checked),
         terminal_output=(*lines, *([acknowledged] if acknowledged.rows else []), *answer.terminal_output),
-        changed=(tabulate_findings(blocking), acknowledged, *answer.changed),
+        changed=(tabulate_findings(reported), acknowledged, *answer.changed),
         messages=(*messages, *answer.messages) if exit_code else (),
     )
 

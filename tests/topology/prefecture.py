@@ -32,9 +32,10 @@ links:
   - {between: [east, west], kind: leased, latency_ms: 1, bandwidth_mbps: 10000, carrier: mobile, duct: d2}
   - {between: [east, far], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: telecom, duct: d3}
   - {between: [west, far], kind: leased, latency_ms: 5, bandwidth_mbps: 1000, carrier: mobile, duct: d4}
+internal_domains: [gov.cn, linjiang.cn]
 zones:
   extranet: {cidr: 10.64.0.0/12}
-  private: {cidr: 10.128.0.0/12}
+  private: {cidr: 10.128.0.0/12, exposure: isolated}
   edge: {cidr: 172.20.0.0/16, kind: edge}
 tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6}
@@ -89,5 +90,5 @@ def write_prefecture(folder: Path, changes: dict[str, Any]) -> Path:
 
 
 def review_prefecture(folder: Path, changes: dict[str, Any]) -> list[Finding]:
-    """Return the findings of the changed topology, without notes such as that on unchecked job schedules."""
-    return [one for one in validate([write_prefecture(folder, changes)]).findings if one.severity != "note"]
+    """Return the findings of the changed topology, without the note on unchecked job schedules."""
+    return [one for one in validate([write_prefecture(folder, changes)]).findings if one.id != "T129"]

@@ -15,7 +15,7 @@ from topology.formats.render import build_document, list_notes
 from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 
-FILE_RULES = {"T612", "T613", "T822", "T823", "T875", "T878", "T879"}
+FILE_RULES = {"T612", "T613", "T822", "T823", "T875"}
 
 
 def review_ids(folder: Path, changes: dict[str, Any]) -> set[str]:

@@ -48,12 +48,13 @@ def test_mistake_is_reported_once_where_it_was_written(
 
 
 @pytest.mark.parametrize("application", [town.MANAGED, town.SELF_MANAGED], ids=["managed", "self-managed"])
-def test_routed_servers_are_limited_to_the_fixed_addresses(application: dict[str, Any], tmp_path: Path) -> None:
-    """A subnet has 8 fixed addresses, but far more for servers without a DNS name."""
+def test_routed_servers_can_exceed_the_reserved_addresses(application: dict[str, Any], tmp_path: Path) -> None:
+    """Only the size of the subnet limits them."""
     nine = {f"{PERMITS}.count": 9}
 
-    assert validate([town.write_cloud(tmp_path, nine, permits=application)]).failed
-    assert list_findings(tmp_path, nine, permits=town.UNVERIFIED) == []
+    for prefix in (26, 29):
+        path = town.write_cloud(tmp_path, nine | {"zones.extranet.subnet_prefix": prefix}, permits=application)
+        assert ("T546" in {one.id for one in validate([path]).findings}) == (prefix == 29)
 
 
 def test_worker_without_a_port_needs_no_opening(tmp_path: Path) -> None:

@@ -38,9 +38,9 @@ def test_rule_reports_its_mistake_but_not_the_near_miss(case: dict[str, Any], tm
         Accepted.model_validate({"finding": one.id, "at": one.path, "reason": {}, "until": "2030-01-01"})
 
 
-def test_new_rules_are_all_warnings() -> None:
+def test_new_rules_are_never_errors() -> None:
     """Topologies that earlier releases accepted must still deploy."""
-    assert {one.rule.severity for one in REVIEW_RULES if one.rule.id.startswith("T8")} == {Severity.WARNING}
+    assert Severity.ERROR not in {one.rule.severity for one in REVIEW_RULES if one.rule.id.startswith("T8")}
 
 
 @pytest.mark.parametrize("duty", ["supervise", "operate"])

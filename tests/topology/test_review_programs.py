@@ -43,34 +43,14 @@ def test_harmful_line_is_reported_but_not_its_near_miss(case: dict[str, Any], tm
 
 
 def test_scripts_are_followed_from_the_hook(tmp_path: Path) -> None:
-    """A script may call another and use an environment file. Without the hook, nothing runs them."""
+    """A script may call another. Without the hook, nothing runs them."""
     files = {
-        "etc/notes/environment.j2": "FILES={{ uploads.path }}\n",
-        "opt/notes/first.sh": ". /etc/notes/environment\n./second.sh\n",
-        "opt/notes/second.sh": 'rm -rf "$FILES"\n./first.sh\n',
+        "opt/notes/first.sh": "/opt/notes/second.sh\n",
+        "opt/notes/second.sh": "rm -rf /srv/notes/uploads\n/opt/notes/first.sh\n",
     }
 
     assert review_files(tmp_path, files, name_job(["/opt/notes/first.sh"])) == [("T880", "second.sh")]
     assert review_files(tmp_path, files) == []
-
-
-def test_heap_is_judged_by_each_applications_servers(tmp_path: Path) -> None:
-    """Two applications share the files, and only the one with small servers is reported."""
-    write_files(tmp_path, {"apps/notes/etc/notes.env": "JAVA_OPTS=-Xmx2g\n"})
-    large = {
-        "template": "large",
-        "tier": "low",
-        "data": "none",
-        "program": {"units": ["a.service"], "files": "apps/notes"},
-    }
-    changes = {
-        "templates.large": {"flavor": {"vcpus": 1, "ram_gb": 4, "disk_gb": 10}, "zone": "extranet"},
-        "departments.cloud.applications.index": large,
-    }
-
-    findings = review_prefecture(tmp_path, WITH_FILES | changes)
-
-    assert [(one.id, one.path) for one in findings] == [("T877", f"{NOTES}.program.files")]
 
 
 @pytest.mark.parametrize("example", sorted(ROOT.glob("examples/*/application.yaml")), ids=lambda path: path.parent.name)

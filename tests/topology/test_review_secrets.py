@@ -148,7 +148,6 @@ def test_secret_in_a_comment_is_reported_at_its_line(comment: str, expected: int
     [
         (f"password = {SECRET}", ["T823"]),
         ("password = {{ db.password }}", []),
-        ("curl https://github.com/a", ["T853"]),
         ("home = https://github.com/a", []),
     ],
 )

@@ -45,7 +45,8 @@ def _find_changed_zones(change: TopologyChange) -> Iterator[Harm]:
                 f"the networks of zone {name} are deleted, and all their addresses are released",
                 f"网络区 {name} 的网络将被删除，其全部地址将被释放",
             )
-            yield Harm(MOVED_ADDRESSES, ("zones", name), message)
+            is_empty = old.kind == "tenant" and all(one.zone != name for one in change.base.workloads.values())
+            yield Harm(MOVED_ADDRESSES.as_note(when=new is None and is_empty), ("zones", name), message)
             continue
         uses_range = old.kind == "tenant" or any(
             (name, site) not in change.base.addresses.provider_ranges for site, _, _ in change.pair_sites()
@@ -174,10 +175,13 @@ def _find_newly_fixed_addresses(
     owner = name_address_owner(old.key)
     if any(ServerIdentity(old.department, workload.zone, site, owner, 1).key not in held for site in workload.servers):
         message = Text(
-            f"the servers of {new.current_name} get fixed addresses, and are unreachable until they are restarted",
-            f"{new.current_name} 的服务器将改用固定地址，重启之前无法访问",
+            f"the servers of {new.current_name} get fixed addresses; deploy keeps those that it finds in its state",
+            f"{new.current_name} 的服务器将改用固定地址；部署会保留其状态中已有的地址",
         )
-        yield Harm(MOVED_ADDRESSES, (*new.path, "port") if new.is_routed else new.path, message)
+        advice = Text(
+            "`govcloud plan` lists any server whose address changes", "`govcloud plan` 会列出地址将改变的服务器"
+        )
+        yield Harm(MOVED_ADDRESSES.as_note(), (*new.path, "port") if new.is_routed else new.path, message, advice)
 
 
 def _find_moved_proxy_ports(

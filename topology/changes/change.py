@@ -13,6 +13,7 @@ from govcloud.text import NOTHING, Text
 from topology.addressing.addresses import AddressPlan
 from topology.addressing.slots import AddressLedger
 from topology.derived.applications import DeclaredApplication, list_applications
+from topology.derived.protection import list_data_needs
 from topology.diagnostics.rules import Path, ValidationRule
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud, Service, Site, Template
@@ -56,6 +57,21 @@ class Workload:
     @property
     def is_floating(self) -> bool:
         return isinstance(self.spec, Template) and self.spec.floating
+
+    @property
+    def has_disposable_servers(self) -> bool:
+        """Whether this is an application that declares that its servers' disks hold nothing to keep."""
+        if self.application is None:
+            return False
+        data = self.application.spec.data
+        is_in_needs = data == "needs" or (data is None and not self.spec.volume_gb)
+        return data == "none" or (is_in_needs and bool(list_data_needs(self.application)))
+
+    @property
+    def may_hold_data(self) -> bool:
+        if self.application is None or list_data_needs(self.application):
+            return True
+        return bool(self.servers) and not self.has_disposable_servers
 
     @property
     def is_self_managed(self) -> bool:

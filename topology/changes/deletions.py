@@ -71,6 +71,7 @@ def _find_other_clouds(change: TopologyChange) -> Iterator[Harm]:
 def _find_deleted_departments(change: TopologyChange) -> Iterator[Harm]:
     before, after = change.before, change.after
     added = [one for name, one in after.departments.items() if name not in before.departments]
+    with_data = {one.department for one in change.base.workloads.values() if one.may_hold_data}
     for name, old in before.departments.items():
         shown = before.current_names.translate_department(name)
         if name not in after.departments:
@@ -79,9 +80,8 @@ def _find_deleted_departments(change: TopologyChange) -> Iterator[Harm]:
                 f"部门 {shown} 连同其项目、服务器和磁盘将被删除",
             )
             is_renamed = any(_is_similar_department(old, new) for new in added)
-            yield Harm(
-                DELETED_DATA, ("departments", name), message, advise_renamed_from(name) if is_renamed else NOTHING
-            )
+            rule = DELETED_DATA.as_note(when=name not in with_data)
+            yield Harm(rule, ("departments", name), message, advise_renamed_from(name) if is_renamed else NOTHING)
         elif left := [
             site for site in before.sites_of(name) if site in after.sites and site not in after.sites_of(name)
         ]:
@@ -110,7 +110,15 @@ def _find_deleted_workloads(change: TopologyChange) -> Iterator[Harm]:
                 f"{old.kind} 服务 {old.name} 将被删除：{count} 台服务器及其磁盘和数据",
             )
             yield Harm(DELETED_DATA, path, message, _USE_TITLE if similar else NOTHING)
-        elif old.department in change.after.departments and (count or list_data_needs(old.application)):
+        elif old.department not in change.after.departments:
+            continue
+        elif count and not old.may_hold_data:
+            message = Text(
+                f"the application {old.name} is deleted: {count} server(s), which keep no data",
+                f"应用 {old.name} 将被删除：{count} 台不保存数据的服务器",
+            )
+            yield Harm(DELETED_DATA.as_note(), path, message)
+        elif old.may_hold_data:
             message = Text(
                 f"the application {old.name} is deleted: {count} server(s) with their disks and data",
                 f"应用 {old.name} 将被删除：{count} 台服务器及其磁盘和数据",
@@ -136,7 +144,9 @@ def _find_deleted_servers(change: TopologyChange, pair: WorkloadChange) -> Itera
                 f"{new.name} loses {was - now} of its {was} server(s) at {site}, with their disks",
                 f"{new.name} 在 {site} 的 {was} 台服务器中有 {was - now} 台将连同磁盘被删除",
             )
-            yield Harm(DELETED_DATA, _locate_count(change, pair, site), message)
+            # The last server at a site is redundancy, even if it keeps no data.
+            rule = DELETED_DATA.as_note(when=now > 0 and old.has_disposable_servers)
+            yield Harm(rule, _locate_count(change, pair, site), message)
     if pair.keeps_servers and old.spec.volume_gb and not new.spec.volume_gb:
         message = Text(
             f"the {old.spec.volume_gb} GB volumes of {new.name} are deleted with their data",

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from ipaddress import IPv4Network
 
 from govcloud.text import Text
-from topology.changes.change import Harm, TopologyChange, Workload, WorkloadChange
+from topology.changes.change import Harm, TopologyChange, Workload, WorkloadChange, pair_entries
 from topology.changes.rules import LOST_ACCESS, WIDER_EXPOSURE
 from topology.derived.service_kind import ANY, DEPARTMENT
 from topology.diagnostics.rules import Path
@@ -28,9 +28,24 @@ def find_changed_exposure(change: TopologyChange) -> Iterator[Harm]:
             message = Text(f"{new.current_name} no longer serves HTTPS", f"{new.current_name} 不再提供 HTTPS")
             yield Harm(WIDER_EXPOSURE, (*new.path, "tls"), message)
     yield from _find_wider_management(change)
+    yield from _find_withdrawn_facts(change)
     for name, old_site, new_site in change.pair_sites():
         yield from _find_exposed_ssh(name, old_site, new_site)
         yield from _find_locked_out_operators(change, name)
+
+
+def _find_withdrawn_facts(change: TopologyChange) -> Iterator[Harm]:
+    """Yield a warning for each withdrawn declaration, because it would turn off the rules that depend on it."""
+    for name, old, new in pair_entries(change.before.zones, change.after.zones):
+        if old.exposure not in {"internal", new.exposure}:
+            message = Text(
+                f"the exposure of zone {name} changes from {old.exposure} to {new.exposure}",
+                f"网络区 {name} 的 exposure 由 {old.exposure} 改为 {new.exposure}",
+            )
+            yield Harm(WIDER_EXPOSURE, ("zones", name, "exposure"), message)
+    if change.before.internal_domains is not None and change.after.internal_domains is None:
+        message = Text("names on the internet are no longer reported", "互联网上的域名将不再被报告")
+        yield Harm(WIDER_EXPOSURE, ("internal_domains",), message)
 
 
 def _list_ports(workload: Workload, source: str) -> set[int]:

@@ -141,7 +141,9 @@ def _find_wider_consent(change: TopologyChange, old: Workload, new: Workload) ->
             f"{name} now allows these drills on production, which its department must agree to: {', '.join(added)}",
             f"{name} 新增允许在生产环境进行以下演练，须经其所属部门同意：{'、'.join(added)}",
         )
-        yield Harm(WEAKER_GUARD_RAILS, (*new.path, "drills", "allow"), message)
+        # An application decides only for itself, but a service decides for all its users.
+        rule = WEAKER_GUARD_RAILS.as_note(when=new.application is not None)
+        yield Harm(rule, (*new.path, "drills", "allow"), message)
     old_s, new_s = _get_stop_limit_s(change.before, old), _get_stop_limit_s(change.after, new)
     # If both are the tier's RTO, rule T721 reports a longer one.
     is_declared = (was.stop_if_down, now.stop_if_down) != (None, None)
@@ -150,4 +152,5 @@ def _find_wider_consent(change: TopologyChange, old: Workload, new: Workload) ->
             f"a drill may keep {name} down for longer than the earlier limit of {duration(old_s)}",
             f"演练可使 {name} 中断的时间超过原先的上限 {duration(old_s)}",
         )
-        yield Harm(WEAKER_GUARD_RAILS, (*new.path, "drills", "stop_if_down"), message)
+        rule = WEAKER_GUARD_RAILS.as_note(when=new.application is not None and not was.allow)
+        yield Harm(rule, (*new.path, "drills", "stop_if_down"), message)

@@ -11,6 +11,7 @@ from topology.changes.addresses import find_moved_addresses
 from topology.changes.artifacts import find_mismatched_artifacts
 from topology.changes.billing import find_billing_changes
 from topology.changes.change import CloudRevision, Harm, TopologyChange
+from topology.changes.commands import find_changed_commands
 from topology.changes.data_flows import find_changed_data_flows
 from topology.changes.deletions import find_deletions
 from topology.changes.drills import find_fewer_drills
@@ -24,7 +25,7 @@ from topology.changes.programs import find_disconnected_needs
 from topology.changes.replacements import find_replacements
 from topology.changes.rules import REFUSED_CHANGE
 from topology.changes.sizes import find_sharp_cuts, find_unlimited_storage
-from topology.diagnostics.findings import Finding
+from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import Path, format_path
 from topology.language.positions import Places
 from topology.model import Cloud
@@ -49,6 +50,7 @@ _FINDERS = (
     find_disconnected_needs,
     find_unlimited_storage,
     find_weaker_guard_rails,
+    find_changed_commands,
 )
 
 
@@ -79,7 +81,8 @@ def build_findings(harms: Iterable[Harm], places: Places) -> list[Finding]:
     There is one finding per rule and topology path, so that one `accepted` entry acknowledges one finding.
     """
     grouped: dict[tuple[str, Path], list[Harm]] = {}
-    for harm in dict.fromkeys(harms):
+    # Notes come last, so that a note never hides a warning at the same path.
+    for harm in sorted(dict.fromkeys(harms), key=lambda one: one.rule.severity is Severity.NOTE):
         grouped.setdefault((harm.rule.id, harm.path), []).append(harm)
     findings = []
     for first, *others in grouped.values():
@@ -88,10 +91,12 @@ def build_findings(harms: Iterable[Harm], places: Places) -> list[Finding]:
             message = Text(f"{message.en} (and {more} more like it)", f"{message.zh}（另有 {more} 处类似）")
         fix = _advise(first, format_path(places.resolve_path(first.path)))
         findings.append(places.make_key_finding(first.rule, first.path, message, fix))
-    return sorted(findings, key=lambda finding: finding.id)
+    return sorted(findings, key=lambda finding: (finding.severity is Severity.NOTE, finding.id))
 
 
 def _advise(harm: Harm, at: str) -> Text:
+    if harm.rule.severity is Severity.NOTE:
+        return harm.advice
     entry, (en, zh) = f"finding: {harm.rule.id}, at: {at}", harm.advice
     acknowledge = Text(
         f'if this is intended, add to `accepted`: {{{entry}, reason: {{en: WHY}}, until: "YYYY-MM-DD"}}',

@@ -17,20 +17,38 @@ from topology.derived.network_flows import (
     subtract_port_ranges,
 )
 from topology.model import Cloud
+from topology.review.exposure import MAX_ADMITTED_ADDRESSES
+from topology.review.hosts import is_internet_range
+from topology.review.ports import find_non_public_port
+
+MAX_PRIVATE_ADDRESSES = 2**16
+"""A narrow flow admits at most this many addresses inside the government network."""
 
 
 def find_changed_network_flows(change: TopologyChange) -> Iterator[Harm]:
-    """Yield a warning for each network flow that gives outside networks more access, or an existing client less."""
+    """Yield a finding for each network flow that gives outside networks more access, or an existing client less."""
     for flow, application in _find_uncovered(change.after, change.before):
         if flow.source.networks:
             source, target = flow.spec.source, application.current_name
             message = Text(f"{source} gains access to {target}", f"{source} 将获得对 {target} 的访问权限")
-            yield Harm(WIDER_EXPOSURE, flow.path, message)
+            yield Harm(WIDER_EXPOSURE.as_note(when=_is_narrow(change.after, flow)), flow.path, message)
     for flow, application in _find_uncovered(change.before, change.after):
         if find_flow_ends(change.after, flow.source.name):
             source, target = flow.spec.source, application.current_name
             message = Text(f"{source} loses access to {target}", f"{source} 将失去对 {target} 的访问权限")
-            yield Harm(LOST_ACCESS, flow.path, message)
+            yield Harm(LOST_ACCESS.as_note(), flow.path, message)
+
+
+def _is_narrow(cloud: Cloud, flow: ResolvedNetworkFlow) -> bool:
+    """Return whether a flow admits few outside addresses, and to no database, console, login or isolated zone."""
+    networks = flow.source.networks
+    limit = MAX_ADMITTED_ADDRESSES if any(map(is_internet_range, networks)) else MAX_PRIVATE_ADDRESSES
+    zones = (cloud.zones[cloud.templates[one.spec.template].zone] for one in flow.target.applications)
+    return (
+        sum(network.num_addresses for network in networks) <= limit
+        and not find_non_public_port(flow.spec.protocol, flow.spec.port_ranges)
+        and all(zone.exposure != "isolated" for zone in zones)
+    )
 
 
 def _find_uncovered(cloud: Cloud, other: Cloud) -> Iterator[tuple[ResolvedNetworkFlow, DeclaredApplication]]:

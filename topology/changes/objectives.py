@@ -148,7 +148,7 @@ def _find_removed_backup_jobs(old: DeclaredApplication, new: DeclaredApplication
         message = Text(
             f"{new.current_name} loses its backup job {name}", f"{new.current_name} 的备份任务 {name} 被移除"
         )
-        yield Harm(WEAKER_BACKUPS, (*new.path, "program", "jobs"), message)
+        yield Harm(WEAKER_BACKUPS.as_note(), (*new.path, "program", "jobs"), message)  # a guess from the name
 
 
 def _list_backup_jobs(application: DeclaredApplication) -> list[str]:

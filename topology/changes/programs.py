@@ -15,7 +15,6 @@ from topology.derived.applications import DeclaredApplication
 from topology.derived.need_values import APPLICATION_VALUE
 from topology.model.applications import Need
 from topology.review.program_lines import ProgramLine, ProgramText
-from topology.review.program_values import mentions_path
 
 _EXPRESSION = re.compile(r"\{[{%](.{1,500}?)[}%]\}")
 _REFERENCE = re.compile(r"""(?<![\w."'])([a-z]\w*)(?:\.(\w+)|\[["'](\w+)["']\])?""")
@@ -133,6 +132,11 @@ def _describe_lost_value(application: DeclaredApplication, key: str, value: Supp
     return Harm(DISCONNECTED_NEED, (*application.path, "needs", key), message, advice)
 
 
+def _mentions_path(text: str, path: str) -> bool:
+    """Return whether a text contains the absolute path `path` or a path below it."""
+    return bool(re.search(rf"(?<![\w.-]){re.escape(path.rstrip('/'))}(?![\w.-])", text))
+
+
 def _find_lost_folder(
     application: DeclaredApplication, key: str, old_folder: str, was: _ProgramUse, now: _ProgramUse
 ) -> Iterator[Harm]:
@@ -142,8 +146,8 @@ def _find_lost_folder(
     """
     folder, program = application.spec.needs[key].folder or "", application.spec.program
     hooks = " ".join(word for _, hook in program.hooks if hook for word in hook.command) if program else ""
-    is_named = now.list_uses(key, ("path",)) or mentions_path(f"{now.whole}\n{hooks}", folder)
-    was_named = was.list_uses(key, ("path",)) or mentions_path(was.whole, old_folder)
+    is_named = now.list_uses(key, ("path",)) or _mentions_path(f"{now.whole}\n{hooks}", folder)
+    was_named = was.list_uses(key, ("path",)) or _mentions_path(was.whole, old_folder)
     if not is_named and (was_named or folder != old_folder):
         name, reference = application.current_name, "{{ " + f"{key}.path" + " }}"
         message = Text(

@@ -17,7 +17,7 @@ from topology.changes.failures import find_worse_failures
 from topology.changes.judge import StackPlanner, build_findings, find_harm
 from topology.changes.rules import CHANGE_RULE_IDS, INVALID_BASE
 from topology.derived.renames import list_renames
-from topology.diagnostics.findings import Finding
+from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.secrets import hide_secrets
 from topology.language.positions import Places
 from topology.load import Reading, cloud_of, read
@@ -172,6 +172,8 @@ def _acknowledge(
 
 
 def _explain_used_up(finding: Finding) -> Finding:
+    if finding.severity is Severity.NOTE:
+        return finding
     en, zh = finding.fix
     fix = Text(
         f"{en}; the existing entry acknowledged an earlier change, so write a new reason",

@@ -24,8 +24,8 @@ ORPHANED_STACKS = _define_rule(
 )
 DELETED_DATA = _define_rule(
     "T703",
-    "no department, server, volume, database or bucket is deleted.",
-    "不得删除部门、服务器、数据卷、数据库或存储桶。",
+    "no department, server, volume, database or bucket is deleted. Removing what holds no data is a note.",
+    "不得删除部门、服务器、数据卷、数据库或存储桶。删除不含数据的对象只给出提示。",
 )
 REPLACED_DATA = _define_rule(
     "T704",
@@ -94,8 +94,8 @@ DISCONNECTED_NEED = _define_rule(
 )
 UNLIMITED_STORAGE = _define_rule(
     "T734",
-    "no new database on a shared cluster lacks a size limit, and no size limit is removed.",
-    "共用集群上的新数据库须有容量上限，且不得取消已有的容量上限。",
+    "no size limit is removed. New storage without one on a shared service is a note.",
+    "不得取消已有的容量上限。共用服务上没有上限的新存储只给出提示。",
 )
 WEAKER_GUARD_RAILS = _define_rule(
     "T735",
@@ -109,13 +109,23 @@ LOOSER_BUDGET = _define_rule("T737", "no budget is raised or removed.", "不得�
 CHANGED_REQUEST = _define_rule(
     "T738", "an approved demand request does not grow, start earlier or move.", "已批准的资源申请不得扩大、提前或转移。"
 )
+CHANGED_POWER_CONTROL = _define_rule(
+    "T739",
+    "a new or changed `power_off` command is acknowledged, because a wrong one allows two writable primaries.",
+    "新增或修改 `power_off` 命令须经确认：命令有误会导致两个可写主库。",
+)
+CHANGED_COMMAND = _define_rule(
+    "T740",
+    "a new or changed hook, job or probe command of an existing application is pointed out for review.",
+    "现有应用的钩子、定时任务或探针命令有新增或修改时，提示评审。",
+).as_note()
 
 CHANGE_RULES = (
     OTHER_CLOUD, ORPHANED_STACKS, DELETED_DATA, REPLACED_DATA, REFUSED_CHANGE, MOVED_ADDRESSES, LOST_ACCESS,
     NO_COMPARISON, INVALID_BASE, WEAKER_OBJECTIVE, WEAKER_REPLICATION, WEAKER_BACKUPS, WORSE_FAILURE,
     WEAKER_INFRASTRUCTURE, WIDER_EXPOSURE, WEAKER_OVERSIGHT, WEAKER_MONITORING, FEWER_DRILLS, SHARP_CUT,
     UNKNOWN_OUTCOME, MISMATCHED_ARTIFACT, DISCONNECTED_NEED, UNLIMITED_STORAGE, WEAKER_GUARD_RAILS,
-    CHANGED_BILLS, LOOSER_BUDGET, CHANGED_REQUEST,
+    CHANGED_BILLS, LOOSER_BUDGET, CHANGED_REQUEST, CHANGED_POWER_CONTROL, CHANGED_COMMAND,
 )  # fmt: skip
 """All rules. Of several findings, the one with the lowest number counts as the worst."""
 CHANGE_RULE_IDS = frozenset(rule.id for rule in CHANGE_RULES)

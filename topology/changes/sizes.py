@@ -31,7 +31,9 @@ def find_sharp_cuts(change: TopologyChange) -> Iterator[Harm]:
             yield from _compare_keys(owner, path, old_need, new_need, ["connections", "size_gb", "history_gb"])
     for name, old_owner, new_owner in pair_entries(change.before.departments, change.after.departments):
         shown, path = change.after.current_names.translate_department(name), ("departments", name, "quota")
-        yield from _compare_keys(shown, path, old_owner.quota, new_owner.quota, Quota.model_fields)
+        # A quota that no longer covers the declared servers is an error of its own.
+        cuts = _compare_keys(shown, path, old_owner.quota, new_owner.quota, Quota.model_fields)
+        yield from (cut._replace(rule=SHARP_CUT.as_note()) for cut in cuts)
     for name, old_site, new_site in change.pair_sites():
         path = ("sites", name, "capacity")
         yield from _compare_keys(name, path, old_site.capacity, new_site.capacity, Capacity.model_fields)
@@ -73,4 +75,5 @@ def find_unlimited_storage(change: TopologyChange) -> Iterator[Harm]:
                 f"{name} ({need.key}) has no size limit, so it can fill {service} and stop the writes of all its users",
                 f"{name}（{need.key}）没有容量上限，可能占满 {service}，使其所有使用者都无法写入",
             )
-            yield Harm(UNLIMITED_STORAGE, (*application.path, "needs", need.key), message, advice)
+            rule = UNLIMITED_STORAGE.as_note(when=key not in had_limit)
+            yield Harm(rule, (*application.path, "needs", need.key), message, advice)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.derived.applications import list_applications
 from topology.derived.links import link_names
 from topology.derived.production_faults import SCENARIO_FAULTS, TAKEOVER_SCENARIOS, find_drill_obstacle
@@ -109,8 +109,8 @@ def list_production_refusals(cloud: Cloud, drill: Drill) -> list[Text]:
     if names := [one.name for one in list_missing_consents(cloud, compute_declared_impact(cloud, drill))]:
         reasons.append(
             Text(
-                f"these services and applications have not opted in to the drill: {', '.join(names)}",
-                f"以下服务和应用尚未许可该演练：{'、'.join(names)}",
+                f"these services and applications have not opted in to the drill: {abbreviate_names(names).en}",
+                f"以下服务和应用尚未许可该演练：{abbreviate_names(names).zh}",
             )
         )
     return reasons

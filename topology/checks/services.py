@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.derived.dependencies import list_dependencies
 from topology.derived.service_kind import ServiceDependency, get_kind_spec
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
@@ -33,10 +33,10 @@ def _find_missing_dependencies(cloud: Cloud) -> Iterator[Problem]:
 def _find_ambiguous_dependencies(cloud: Cloud) -> Iterator[Problem]:
     for name, need, found in _list_dependencies(cloud):
         if len(found) > 1 and not need.many:
-            names, first = ", ".join(found), found[0]
+            names, first = abbreviate_names(found), found[0]
             message = Text(
-                f"{name} needs exactly one service of kind {need.kind}, but several match: {names}",
-                f"需要一个 {need.kind} 类型的服务，但可能是 {names}",
+                f"{name} needs exactly one service of kind {need.kind}, but several match: {names.en}",
+                f"需要一个 {need.kind} 类型的服务，但可能是 {names.zh}",
             )
             fix = Text(
                 f"name exactly one of them under uses, for example uses: [{first}]",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from govcloud.text import NOTHING, Text
@@ -25,6 +25,10 @@ class ValidationRule:
     id: str
     reason: Text
     severity: Severity = Severity.ERROR
+
+    def as_note(self, *, when: bool = True) -> ValidationRule:
+        """Return this rule for a harmless or uncertain case, whose finding does not fail `--strict`."""
+        return replace(self, severity=Severity.NOTE) if when else self
 
     def make_finding(self, place: Place, path: Path, message: Text, fix: Text = NOTHING) -> Finding:
         """Return a finding of this rule at a source position. Secrets in titles that the message quotes are hidden."""

@@ -10,7 +10,7 @@ from topology.derived.service_kind import HOSTS, MANAGEMENT, SERVICE, KindIngres
 from topology.diagnostics.rules import Problem
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, note_rule
 
 PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
 MONITORED_PORTS = {
@@ -55,7 +55,7 @@ KIND = ServiceKindSpec(
     ),
     ingress_at=_list_scrape_ingress,
     reviews=(
-        warning_rule(
+        note_rule(
             "T591",
             "Alerts go to the webhook of a monitoring service.",
             "告警发往监控服务的 webhook。",

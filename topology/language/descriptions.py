@@ -93,6 +93,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "sites": Text("The data centres.", "数据中心。"),
         "links": Text("The WAN links between the sites.", "中心之间的线路。"),
+        "internal_domains": Text(
+            "The DNS domains that hosts reach without the internet, such as `gov.cn`. Only validation uses this.",
+            "主机不经互联网即可访问的域名后缀，如 `gov.cn`。仅用于校验。",
+        ),
         "management": Text(
             "The network from which operators, drills and probes reach the servers.",
             "运维、演练与测量访问服务器所用的网络。",
@@ -135,6 +139,12 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "kind": Text(
             "`tenant` holds servers; `edge` holds floating addresses.", "`tenant` 承载服务器；`edge` 提供浮动地址。"
+        ),
+        "exposure": Text(
+            "What validation allows in a tenant zone. `internet`: public servers, and no data. "
+            "`isolated`: no public servers, and its data stays inside.",
+            "校验时 tenant 网络区允许的内容。`internet`：可有公网服务器，不存放数据。"
+            "`isolated`：没有公网服务器，数据不出区。",
         ),
         "subnet_prefix": Text(
             "The prefix length of one department's subnet at one site.", "一个部门在一个中心的子网前缀长度。"

@@ -50,6 +50,7 @@ from topology.model.values import (
     CommandLine,
     Count,
     Day,
+    DomainSuffix,
     Duration,
     EvidenceUrl,
     JumpHostAddress,
@@ -102,6 +103,7 @@ class Zone(Strict):
 
     cidr: Network | None = None
     kind: Literal["tenant", "edge"] = "tenant"
+    exposure: Literal["internet", "internal", "isolated"] = "internal"
     subnet_prefix: Annotated[int, Field(ge=20, le=29, strict=True)] = 26
     title: Titles = Titles()
 
@@ -239,6 +241,7 @@ class Cloud(Strict):
     links: tuple[Link, ...] = ()
     zones: Annotated[Mapping[Name, Zone], Field(min_length=1, max_length=8)]
     management: Network = IPv4Network("10.250.0.0/16")
+    internal_domains: tuple[DomainSuffix, ...] | None = None
     tiers: Mapping[Name, Tier] = {}
     images: Mapping[Name, Image] = {}
     templates: Mapping[Name, Template] = {}

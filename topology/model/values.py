@@ -179,3 +179,6 @@ class Titles(Strict):
     def to_text(self, default: str) -> Text:
         """Return the title in both languages, with the same fallbacks as `say`."""
         return Text(self.say("en", default), self.say("zh", default))
+
+
+DomainSuffix = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+(\.[a-z0-9-]+)*$", max_length=253)]

@@ -25,8 +25,8 @@ ACCEPTANCE_EXPIRY = ValidationRule(
 ACCEPTANCE_UNUSED = ValidationRule(
     "T622",
     Text(
-        "An entry under `accepted` needs a reason and a matching warning; an unused entry would hide a future finding.",
-        "接受项须有理由和对应的检查结果，否则会掩盖今后的问题。",
+        "An entry under `accepted` needs a reason, and cannot waive an error. An unused entry is a note.",
+        "接受项须有理由，且不能用于错误。未用到的接受项只给出提示。",
     ),
     Severity.WARNING,
 )
@@ -55,7 +55,8 @@ def apply_acceptances(
 ) -> tuple[tuple[Finding, ...], tuple[Acceptance, ...]]:
     """Split findings into those still reported and the warnings waived under `accepted` in the topology.
 
-    An `accepted` entry that has expired or matches no warning becomes a finding itself.
+    An expired entry becomes a warning itself. An unused one is only a note, so that neither a fix nor a release
+    that retires a rule fails the gate.
 
     `unseen` holds the IDs of rules skipped in this run; their acceptances are not reported as unused.
     Entries for which `applies` is false are ignored.
@@ -65,7 +66,7 @@ def apply_acceptances(
     matched = {
         (finding.id, finding.path): Acceptance(finding, valid[finding.id, finding.path])
         for finding in findings
-        if finding.severity is Severity.WARNING and (finding.id, finding.path) in valid
+        if finding.severity is not Severity.ERROR and (finding.id, finding.path) in valid
     }
     kept = [finding for finding in findings if (finding.id, finding.path) not in matched]
     kept += _find_invalid_acceptances(
@@ -90,9 +91,11 @@ def _find_invalid_acceptances(
         finding = found.get((one.finding, one.at))
         if finding is None and one.finding not in unseen:
             message = Text(f"there is no {one.finding} finding at {one.at}", f"{one.finding} 在 {one.at} 没有发现问题")
-            yield ACCEPTANCE_UNUSED.make_finding(
+            yield ACCEPTANCE_UNUSED.as_note().make_finding(
                 places.value(path), path, message, Text("remove this entry", "请删除此项")
             )
+        elif finding and finding.severity is Severity.NOTE:
+            continue
         elif finding and finding.severity is Severity.ERROR:
             message = Text(
                 f"{one.finding} is an error; only warnings can be accepted", f"{one.finding} 是错误，只有警告可以接受"

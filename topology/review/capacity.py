@@ -7,14 +7,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from govcloud.text import Text
-from topology.addressing.addresses import allocation_pool, edge_pool, fixed_range
+from topology.addressing.addresses import edge_pool, get_slot_layout
 from topology.addressing.slots import SITE_BITS
 from topology.derived.application_traffic import list_self_managed_ingress
 from topology.derived.applications import DeclaredApplication
 from topology.derived.service_kind import list_ingress_rules
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Cloud, External
-from topology.review.context import ReviewContext, ServerSet, error_rule, sum_resources, warning_rule
+from topology.review.context import ReviewContext, ServerSet, error_rule, note_rule, sum_resources, warning_rule
 
 GIB_PER_TIB = 1024
 DEFAULT_RULES = 2
@@ -223,7 +223,8 @@ def _find_oversold_sites(context: ReviewContext) -> Iterator[Problem]:
 def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
     """Yield a problem for each subnet size that leaves too few addresses for the declared servers.
 
-    Servers of services and of managed or routed applications use a subnet's few fixed addresses; others use its pool.
+    Servers of services and of managed or routed applications use fixed addresses, and those beyond the reserved ones
+    reduce the pool of the others.
     """
     address_counts: Counter[tuple[str, str, str, bool]] = Counter()
     for one in context.server_sets:
@@ -231,8 +232,9 @@ def _find_undersized_subnets(context: ReviewContext) -> Iterator[Problem]:
     reported = set()
     for (department, site, zone, planned), count in address_counts.items():
         prefix = context.cloud.zones[zone].subnet_prefix
-        subnet = IPv4Network((0, prefix))
-        available = len(fixed_range(subnet) if planned else allocation_pool(subnet))
+        layout, fixed = get_slot_layout(IPv4Network((0, prefix))), address_counts[department, site, zone, True]
+        pool = max(0, layout.capacity - fixed) if fixed > layout.reserved else layout.total - layout.reserved
+        available = layout.capacity if planned else pool
         if count > available and (department, zone, planned) not in reported:
             reported.add((department, zone, planned))
             kind, zh = ("servers with fixed addresses", "使用固定地址的服务器") if planned else ("servers", "服务器")
@@ -349,7 +351,7 @@ CAPACITY_REVIEWS = (
         "配额不应超过整个中心。",
         _find_oversized_quotas,
     ),
-    warning_rule(
+    note_rule(
         "T869",
         "The quotas at an active site add up to at most twice its capacity, to keep a reserve for failover.",
         "生产中心的配额合计不超过其容量的两倍，否则租户可能占满为故障切换预留的资源。",
@@ -363,8 +365,8 @@ CAPACITY_REVIEWS = (
     ),
     error_rule(
         "T546",
-        "Each server needs an address in its department's subnet; 8 addresses per subnet are reserved for services.",
-        "每台服务器在部门子网中各有一个地址；每个子网为服务保留 8 个。",
+        "Each server needs an address in its department's subnet.",
+        "每台服务器在部门子网中各有一个地址。",
         _find_undersized_subnets,
     ),
     error_rule(

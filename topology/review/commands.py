@@ -1,4 +1,4 @@
-"""Review rules for hooks, jobs and probes: they have an effect, report failures, and damage no data or host."""
+"""Review rules for the commands of hooks, jobs, probes and power control."""
 
 from __future__ import annotations
 
@@ -11,64 +11,15 @@ from topology.diagnostics.rules import Problem
 from topology.model.applications import ProbeStep
 from topology.review.command_lines import Command, list_host_commands, list_power_commands, list_probe_steps
 from topology.review.context import FileProblem, ReviewContext, warning_rule
-from topology.review.program_scripts import list_unattended_lines
+from topology.review.data_deletion import strip_sql_comments
 
-_TEMPORARY_PROGRAM = re.compile(r"/(?:tmp|var/tmp|dev/shm)/")
+MIN_POWER_OFF_LIMIT_S = 5
+_UNMARKED_CHANGE = re.compile(
+    r"(?:^|;)\s*(?:drop|truncate|(?:delete|update)\b(?![^;]*\bwhere\b[^;]*\{))", re.IGNORECASE
+)
+"""Matches a statement without {mark} or a kept value in a WHERE clause, which cannot select the probe's record."""
+_PLAINTEXT_DATABASE = re.compile(r"""sslmode["']?\s{0,8}[:=]\s{0,8}["']?disable\b""", re.IGNORECASE)
 _CONSTANT_SELECT = re.compile(r"\s*(?:select|values)\b(?![\s\S]*(?:\bfrom\b|\w\())", re.IGNORECASE)
-_UNBOUNDED_SQL = re.compile(
-    r"\b(?:drop\s+(?:table|database|schema)|truncate\s+(?!-)|(?:delete\s+from|update\s+\S+\s+set)\b(?![^;]*\bwhere\b))",
-    re.IGNORECASE,
-)
-_SQL_WITHOUT_VARIABLE = re.compile(r"\b(?:delete\s+from|update\s+\S+\s+set)\b[^;{]*(?:;|$)", re.IGNORECASE)
-"""Matches a change that uses neither {mark} nor a kept value, so that its WHERE cannot select the probe's record."""
-_SYSTEM_FOLDER = r"/(?:(?:etc|usr|var|var/lib|var/log|opt|srv|home|boot)/?)?\*?"
-_DANGERS = (
-    (
-        (
-            rf"\brm (?:-\S+ ){{1,4}}{_SYSTEM_FOLDER}(?:[\s;]|$)|\bmkfs\b|\bdd .*\bof=/dev/[svx]|\bdropdb\b"
-            r"|(?i:\bdrop (?:database|schema)\b)|\bdb:(?:drop|reset)\b|\bflyway:? ?clean\b|\bmigrate:fresh\b"
-        ),
-        Text("this command destroys data every time that it runs", "该命令每次执行都会销毁数据"),
-    ),
-    (
-        r"\bchmod (?:-\S+ )?(?:0?777|0?666|[ao]\+r?w|[ug]?\+s)|NOPASSWD|\busermod .*\b(?:sudo|root)\b|authorized_keys",
-        Text("this command gives other accounts more rights on the host", "该命令会扩大其他账户在主机上的权限"),
-    ),
-    (
-        (
-            r"\biptables (?:-F|--flush)|\bnft flush\b|\bsetenforce 0|\bufw disable"
-            r"|\bsystemctl (?:stop|disable|mask) .*\b(?:nftables|firewalld|auditd|apparmor|rsyslog|chrony|govcloud)"
-        ),
-        Text(
-            "this command turns off the host's firewall or another protective service",
-            "该命令会关闭主机的防火墙或其他防护服务",
-        ),
-    ),
-    (
-        r"\b(?:curl|wget)\b[^|]*\| ?(?:sudo )?(?:/\S*/)?(?:ba|da)?sh\b",
-        Text("this command runs a download that no checksum verifies", "该命令会执行未经校验和验证的下载内容"),
-    ),
-    (
-        r"\bcurl\b.* (?:-[a-zA-Z]*k[a-zA-Z]*|--insecure)\b|--no-check-certificate|StrictHostKeyChecking[= ]n",
-        Text("this command does not verify the identity of its peer", "该命令不验证对端的身份"),
-    ),
-)
-
-
-def _find_idle_commands(context: ReviewContext) -> Iterator[Problem]:
-    fix = Text(
-        "run a program that does the work and do not suppress its exit code, or remove this entry",
-        "请填写实际完成工作的程序并保留其退出码，或删除此项",
-    )
-    for command in list_host_commands(context.cloud):
-        if command.path[4] != "program":
-            continue
-        if command.has_no_effect:
-            yield Problem(command.path, Text("this command does nothing", "该命令不做任何事"), fix)
-        elif command.ignores_failure:
-            yield Problem(
-                command.path, Text("this command reports success even if it fails", "该命令失败时也报告成功"), fix
-            )
 
 
 def _find_shell_syntax(context: ReviewContext) -> Iterator[Problem]:
@@ -85,7 +36,7 @@ def _find_shell_syntax(context: ReviewContext) -> Iterator[Problem]:
 
 def _touches_no_record(step: ProbeStep) -> bool:
     return bool(
-        (step.command and Command((), step.command).has_no_effect) or (step.sql and _CONSTANT_SELECT.match(step.sql))
+        (step.command and Command((), step.command).is_constant) or (step.sql and _CONSTANT_SELECT.match(step.sql))
     )
 
 
@@ -126,48 +77,57 @@ def _find_destructive_probes(context: ReviewContext) -> Iterator[Problem]:
     )
     for path, step in list_probe_steps(context.cloud):
         deletes_all = step.delete and "{" not in f"{step.delete}{step.body}{step.json_body}{list(step.form.values())}"
-        if deletes_all and not re.search(r"probe|session|logout|token", step.delete or ""):
+        if deletes_all:
             yield Problem((*path, "delete"), message, fix)
-        elif step.sql and _changes_other_records(step.sql):
+        elif step.sql and _UNMARKED_CHANGE.search(strip_sql_comments(step.sql)):
             yield Problem((*path, "sql"), message, fix)
 
 
-def _changes_other_records(sql: str) -> bool:
-    is_unrestricted = _UNBOUNDED_SQL.search(sql) or _SQL_WITHOUT_VARIABLE.search(sql)
-    return bool(is_unrestricted) and not re.search(r"probe|on conflict", sql.lower())
+def _find_short_power_limits(context: ReviewContext) -> Iterator[Problem]:
+    message = Text("this timeout is too short to power a server off and confirm it", "该超时时间不足以完成断电并确认")
+    for name, site in context.cloud.sites.items():
+        if site.power_off and site.power_off.limit < MIN_POWER_OFF_LIMIT_S:
+            yield Problem(("sites", name, "power_off", "limit"), message, Text("write limit: 60s", "请写 limit: 60s"))
 
 
-def find_danger(command: str) -> Text | None:
-    """Return why a command line is dangerous to run unattended, or None if it matches no known dangerous pattern."""
-    return next((text for pattern, text in _DANGERS if re.search(pattern, command)), None)
-
-
-def _find_dangerous_commands(context: ReviewContext) -> Iterator[Problem | FileProblem]:
+def _find_constant_power_queries(context: ReviewContext) -> Iterator[Problem]:
+    message = Text("the result of this query does not depend on the server's power", "该查询的结果与服务器是否断电无关")
     fix = Text(
-        "remove the dangerous part of the command; if it is really needed, "
-        "list this warning under `accepted` with the reason",
-        "请删除该部分；确有必要时，请在 `accepted` 中注明理由",
+        "use a script that reads the named server's power state from its BMC or PDU, and exits with 0 only for off",
+        "请使用从 BMC 或 PDU 读取指定服务器电源状态、且仅在已断电时以 0 结束的脚本",
     )
-    for command in (*list_power_commands(context.cloud), *list_host_commands(context.cloud)):
-        if danger := find_danger(command.text):
-            yield Problem(command.path, danger, fix)
-        elif _TEMPORARY_PROGRAM.match(command.argv[0]):
-            message = Text(
-                "this program is in a temporary folder, where any user can replace it and a reboot removes it",
-                "该程序位于临时目录：任何用户都可替换，重启后还会消失",
-            )
-            yield Problem(command.path, message, Text("install the program below /opt", "请将其安装到 /opt 之下"))
-    for application, _, line in list_unattended_lines(context):
-        if danger := find_danger(line.text):
-            yield FileProblem((*application.path, "program", "files"), danger, fix, line.place)
+    queries = (one for one in list_power_commands(context.cloud) if one.path[-1] == "query")
+    yield from (Problem(one.path, message, fix) for one in queries if one.is_constant)
+
+
+def _find_plaintext_connections(context: ReviewContext) -> Iterator[Problem | FileProblem]:
+    message = Text("this setting turns off TLS for the database", "该设置会关闭数据库连接的 TLS")
+    fix = Text("use the `url` or the `sslmode` of the database under `needs`", "请使用数据库需求的 `url` 或 `sslmode`")
+    commands = list_host_commands(context.cloud)
+    yield from (Problem(one.path, message, fix) for one in commands if _PLAINTEXT_DATABASE.search(one.text))
+    for line in (line for text in context.program_texts.values() for line in text.statements):
+        if _PLAINTEXT_DATABASE.search(line.text) and "host=/" not in line.text:  # a Unix socket has no TLS
+            yield FileProblem(line.path, message, fix, line.place)
 
 
 COMMAND_REVIEWS = (
     warning_rule(
-        "T834",
-        "A hook or job has an effect, and exits with an error if its work fails.",
-        "钩子与定时任务须有实际作用，且工作失败时须报告失败。",
-        _find_idle_commands,
+        "T831",
+        f"A power-off command has at least {MIN_POWER_OFF_LIMIT_S} s to take effect.",
+        f"断电命令的超时时间至少为 {MIN_POWER_OFF_LIMIT_S} 秒。",
+        _find_short_power_limits,
+    ),
+    warning_rule(
+        "T832",
+        "A power-off query is not a constant such as `true`; a false success allows two writable primaries.",
+        "断电查询不得是 `true` 之类结果固定的命令；误报成功会导致两个可写主库。",
+        _find_constant_power_queries,
+    ),
+    warning_rule(
+        "T876",
+        "A program does not set `sslmode=disable`; the cloud's databases refuse connections without TLS.",
+        "程序不得设置 `sslmode=disable`；云内数据库拒绝不使用 TLS 的连接。",
+        _find_plaintext_connections,
     ),
     warning_rule(
         "T835",
@@ -186,11 +146,5 @@ COMMAND_REVIEWS = (
         "A probe changes only its own records, because it runs against production data.",
         "探针在生产数据上运行，因此只能改动自己的记录。",
         _find_destructive_probes,
-    ),
-    warning_rule(
-        "T838",
-        "A command or its script does not destroy data, weaken a host or run unverified code: it runs unattended.",
-        "命令及其脚本在无人值守时执行，因此不得销毁数据、削弱主机防护或运行未经验证的代码。",
-        _find_dangerous_commands,
     ),
 )

@@ -159,6 +159,11 @@ def warning_rule(number: str, en: str, zh: str, run: ReviewCheck) -> ReviewRule:
     return ReviewRule(ValidationRule(number, Text(en, zh), Severity.WARNING), run)
 
 
+def note_rule(number: str, en: str, zh: str, run: ReviewCheck) -> ReviewRule:
+    """Return a review rule for advice or a guess, whose findings do not fail `--strict`."""
+    return ReviewRule(ValidationRule(number, Text(en, zh), Severity.NOTE), run)
+
+
 def error_rule(number: str, en: str, zh: str, run: ReviewCheck) -> ReviewRule:
     """Return a review rule whose findings are errors, for configurations that can never work."""
     return ReviewRule(ValidationRule(number, Text(en, zh)), run)

@@ -12,7 +12,7 @@ from topology.derived.applications import list_applications
 from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Problem
 from topology.review.capacity import FULL_STANDBY_LEVEL
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, note_rule, warning_rule
 from topology.review.hosts import is_internet_host
 from topology.review.limits import list_jump_hosts
 
@@ -139,7 +139,7 @@ _PLACE_AT_DR_FIX = Text(
     "place a server of the required service or application at the DR site", "请在灾备中心为其部署一台服务器"
 )
 DR_DEPENDENCY_REVIEWS = (
-    warning_rule(
+    note_rule(
         "T882",
         "A DR site's time servers, jump hosts and power control are not in the city whose loss it must survive.",
         "灾备中心的时间服务器、跳板机与电源控制不得位于生产中心所在的城市。",

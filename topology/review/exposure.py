@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from govcloud.text import Text
@@ -29,26 +28,12 @@ MAX_ADMITTED_ADDRESSES = 256
 CLEARTEXT_PORTS = frozenset({21, 23, 512, 513})
 _SENSITIVE_KINDS = frozenset({"etcd", "monitoring"})
 """Kinds that keep no application data, and that still do not belong in a zone that faces the internet."""
-_INTERNET_ZONE = re.compile(r"\b(?:dmz|internet)\b|^(?:public|web)(?:-web|-facing|-zone)?$|互联网", re.IGNORECASE)
-_ISOLATED_ZONE = re.compile(r"\b(?:private|intranet|classified|isolated|restricted)\b|专网|内网|涉密", re.IGNORECASE)
-_DATA_ZONE = re.compile(r"^(?:data|db|database|core|internal|backend)(?:-zone)?$|数据区|数据库区|核心区")
-_NEGATION = re.compile(r"\b(?:no|not|non|without|from)\b|[不非无禁]|与互联网", re.IGNORECASE)
+MAX_FLOW_PORTS = 128
+"""A flow into another department may open this many ports without a warning."""
 
 
-def _list_zones_labelled(cloud: Cloud, label: re.Pattern[str]) -> set[str]:
-    """Return the tenant zones whose name or title matches `label`, the only indication of a zone's purpose."""
-    return {
-        name
-        for name, zone in cloud.zones.items()
-        for text in (name, zone.title.zh, zone.title.en)
-        if zone.kind == "tenant" and text and label.search(text) and not _NEGATION.search(text)
-    }
-
-
-def _list_internet_zones(cloud: Cloud) -> set[str]:
-    """Return the tenant zones for internet-facing servers, unless the cloud has no other tenant zone."""
-    zones = _list_zones_labelled(cloud, _INTERNET_ZONE)
-    return zones if len(zones) < sum(zone.kind == "tenant" for zone in cloud.zones.values()) else set()
+def _list_zones(cloud: Cloud, *exposures: str) -> list[str]:
+    return [name for name, zone in cloud.zones.items() if zone.kind == "tenant" and zone.exposure in exposures]
 
 
 def _is_from_outside(cloud: Cloud, opening: Opening) -> bool:
@@ -91,6 +76,19 @@ def _find_wide_flows(context: ReviewContext) -> Iterator[Problem]:
             yield Problem((*flow.path, "source"), message, fix)
 
 
+def _find_flows_with_many_ports(context: ReviewContext) -> Iterator[Problem]:
+    for flow in list_network_flows(context.cloud):
+        sources, targets = ({one.department for one in end.applications} for end in (flow.source, flow.target))
+        count = sum(last - first + 1 for first, last in flow.spec.port_ranges)
+        if targets - sources and count > MAX_FLOW_PORTS:
+            message = Text(
+                f"{count:,} ports of {flow.spec.target} are open to {flow.spec.source}, outside its department",
+                f"{flow.spec.target} 的 {count:,} 个端口对本部门之外的 {flow.spec.source} 开放",
+            )
+            fix = Text("list only the ports that the client uses", "请只列出客户端使用的端口")
+            yield Problem((*flow.path, "ports"), message, fix)
+
+
 def _find_public_service_ports(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.declared_services.items():
         for index, opening in enumerate(service.openings):
@@ -128,7 +126,7 @@ def _find_zone_wide_service_logins(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_data_in_internet_zones(context: ReviewContext) -> Iterator[Problem]:
-    cloud, zones = context.cloud, _list_internet_zones(context.cloud)
+    cloud, zones = context.cloud, _list_zones(context.cloud, "internet")
     placed = [
         ("services", name, context.zone(one))
         for name, one in cloud.declared_services.items()
@@ -139,12 +137,11 @@ def _find_data_in_internet_zones(context: ReviewContext) -> Iterator[Problem]:
     ]
     for section, name, zone in placed:
         if zone in zones:
-            inner = next(other for other, one in cloud.zones.items() if one.kind == "tenant" and other not in zones)
             message = Text(
                 f"{name} holds data, but is in the internet-facing zone {zone}",
                 f"{name} 保存数据，却位于面向互联网的网络区 {zone}",
             )
-            fix = Text(f"place its servers in an internal zone, such as {inner}", f"请放在内部网络区，如 {inner}")
+            fix = Text("place its servers in an internal zone", "请放在内部网络区")
             yield Problem((section, name, "zone"), message, fix)
 
 
@@ -176,24 +173,25 @@ def _find_needless_floating_ips(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_floating_ips_in_inner_zones(context: ReviewContext) -> Iterator[Problem]:
-    cloud, internet = context.cloud, _list_internet_zones(context.cloud)
-    inner = (_list_zones_labelled(cloud, _ISOLATED_ZONE) | _list_zones_labelled(cloud, _DATA_ZONE)) - internet
-    outer = [name for name, zone in cloud.zones.items() if zone.kind == "tenant" and name not in inner]
+    cloud = context.cloud
     # A cloud that has a zone for the internet keeps its public servers out of all others.
-    allowed = sorted(internet) or outer
+    allowed = _list_zones(cloud, "internet") or _list_zones(cloud, "internal")
     for name, template in cloud.templates.items():
-        if template.floating and allowed and template.zone not in allowed:
+        if template.floating and template.zone not in allowed:
             message = Text(
                 f"public addresses connect the internal zone {template.zone} to the internet",
                 f"公网地址使内部网络区 {template.zone} 与互联网相通",
             )
-            fix = Text(f"remove `floating`, or write zone: {allowed[0]}", f"请删除 `floating`，或写 zone: {allowed[0]}")
+            fix = Text(
+                "remove `floating`, or use a zone with `exposure: internet`",
+                "请删除 `floating`，或改用 `exposure: internet` 的网络区",
+            )
             yield Problem(("templates", name, "floating"), message, fix)
 
 
 def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
     """Yield a problem for each data service that applications use across the boundary of an isolated network zone."""
-    cloud, isolated = context.cloud, _list_zones_labelled(context.cloud, _ISOLATED_ZONE)
+    cloud, isolated = context.cloud, _list_zones(context.cloud, "isolated")
     crossings: dict[tuple[str, str], None] = {}
     for application in list_applications(cloud) if isolated else ():
         template = cloud.templates[application.spec.template]
@@ -249,8 +247,8 @@ EXPOSURE_REVIEWS = (
     ),
     warning_rule(
         "T804",
-        "No data is kept in a zone whose name or title marks it as internet-facing, such as `dmz` or 互联网区.",
-        "名称或标题表明面向互联网的网络区（如 `dmz`、互联网区）不存放数据。",
+        "No data is kept in a zone with `exposure: internet`.",
+        "`exposure: internet` 的网络区不存放数据。",
         _find_data_in_internet_zones,
     ),
     warning_rule(
@@ -268,14 +266,14 @@ EXPOSURE_REVIEWS = (
     ),
     warning_rule(
         "T807",
-        "Floating IPs are in the internet-facing zone if there is one, and never in a zone such as `private` or 专网.",
-        "若有面向互联网的网络区，浮动地址只用于该区；`private`、专网等网络区不使用浮动地址。",
+        "Floating IPs are in the internet-facing zone if there is one, and never in a zone that is `isolated`.",
+        "若有面向互联网的网络区，浮动地址只用于该区；`isolated` 网络区不使用浮动地址。",
         _find_floating_ips_in_inner_zones,
     ),
     warning_rule(
         "T808",
-        "Data does not leave a zone such as `private` or 专网, and public servers do not use the services in it.",
-        "`private`、专网等网络区的数据不得存放到区外，公网服务器也不得使用其中的服务。",
+        "Data does not leave a zone with `exposure: isolated`, and public servers do not use the services in it.",
+        "`isolated` 网络区的数据不得存放到区外，公网服务器也不得使用其中的服务。",
         _find_needs_across_isolation,
     ),
     warning_rule(
@@ -289,5 +287,11 @@ EXPOSURE_REVIEWS = (
         "A network flow opens database and management ports to at most 256 addresses.",
         "网络访问关系至多向 256 个地址开放数据库与管理端口。",
         _find_wide_flows,
+    ),
+    warning_rule(
+        "T891",
+        f"A network flow from outside the target's department opens at most {MAX_FLOW_PORTS} ports.",
+        f"来自目标部门之外的网络访问关系至多开放 {MAX_FLOW_PORTS} 个端口。",
+        _find_flows_with_many_ports,
     ),
 )

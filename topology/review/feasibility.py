@@ -15,7 +15,7 @@ from topology.model import Service
 from topology.model.applications import Program
 from topology.model.values import duration
 from topology.review.capacity import FULL_STANDBY_LEVEL
-from topology.review.context import ReviewContext, get_data_capacity_gb, warning_rule
+from topology.review.context import ReviewContext, get_data_capacity_gb, note_rule, warning_rule
 from topology.review.links import GIB_TO_MBIT
 from topology.review.ports import find_database_product
 from topology.review.redundancy import MANUAL_FAILOVER_S
@@ -295,7 +295,7 @@ FEASIBILITY_REVIEWS = (
         "数据库的连接数与内存参数须与服务器规格相符；所有副本的参数都相同。",
         _find_oversized_settings,
     ),
-    warning_rule(
+    note_rule(
         "T884",
         f"A database with over {CONNECTIONS_OF_ANY_SERVER:,} connections has a vCPU per {CONNECTIONS_PER_VCPU} "
         "connections; "

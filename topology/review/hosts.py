@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import re
 from ipaddress import IPv4Address, IPv4Network
+from itertools import chain
 
+from topology.derived.applications import list_applications
 from topology.model import Cloud
 
 GOVERNMENT_EXTRANET = IPv4Network("59.192.0.0/10")
 """The public addresses of the national e-government extranet (国家电子政务外网), which is not part of the internet."""
-_PUBLIC_NAME = re.compile(r"\.(?:com|net|org|io|cn|edu|gov|co|dev|app|me|cc|info|ai|sh|site|xyz|top|hk|tw|jp|de|uk)$")
-_INTERNAL_NAME = re.compile(r"(?:^|\.)(?:gov\.cn|cegn\.cn|example\.\w+)$|(?:^|[.-])(?:internal|intranet|intra|corp)\.")
+_RESERVED_DOMAINS = (
+    "internal", "local", "localdomain", "lan", "corp", "home.arpa", "test", "example", "example.com", "example.net",
+    "example.org",
+)  # fmt: skip
+"""Domains for private use or documentation, in which no internet service exists."""
 
 
 def is_internet_range(network: IPv4Network) -> bool:
@@ -24,16 +29,18 @@ def is_loopback_host(host: str) -> bool:
 def is_internet_host(cloud: Cloud, host: str) -> bool:
     """Return whether a host name or address is on the internet.
 
-    Government domains, and domains named after the cloud or one of its cities, are assumed to resolve internally.
+    Names are judged only if the cloud declares its `internal_domains`.
     """
     try:
         address = IPv4Address(host)
     except ValueError:
         name = host.lower().rstrip(".")
-        own = {cloud.name, *(site.city for site in cloud.sites.values())}
-        is_own = _INTERNAL_NAME.search(name) or not own.isdisjoint(name.split(".")[-2:-1])
-        return bool(_PUBLIC_NAME.search(name)) and not is_own
+        if cloud.internal_domains is None or "." not in name:
+            return False
+        own = (one.spec.domain for one in list_applications(cloud) if one.spec.domain)
+        return not any(f".{name}".endswith(f".{one}") for one in chain(_RESERVED_DOMAINS, cloud.internal_domains, own))
     ranges = (
+        *(network for system in cloud.external_systems.values() for network in system.networks),
         *(network for zone in cloud.zones for network in cloud.ranges_of(zone)),
         *(network for site in cloud.sites for network in cloud.management_at(site)),
     )

@@ -11,7 +11,7 @@ from topology.derived.backup_sites import distance_km
 from topology.diagnostics.rules import Path, Problem
 from topology.language.suggestions import are_near_duplicates
 from topology.model import Cloud
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, note_rule, warning_rule
 from topology.review.limits import list_jump_hosts
 from topology.review.links import MAX_SYNC_LATENCY_MS, list_sync_site_pairs
 
@@ -248,7 +248,7 @@ INDEPENDENCE_REVIEWS = (
         "线路的时延须与两端的距离相符：各项超时时间由它推算。",
         _find_impossible_latencies,
     ),
-    warning_rule(
+    note_rule(
         "T845",
         "A carrier, duct, power feed, city or OpenStack cloud has one name; `cmcc` and `mobile` fail together.",
         "同一运营商、管道、供电来源、城市或 OpenStack 云只用一个名称；`cmcc` 与 `mobile` 会同时失效。",
@@ -260,7 +260,7 @@ INDEPENDENCE_REVIEWS = (
         "两个中心不共用跳板机：一个中心失效时，另一个须仍可进入。",
         _find_shared_jump_hosts,
     ),
-    warning_rule(
+    note_rule(
         "T847",
         "Sites in one city are known to have separate power only if all of them declare it.",
         "同城各中心都写明供电来源，才能确认其供电相互独立。",

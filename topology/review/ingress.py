@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.network_flows import list_flow_ingress
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Opening
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, note_rule, warning_rule
 from topology.review.ports import find_department_only_product, find_non_public_product
 
 EVERYONE, DEPARTMENT = "any", "department"
@@ -93,8 +94,10 @@ def _find_any_without_floating_ip(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_unreachable_web_ports(context: ReviewContext) -> Iterator[Problem]:
-    for name, template in context.cloud.templates.items():
-        if template.openings and all(one.source == DEPARTMENT for one in template.openings):
+    cloud = context.cloud
+    with_flows = {one.spec.template for one in list_applications(cloud) if list_flow_ingress(cloud, one.name)}
+    for name, template in cloud.templates.items():
+        if name not in with_flows and all(one.source == DEPARTMENT for one in template.openings):
             for index, opening in enumerate(template.openings):
                 if opening.port in WEB_PORTS:
                     message = Text(
@@ -195,13 +198,13 @@ INGRESS_REVIEWS = (
         "`any` 用于互联网可访问的服务器；否则等于向其他网络区全部开放。",
         _find_any_without_floating_ip,
     ),
-    warning_rule(
+    note_rule(
         "T558",
         "A web port is reachable by its users; without `source`, only the department's own servers can connect.",
         "省略 `source` 表示仅限本部门的服务器。",
         _find_unreachable_web_ports,
     ),
-    warning_rule("T555", "No ingress rule is redundant.", "入站规则不应重复。", _find_redundant_rules),
+    note_rule("T555", "No ingress rule is redundant.", "入站规则不应重复。", _find_redundant_rules),
     warning_rule(
         "T556",
         "A service's built-in ports are open only to its own zone, so its dependents must be in that zone.",

@@ -13,7 +13,7 @@ from topology.diagnostics.rules import Path, Problem
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.suggestions import are_near_duplicates
 from topology.model import Cloud
-from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule
+from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, note_rule, warning_rule
 
 MAX_SYNC_LATENCY_MS = 5
 """Maximum one-way latency for synchronous commits, as vendors of same-city active-active storage require."""
@@ -314,7 +314,7 @@ LINK_REVIEWS = (
         "同一管道的线路会被同时挖断，互为备份的线路不应同管道。",
         _find_shared_ducts,
     ),
-    warning_rule(
+    note_rule(
         "T510",
         "Two links are known to be redundant only if both their ducts are declared.",
         "只有两条线路的管道都已知，才能确认其互为备份。",
@@ -358,13 +358,13 @@ LINK_REVIEWS = (
         "灾备中心用于应对整座城市失效。",
         _find_dr_in_same_city,
     ),
-    warning_rule(
+    note_rule(
         "T508",
         "Shared carriers, ducts and power feeds are detected by name, so each has one spelling.",
         "会同时失效的对象按相同名称判断，两种写法会掩盖这种关系。",
         _find_spelling_variants,
     ),
-    warning_rule(
+    note_rule(
         "T509",
         "A second link with the same duct and carrier as the first adds no redundancy.",
         "与第一条同管道、同运营商的第二条线路会同时中断。",
@@ -383,7 +383,7 @@ LINK_REVIEWS = (
         "每次提交都要往返等待另一生产中心；双活存储厂商要求单向时延不超过 5 毫秒。",
         _find_slow_sync_links,
     ),
-    warning_rule(
+    note_rule(
         "T512",
         "A link has the bandwidth to rebuild the replicas behind it within a week; "
         "redundancy is reduced until the rebuild ends.",

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from govcloud.text import Text
 from topology.diagnostics.rules import Problem
 from topology.model import Cloud, DutyName, Party
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, note_rule, warning_rule
 
 
 def _split_names(names: str) -> frozenset[str]:
@@ -147,7 +147,7 @@ PARTY_REVIEWS = (
         "管、运、用三方须全部写明，或全部省略。",
         _find_unassigned_duties,
     ),
-    warning_rule(
+    note_rule(
         "T566",
         "Sites and departments have distinct titles, because reports identify them by title.",
         "报告以名称区分各中心和部门，名称不应重复。",

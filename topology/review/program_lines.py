@@ -92,10 +92,16 @@ class ProgramText:
     def settings(self) -> tuple[ProgramSetting, ...]:
         return tuple(setting for line in self.statements for setting in _parse_settings(line))
 
-    @cached_property
-    def shell_scripts(self) -> frozenset[str]:
-        starts = (one for one in self.lines if one.place.line == 1)
-        return frozenset(one.installed_as for one in starts if one.suffix == ".sh" or re.match(r"#!.*sh\b", one.text))
+    def list_scripts(self, command: str) -> list[list[ProgramLine]]:
+        """Return the lines of each file that a command names by its absolute path, directly or through such a file."""
+        found: dict[str, list[ProgramLine]] = {}
+        pending = [command]
+        while pending:
+            for path in re.findall(r"/[\w.@+/-]+", pending.pop()):
+                if path in self.files and path not in found:
+                    found[path] = self.files[path]
+                    pending += (line.text for line in found[path])
+        return list(found.values())
 
     def is_source_code(self, line: ProgramLine) -> bool:
         """Return whether a line is in a programming language, where an unquoted word is a variable and not a value."""
@@ -147,4 +153,6 @@ def _parse_settings(line: ProgramLine) -> Iterator[ProgramSetting]:
     for found in _SETTING.finditer(_PHP_DEFINITION.sub(r"\1 =", line.text)):
         value = found["double"] or found["single"] or (found["bare"] or "").rstrip(",;\"'")
         key = found["key"]
+        if found["separator"].strip("\"' ") == ">" and "</" not in line.text:
+            continue  # a shell redirection, not the content of an XML element
         yield ProgramSetting(line, key, f"{line.section}{key}".lower(), value, not found["separator"].isspace())

@@ -10,16 +10,10 @@ from govcloud.text import Text
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Cloud
 from topology.review.command_lines import list_host_commands
-from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.review.context import ReviewContext, warning_rule
 from topology.review.hosts import is_internet_host, is_loopback_host
 
 _URL_HOST = re.compile(r"\b(?:https?|ftp|git)://(?:[^\s/]{1,200}@)?([A-Za-z0-9.-]{1,253})")
-_DOWNLOADER = re.compile(r"\b(?:curl|wget|git clone|pip3? install)\b")
-_REGISTRY_CLIENT = re.compile(
-    r"\b(?:pip3? install|npm (?:install|ci|i)|yarn (?:install|add)|(?:gem|bundle|composer|cargo|go) install"
-    r"|go get|(?:docker|podman) pull|certbot)\b"
-)
-_LOCAL_SOURCE = re.compile(r"--(?:no-index|offline|local)\b|://|\.(?:whl|gem|tgz)\b|pull [\w.-]+[.:][\w:]+/")
 _BUNDLE_FIX = Text(
     "install software through `program.packages` or `program.artifacts`, and reach other services through a relay "
     "in the government network",
@@ -40,7 +34,8 @@ def _report_unreachable(cloud: Cloud, host: str, path: Path, fix: Text) -> Itera
 
 def _describe_internet_host(host: str) -> Text:
     return Text(
-        f"{host} is on the internet, which the cloud's hosts cannot reach", f"{host} 位于互联网，云内主机无法访问"
+        f"{host} is outside the cloud's networks and `internal_domains`, and hosts cannot reach the internet",
+        f"{host} 不属于本云的网络或 `internal_domains`，而云内主机无法访问互联网",
     )
 
 
@@ -65,21 +60,10 @@ def _find_internet_url(cloud: Cloud, text: str) -> str | None:
     return next((host for host in _URL_HOST.findall(text) if is_internet_host(cloud, host)), None)
 
 
-def _find_downloads(context: ReviewContext) -> Iterator[Problem | FileProblem]:
+def _find_downloads(context: ReviewContext) -> Iterator[Problem]:
     for command in list_host_commands(context.cloud):
         if host := _find_internet_url(context.cloud, command.text):
             yield Problem(command.path, _describe_internet_host(host), _BUNDLE_FIX)
-        elif (client := _REGISTRY_CLIENT.search(command.text)) and not _LOCAL_SOURCE.search(command.text):
-            message = Text(
-                f"`{client[0]}` needs the internet, which the cloud's hosts cannot reach",
-                f"`{client[0]}` 需要访问互联网，而云内主机无法访问",
-            )
-            yield Problem(command.path, message, _BUNDLE_FIX)
-    # Files also hold URLs that are never fetched, such as XML namespaces and links for browsers.
-    for line in (line for text in context.program_texts.values() for line in text.lines):
-        is_download = not line.is_comment and _DOWNLOADER.search(line.text)
-        if is_download and (host := _find_internet_url(context.cloud, line.text)):
-            yield FileProblem(line.path, _describe_internet_host(host), _BUNDLE_FIX, line.place)
 
 
 REACHABILITY_REVIEWS = (
@@ -97,8 +81,8 @@ REACHABILITY_REVIEWS = (
     ),
     warning_rule(
         "T853",
-        "Hooks, jobs, probes and scripts need no internet access; only `govcloud bundle` downloads.",
-        "钩子、定时任务、探针与脚本不得依赖互联网；只有 `govcloud bundle` 负责下载。",
+        "The commands of hooks, jobs and probes name no URL on the internet; only `govcloud bundle` downloads.",
+        "钩子、定时任务与探针的命令不得使用互联网上的 URL；只有 `govcloud bundle` 负责下载。",
         _find_downloads,
     ),
 )

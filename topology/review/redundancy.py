@@ -15,7 +15,7 @@ from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Path, Problem
 from topology.model import Service, Tier
 from topology.model.values import duration
-from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, warning_rule
+from topology.review.context import ReviewContext, error_rule, get_data_capacity_gb, note_rule, warning_rule
 
 MANUAL_FAILOVER_S = 420
 """Minimum time for a manual failover to the DR site. The fastest published region failover took 7 minutes."""
@@ -308,7 +308,7 @@ REDUNDANCY_REVIEWS = (
         "服务只会部署在其部门拥有项目的中心。",
         _find_services_outside_department,
     ),
-    warning_rule(
+    note_rule(
         "T538",
         "A DR site needs no more servers than the active sites whose load it takes over.",
         "灾备中心接替生产中心的业务，其服务器无需多于生产中心。",
@@ -332,13 +332,13 @@ REDUNDANCY_REVIEWS = (
         "备份存储至少能容纳一份被备份的数据。",
         _find_undersized_stores,
     ),
-    warning_rule(
+    note_rule(
         "T567",
         "A backup store has space for the retained full and differential backups and WAL, and a temporary restore.",
         "备份存储能容纳保留期内的全量备份、差异备份与 WAL，以及一份临时副本。",
         _find_stores_below_estimate,
     ),
-    warning_rule(
+    note_rule(
         "T578",
         "An object store has space for its backups even when every bucket and folder, and its history, is full.",
         "即使各存储桶、文件夹及其历史版本全部用满，对象存储仍有空间保存备份。",

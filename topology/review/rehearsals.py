@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.checks.rehearsals import (
     compute_declared_impact,
     explain_data_loss,
@@ -27,7 +27,7 @@ from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud, Drill
 from topology.model.rehearsals import DrillKind, RehearsalWindow
-from topology.review.context import ReviewContext, error_rule, warning_rule
+from topology.review.context import ReviewContext, error_rule, note_rule, warning_rule
 from topology.review.drills import format_local_time, list_scheduled_drills
 
 MIN_TIME_LEFT = timedelta(minutes=10)
@@ -54,8 +54,8 @@ def describe_lab_only_schedules(cloud: Cloud) -> Iterator[Text]:
     names = [name for name, drill in cloud.drills.items() if drill.schedule and injects_faults(drill)]
     if names and cloud.rehearsals is None:
         yield Text(
-            f"without a `rehearsals` section, these scheduled drills run only in a lab: {', '.join(names)}",
-            f"没有 `rehearsals` 时，以下定时演练只能在实验环境中执行：{'、'.join(names)}",
+            f"without a `rehearsals` section, these scheduled drills run only in a lab: {abbreviate_names(names).en}",
+            f"没有 `rehearsals` 时，以下定时演练只能在实验环境中执行：{abbreviate_names(names).zh}",
         )
 
 
@@ -150,13 +150,13 @@ def _list_consent_problems(cloud: Cloud) -> Iterator[tuple[bool, Problem]]:
     for missing in list_missing_consents(cloud, impact):
         permanent = cloud.current_names.reverse.translate_application(missing.name)
         is_service = missing.path[0] == "services"
-        drills = ", ".join(
+        drills = abbreviate_names(
             dict.fromkeys(first_drill[missing.name if is_service else permanent, k] for k in missing.kinds)
         )
         message = Text(
             f"{missing.name} has not opted in to the scheduled drills that affect it, "
-            f"so these are refused on production: {drills}",
-            f"{missing.name} 尚未许可会影响它的定时演练，生产环境将拒绝执行：{drills}",
+            f"so these are refused on production: {drills.en}",
+            f"{missing.name} 尚未许可会影响它的定时演练，生产环境将拒绝执行：{drills.zh}",
         )
         fix = Text(
             f"once its owner agrees, write here: {missing.line}", f"征得其负责人同意后，请在此写入：{missing.line}"
@@ -292,11 +292,11 @@ REHEARSAL_REVIEWS = (
         "定时演练在生产环境中影响的服务，以及隔离切换测试复制的服务与应用，均须给出许可。",
         _find_services_without_consent,
     ),
-    warning_rule(
+    note_rule(
         "T647",
         "The applications that a scheduled drill affects on production opt in; otherwise the drill is refused. It is "
-        "a warning, so that a department can add an application or withdraw its consent at any time.",
-        "定时演练在生产环境中影响的应用须给出许可，否则演练会被拒绝。此项不是错误，以便部门随时添加应用或撤回许可。",
+        "a note, so that a department can add an application or withdraw its consent at any time.",
+        "定时演练在生产环境中影响的应用须给出许可，否则演练会被拒绝。此项只是提示，以便部门随时添加应用或撤回许可。",
         _find_applications_without_consent,
     ),
     error_rule(

@@ -9,7 +9,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from topology.addressing.addresses import AddressPlan
 from topology.derived.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.derived.protection import Protection
@@ -41,9 +41,7 @@ from topology.review.limits import LIMIT_REVIEWS
 from topology.review.links import LINK_REVIEWS
 from topology.review.objectives import OBJECTIVE_REVIEWS
 from topology.review.parties import PARTY_REVIEWS
-from topology.review.power_off import POWER_OFF_REVIEWS
 from topology.review.program_lines import read_program_texts
-from topology.review.program_settings import PROGRAM_SETTING_REVIEWS
 from topology.review.program_units import PROGRAM_UNIT_REVIEWS
 from topology.review.reachability import REACHABILITY_REVIEWS
 from topology.review.redundancy import REDUNDANCY_REVIEWS
@@ -66,10 +64,8 @@ REVIEW_RULES = (
     *EXPOSURE_REVIEWS,
     *ACCESS_REVIEWS,
     *SECRET_REVIEWS,
-    *POWER_OFF_REVIEWS,
     *COMMAND_REVIEWS,
     *PROGRAM_UNIT_REVIEWS,
-    *PROGRAM_SETTING_REVIEWS,
     *DATA_DELETION_REVIEWS,
     *ARTIFACT_REVIEWS,
     *DR_DEPENDENCY_REVIEWS,
@@ -135,9 +131,10 @@ def _list_skipped_checks(context: ReviewContext) -> Iterator[SkippedCheck]:
         )
     absent = [name for name, image in context.cloud.images.items() if image.file and name not in context.images]
     if absent:
-        names = ", ".join(absent)
+        names = abbreviate_names(absent)
         what = Text(
-            f"image files ({names}: their directory is not on this machine)", f"镜像文件（{names}：所在目录不在本机）"
+            f"image files ({names.en}: their directory is not on this machine)",
+            f"镜像文件（{names.zh}：所在目录不在本机）",
         )
         yield SkippedCheck(what, _collect_rule_ids(LIMIT_REVIEWS))
 

@@ -49,6 +49,8 @@ sites:
 
 # Servers accept SSH from operators and govcloud only from this network. 仅允许从该网段登录服务器。
 management: 10.250.0.0/16
+# Hosts have no internet access; validation accepts names in these domains. 主机不能访问互联网；校验只接受这些域下的名称。
+internal_domains: [gov.cn, cegn.cn]
 
 # WAN links between sites; latency is one-way. Links that share a carrier or a duct may fail together.
 # 线路：同一运营商或同一管道的两条线路可能同时中断。
@@ -60,10 +62,11 @@ links:
 
 # Network zones exist at every site. Subnets are allocated automatically: each zone is divided into 8 site blocks, and
 # each block into one subnet per department. The edge zone holds the floating IP addresses.
-# 网络区：子网由此自动规划，无需手写；edge 区提供浮动地址。
+# Validation keeps public servers out of a zone with `exposure: isolated`, and data out of one with `exposure: internet`.
+# 网络区：子网由此自动规划，无需手写；edge 区提供浮动地址。isolated 区不得有公网服务器，internet 区不得存放数据。
 zones:
   extranet: {cidr: 10.64.0.0/12, title: {zh: 政务外网, en: Government extranet}}
-  private: {cidr: 10.128.0.0/12, title: {zh: 业务专网, en: Private network}}
+  private: {cidr: 10.128.0.0/12, exposure: isolated, title: {zh: 业务专网, en: Private network}}
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
 # Tiers set recovery objectives: the longest outage (rto), the most data lost (rpo) and the claimed GB/T 20988 level.

@@ -13,15 +13,12 @@
 - {rule: T802, fails: {services.records.openings: [{port: 5432, source: edge}]}, passes: {services.entrance.openings: [{port: 53, source: any}]}}
 - {rule: T803, fails: {services.records.openings: [{port: 22, source: extranet}]}, passes: {services.records.openings: [{port: 5432, source: extranet}]}}
 - rule: T804
-  fails: {zones.dmz: &zone {cidr: 10.192.0.0/12}, services.files.zone: dmz}
-  passes: {zones.dmz: {cidr: 10.192.0.0/12}, services.entrance.zone: dmz}
-- rule: T804
-  fails: {zones.outer: {cidr: 10.192.0.0/12, title: {zh: 互联网区}}, services.files.zone: outer}
-  passes: {zones.outer: {cidr: 10.192.0.0/12, title: {zh: 与互联网隔离}}, services.files.zone: outer}
+  fails: {zones.dmz: &dmz {cidr: 10.192.0.0/12, exposure: internet}, services.files.zone: dmz}
+  passes: {zones.dmz: &zone {cidr: 10.192.0.0/12}, services.files.zone: dmz}
 - {rule: T805, fails: {templates.web.openings.+: {port: 5236}}, passes: {templates.small.openings.+: {port: 5236}}}
 - {rule: T806, fails: {templates.web.openings: []}, passes: {templates.web.openings.0.source: edge}}
 - {rule: T807, fails: {templates.web.zone: private}, passes: {zones.public-security: *zone, templates.web.zone: public-security}}
-- {rule: T807, fails: {zones.dmz: *zone}, passes: {zones.dmz: *zone, templates.web.zone: dmz}}
+- {rule: T807, fails: {zones.dmz: *dmz}, passes: {zones.dmz: *dmz, templates.web.zone: dmz}}
 - {rule: T808, fails: {templates.small.zone: private}, passes: {zones.health: *zone, templates.small.zone: health}}
 - {rule: T808, fails: {services.records.zone: private, app.template: web}, passes: {services.records.zone: private}}
 - {rule: T809, fails: {templates.small.openings.+: {port: 23}}, passes: {templates.small.openings.+: {port: 22}}}
@@ -43,23 +40,8 @@
   passes: {cloud: a-prefecture-with-a-long-name-1, duties.supervise.the-office-of-big-data: {}}
 - {rule: T818, fails: {zones.private.cidr: 8.0.0.0/12}, passes: {zones.private.cidr: 59.192.0.0/12}}
 - {rule: T821, fails: {app.probe.headers: {X-Api-Key: 9f8e7d6c5b4a}}, passes: {app.probe.headers: {X-Api-Key: "{token}"}}}
-- {rule: T831, fails: {sites.east.power_off.command: [/bin/true]}, passes: {sites.east.power_off.command: [/opt/ops/true-off]}}
-- {rule: T831, fails: {sites.east.power_off.command: [/usr/bin/sudo, /sbin/poweroff]}, passes: {sites.east.power_off.command: [/usr/bin/sudo, /opt/ops/bmc, poweroff]}}
-- {rule: T831, fails: {sites.east.power_off.command: [/usr/bin/ipmitool, power, cycle, -H]}, passes: {sites.east.power_off.command: [/usr/bin/ipmitool, power, "off", -H]}}
-- {rule: T831, fails: {sites.east.power_off.command: [/usr/bin/openstack, server, stop]}, passes: {sites.east.power_off.command: [/usr/bin/ssh, oob, /opt/power, "off"]}}
 - {rule: T831, fails: {sites.east.power_off.limit: 4s}, passes: {sites.east.power_off.limit: 5s}}
-- {rule: T832, fails: {sites.east.power_off.query: [/bin/sh, -c, "exit 0"]}, passes: {sites.east.power_off.query: [/bin/sh, -c, "ipmitool -H $0 power status | grep -q off"]}}
-- {rule: T832, fails: {sites.east.power_off.query: [/usr/bin/ipmitool, power, status, -H]}, passes: {sites.east.power_off.query: [/opt/ops/power, status, --expect, "off"]}}
-- {rule: T832, fails: {sites.east.power_off.query: [/usr/bin/ping, -c1]}, passes: {sites.east.power_off.query: [/usr/bin/ssh, oob, /opt/power, is-off]}}
-- {rule: T832, fails: {sites.east.power_off.query: [/opt/ops/power, "off", -v]}, passes: {sites.east.power_off.query: [/opt/ops/power-is, "off"]}}
-- {rule: T833, fails: {sites.east.power_off.command: [/usr/bin/ipmitool, -H, 10.1.0.9, power, "off"]}, passes: {sites.east.power_off.command: [/opt/ops/pdu, -H, 10.1.0.9, "off"]}}
-- {rule: T833, fails: {sites.east.power_off.command: [/bin/sh, -c, "/opt/power off $1"]}, passes: {sites.east.power_off.command: [/bin/sh, -c, "/opt/power off $1", sh]}}
-- {rule: T833, fails: {sites.east.power_off.command: [/opt/power, "off", records-east-1]}, passes: {sites.east.power_off.command: [/opt/power, "off", --site, east]}}
-- {rule: T833, fails: {sites.east.power_off.command: [/opt/power, "off", "{host}"]}, passes: {sites.east.power_off.command: [/opt/power, "off", --host]}}
-- {rule: T839, fails: {sites.east.power_off.command: [/opt/power, west, "off"]}, passes: {sites.east.power_off.command: [/opt/power, east, "off"]}}
-- {rule: T839, fails: {sites.east.power_off.query: [/opt/power, --site=west, is-off]}, passes: {sites.east.power_off.query: [/opt/power, --via=west, --site=east, is-off]}}
-- {rule: T834, fails: {app.program.hooks.migrate: {command: [/bin/echo, done]}}, passes: {app.program.hooks.migrate: {command: [sh, -c, "echo 1 > /srv/version"]}}}
-- {rule: T834, fails: {app.program.hooks.migrate: {command: [sh, -c, "/opt/migrate || true"]}}, passes: {app.program.hooks.migrate: {command: [sh, -c, "/opt/migrate && true"]}}}
+- {rule: T832, fails: {sites.east.power_off.query: [/bin/true]}, passes: {sites.east.power_off.query: [/bin/sh, -c, "ipmitool -H $0 power status | grep -q off"]}}
 - {rule: T835, fails: {app.program.hooks.install: {command: [/opt/a, "&&", /opt/b]}}, passes: {app.program.hooks.install: {command: [/opt/a, "a && b"]}}}
 - {rule: T835, fails: {app.program.hooks.install: {command: [/opt/a --all]}}, passes: {app.program.hooks.install: {command: [/opt/a, --all]}}}
 - rule: T836
@@ -76,9 +58,6 @@
   fails: {app.probe.cleanup: [{sql: DELETE FROM notes WHERE body IS NOT NULL}]}
   passes: {app.probe.cleanup: [{sql: "DELETE FROM notes WHERE body IS NOT NULL AND id = {id}"}]}
 - {rule: T837, fails: {app.probe.cleanup: [{delete: /notes}]}, passes: {app.probe.cleanup: [{delete: "/notes/{id}"}]}}
-- {rule: T838, fails: {app.program.hooks.install: {command: [chmod, -R, "777", /srv]}}, passes: {app.program.hooks.install: {command: [chmod, -R, "750", /srv]}}}
-- {rule: T838, fails: {app.program.hooks.install: {command: [rm, -rf, /var/lib]}}, passes: {app.program.hooks.install: {command: [rm, -rf, /var/lib/notes/cache]}}}
-- {rule: T838, fails: {sites.east.power_off.command: [/tmp/power, "off"]}, passes: {sites.east.power_off.command: [/opt/tmp/power, "off"]}}
 - {rule: T841, fails: {sites.west.location: {latitude: 28.04, longitude: 115.0}}, passes: {sites.west.location: {latitude: 28.05, longitude: 115.0}}}
 - {rule: T842, fails: {sites.far.location: {latitude: 27.11, longitude: 115.0}}, passes: {sites.far.location: {latitude: 27.1, longitude: 115.0}}}
 - {rule: T843, fails: {sites.west.location: {latitude: 29.4, longitude: 115.0}}, passes: {sites.west.location: {latitude: 29.3, longitude: 115.0}}}
@@ -105,7 +84,6 @@
 - {rule: T851, fails: {sites.east.time_servers: [203.107.6.88]}, passes: {sites.east.time_servers: [10.250.0.5, 59.200.0.5]}}
 - {rule: T852, fails: {services.watch.webhook: "https://oapi.dingtalk.com/robot/send"}, passes: {services.watch.webhook: "https://alerts.ops.internal/send"}}
 - {rule: T852, fails: {services.watch.webhook: "http://localhost:8060/"}, passes: {services.watch.webhook: "http://10.250.0.9:8060/"}}
-- {rule: T853, fails: {app.program.hooks.install: {command: [pip, install, flask]}}, passes: {app.program.hooks.install: {command: [pip, install, --no-index, flask]}}}
 - {rule: T853, fails: {app.program.hooks.install: {command: [wget, "https://github.com/a"]}}, passes: {app.program.hooks.install: {command: [wget, "http://127.0.0.1/a"]}}}
 - {rule: T861, fails: {tiers.critical.backup_days: 6}, passes: {tiers.low.backup_days: 6}}
 - rule: T862
@@ -144,11 +122,10 @@
   fails: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~}
   passes: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~, drills.loss.level: tabletop}
 - {rule: T876, fails: {app.program.hooks.migrate: {command: [env, PGSSLMODE=disable, /opt/migrate]}}, passes: {app.program.hooks.migrate: {command: [env, PGSSLMODE=verify-full, /opt/migrate]}}}
-- {rule: T877, fails: {app.program.hooks.migrate: {command: [java, -Xmx922m, Migrate]}}, passes: {app.program.hooks.migrate: {command: [java, -Xmx921m, Migrate]}}}
-- {rule: T880, fails: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM notes]}}, passes: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM sessions]}}}
+- {rule: T880, fails: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM notes]}}, passes: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM notes WHERE expired]}}}
 - rule: T880
-  fails: {app.needs.scans: &scans {folder: /srv/scans, store: files}, app.program.hooks.install: {command: [sh, -c, "cd /srv/scans && rm -rf ./*"]}}
-  passes: {app.needs.scans: *scans, app.program.hooks.install: {command: [sh, -c, "cd /srv/scans-cache && rm -rf ./*"]}}
+  fails: {app.needs.scans: &scans {folder: /srv/scans, store: files}, app.program.hooks.install: {command: [sh, -c, "rm -rf /srv/scans/*"]}}
+  passes: {app.needs.scans: *scans, app.program.hooks.install: {command: [sh, -c, "rm -rf /srv/scans-cache/*"]}}
 - rule: T881
   fails: {app.program.artifacts: [{<<: &jar {sha256: 77657f30b7e90d70f727712ce1c967f430fd6a5e9f458d32d8c6df0635345f47, to: /opt/notes, url: "https://example.org/a-1.0.jar"}, url: "http://localhost:8000/a.jar"}]}
   passes: {app.program.artifacts: [*jar]}
@@ -168,3 +145,6 @@
   passes: {services.records.placement: {east: 1, west: 1}, tiers.low.gbt20988: 3}
 - {rule: T884, fails: {services.records.connections: 1001}, passes: {services.records.connections: 1000}}
 - {rule: T884, fails: {services.records.connections: 1601, services.records.flavor.vcpus: 8}, passes: {services.records.connections: 1600, services.records.flavor.vcpus: 8}}
+- rule: T891
+  fails: {network_flows.a: {source: cloud, target: health-notes, ports: [30000-30128]}}
+  passes: {network_flows.a: {source: cloud, target: health-notes, ports: [30000-30127]}}

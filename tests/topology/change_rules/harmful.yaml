@@ -91,6 +91,8 @@
 - {finding: T722 tiers.critical.strict, edit: {tiers.critical.strict: null}}
 - {finding: T722 tiers.critical.failover, edit: {tiers.critical.failover: lease}}
 - {finding: T722 services.db.sync, edit: {services.db.sync: none}}
+- {finding: T739 sites.a.power_off, edit: {sites.a.power_off.query: [/opt/other, is-off]}}
+- {finding: T740 departments.land.applications.permits.program.hooks.install.command, edit: {departments.land.applications.permits.program.hooks.install: {command: [/opt/setup]}}}
 - {finding: T722 sites.a.power_off, edit: {sites.a.power_off: null}}
 - {finding: T722 departments.land.applications.deeds.data, edit: {departments.land.applications.deeds.data: none}}
 - {finding: T722 departments.land.applications.permits.run, edit: {departments.land.applications.permits.run: one}}

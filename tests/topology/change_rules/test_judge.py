@@ -34,7 +34,7 @@ AFFECTING_FAILURES = {
 }  # fmt: skip
 KEYS_WITHOUT_CASE = {
     # Display text, and the entries that explain something to reviewers.
-    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves",
+    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves internal_domains",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
     "ProbeStep": "get post put patch delete sql command headers body json_body form files keep contains missing",
@@ -48,6 +48,8 @@ KEYS_WITHOUT_CASE = {
     "MysqlSettings": "*", "ServerArchive": "*",
     # These need another base revision, and have their cases in test_guard_rails.py.
     "Rehearsals": "*", "RehearsalWindow": "*", "Blackout": "*", "DrillConsent": "stop_if_down",
+    # This has its cases in starter.yaml, as internal_domains does.
+    "Zone": "exposure",
     # These have their cases in test_network_flows.py.
     "ExternalSystem": "*", "NetworkFlow": "*",
     # These have their cases in checks/test_data_flows.py.
