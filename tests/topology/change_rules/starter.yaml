@@ -5,7 +5,7 @@ new-public-application: {set: {health.web: {template: web-public, tier: standard
 new-database: {set: {health.labs: &labs {template: small-app, tier: standard, count: 3, data: needs, needs: {db: {database: records}}}}}
 new-bucket: {set: {app.needs.scans: {bucket: files, size_gb: 50}}}
 new-link: {set: {links.+: {between: [east, remote], kind: leased, latency_ms: 6, bandwidth_mbps: 1000, carrier: carrier-c, duct: d5}}}
-spare-vpn: {set: {links.+: {between: [east, remote], kind: vpn, latency_ms: 20, bandwidth_mbps: 200, carrier: carrier-a}}}
+spare-vpn: {set: {links.+: {between: [east, remote], kind: vpn, latency_ms: 20, bandwidth_mbps: 200, carrier: carrier-b}}}
 third-city-link: {set: {links.+: {between: [east, west], kind: leased, latency_ms: 2, bandwidth_mbps: 10000, carrier: carrier-a, duct: d5}}}
 new-test-failover: {set: {drills.monthly: {scenario: test-failover, schedule: "Wed *-*-8..14 20:00"}}}
 new-manual-drill: {set: {drills.west: {scenario: site-network-loss, site: west}}}
@@ -66,3 +66,4 @@ links-share-everything: {stopped: T725, set: {links.1.duct: d1, links.1.carrier:
 power-feed-removed: {stopped: T725, set: {sites.west.power: null}}
 slow-failover: {stopped: T722, set: {tiers.critical.failover: null}}
 new-power-control: {stopped: T739, set: {sites.east.power_off: {command: [/opt/power, "off"], query: [/usr/bin/ping]}}}
+spare-link-of-the-same-carrier: {stopped: T502, set: {links.+: {between: [east, remote], kind: vpn, latency_ms: 20, bandwidth_mbps: 200, carrier: carrier-a}}}
