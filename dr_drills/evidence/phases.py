@@ -42,6 +42,7 @@ PHASE_BY_ACTION: dict[StepAction, str] = {
     **dict.fromkeys((StepAction.FENCE, StepAction.PROVE_OFF), "fence"),
     **dict.fromkeys(
         (
+            StepAction.MOVE_STANDBY_LEADER,
             StepAction.PREPARE_MOVE,
             StepAction.SWITCH,
             StepAction.RELEASE_LEASE,

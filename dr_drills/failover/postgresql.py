@@ -104,6 +104,7 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
     StepAction.PREPARE_MOVE: ActionSpec(prepare.prepare_switchover, repeats=True, watched=WatchedServers.ALL),
     StepAction.ROUTE: ActionSpec(route.route_proxies, frozenset({ActionRequirement.HOSTS}), repeats=True),
     StepAction.PROMOTE_DR: ActionSpec(patroni.promote_dr, REST_DR, repeats=True, watched=WatchedServers.ALL),
+    StepAction.MOVE_STANDBY_LEADER: ActionSpec(patroni.move_standby_leader, REST_DR, repeats=True),
     StepAction.DEMOTE_DR: ActionSpec(patroni.demote_dr, REST_DR, repeats=True, watched=WatchedServers.ALL),
     StepAction.PROMOTE_CITY: ActionSpec(patroni.promote_city, REST_DR, repeats=True, watched=WatchedServers.ALL),
 }

@@ -60,6 +60,7 @@ ACTION_LABELS = {
     StepAction.COMPARE_FORKS: Text("Compare the diverged timelines", "比对分叉的时间线"),
     StepAction.REBUILD_CITY: Text("Rebuild the active sites' databases", "重建生产中心数据库"),
     StepAction.SAVE_DIVERGED: Text("Save the diverged writes", "保存分叉之后的写入"),
+    StepAction.MOVE_STANDBY_LEADER: Text("Move the standby leader", "切换备用集群领导者"),
     StepAction.PREPARE_MOVE: Text("Prepare the switchover", "切换准备"),
     StepAction.ROUTE: Text("Route clients to the new primary", "将访问路由至新主库"),
     StepAction.START: Text("Start the database", "启动数据库"),

@@ -173,6 +173,27 @@ ATTACH_CITY = StepRule(
         "先将同城集群配置为灾备中心的备用集群，再启动任何数据库",
     ),
 )
+# A server that needs no rewind starts first, so the standby leader is often not at the former primary's site.
+MOVE_STANDBY_LEADER = StepRule(
+    id="move-standby-leader",
+    action=StepAction.MOVE_STANDBY_LEADER,
+    targets=target_new_primary,
+    guard=predicates.all_of(predicates.city_streams, predicates.etcd_has_quorum),
+    done=predicates.any_of(predicates.all_of(predicates.holds_lease, predicates.city_streams), predicates.dr_follows),
+    expect=lambda state, _context, target: replace(
+        state.with_nodes({**dict.fromkeys(state.city, NodeRole.STANDBY), target: NodeRole.STANDBY_LEADER}),
+        holder=target,
+    ),
+    undo=UndoPolicy.NONE,
+    consent=RequiredApproval.START,
+    predicted_s=10.0,
+    timeout_s=120.0,
+    serves=True,
+    reason=Text(
+        "the future primary becomes the standby leader while the DR site still serves clients",
+        "在灾备中心仍提供服务时，先让将来的主库成为备用集群的领导者",
+    ),
+)
 DEMOTE_DR = StepRule(
     id="demote-dr",
     action=StepAction.DEMOTE_DR,
@@ -277,6 +298,7 @@ FAILBACK = (
     REBUILD_CITY,
     ATTACH_CITY,
     group.REJOIN,
+    MOVE_STANDBY_LEADER,
     build_preparation(predicates.dr_follows),
     group.SWITCH_BACK,
     DEMOTE_DR,

@@ -46,6 +46,7 @@ class StepAction(StrEnum):
     COMPARE_FORKS = "compare-forks"
     REBUILD_CITY = "rebuild-city"
     SAVE_DIVERGED = "save-diverged"
+    MOVE_STANDBY_LEADER = "move-standby-leader"
     PREPARE_MOVE = "prepare-move"
     ROUTE = "route"
     START = "start"

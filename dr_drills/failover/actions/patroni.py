@@ -126,17 +126,17 @@ def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, ste
     )
 
 
-def move_standby_leader(tools: ActionTools, state: ClusterState, site: str) -> None:
-    """Make a server at `site` the leader of the active sites' standby cluster, if another site has the leader."""
-    if state.holder not in {site, NO_SITE}:
-        _move_leader(tools, tools.database.city, site, synchronous=False)
+def move_standby_leader(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Move the leader of the active sites' standby cluster to the target site, if another site has it."""
+    del step
+    if state.holder not in {context.to, NO_SITE}:
+        _move_leader(tools, tools.database.city, context.to, synchronous=False)
 
 
 def promote_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Promote the active sites' Patroni cluster from standby during a failback, with its primary at the target site."""
-    del step
     city = tools.database.city
-    move_standby_leader(tools, state, context.to)
+    move_standby_leader(tools, state, context, step)  # it may have changed since its own step
     # The city has all WAL now, so its slot would only retain WAL. If this fails, the next deployment removes the slot.
     with suppress(NoAnswer, Refused):
         send_patroni_request(

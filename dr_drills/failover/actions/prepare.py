@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
-from dr_drills.failover.actions.patroni import move_standby_leader
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from dr_drills.failover.observe.progress import ReplayStatus, read_replays
@@ -34,11 +33,6 @@ def prepare_switchover(tools: ActionTools, state: ClusterState, context: PlanCon
     # A failback promotes the city only when all of its servers have received all WAL.
     successors = database.city.servers if database.dr_site in sites else database.list_hosts_at(context.to)
     _require_caught_up(tools, successors)
-    if database.dr_site in sites and state.holder != context.to:
-        # The server that needed no rewind starts first and becomes the leader. Moving it must not add to the outage.
-        move_standby_leader(tools, state, context.to)
-        what = Text(f"the standby leader is not at {context.to} yet", f"备用集群领导者尚未切换到 {context.to}")
-        raise NoAnswer(what, code="standby-not-ready")
     # Only once: the full-page writes that follow a checkpoint may be what puts a standby behind.
     if (hosts := tools.hosts) is not None and not tools.service_evidence.checkpointed:
         # The shutdown checkpoint then has little to write. It is an optimization, so a failure does not stop the move.

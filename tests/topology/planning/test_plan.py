@@ -167,6 +167,17 @@ def test_failback_promotes_the_city_although_a_fence_is_unknown() -> None:
     assert continued & {"demote-dr", "promote-city"} == {"promote-city"}
 
 
+@pytest.mark.parametrize(("to", "moves"), [("a", 0), ("b", 1)])
+def test_failback_moves_the_standby_leader_before_the_outage(to: str, moves: int) -> None:
+    """The city comes back with its standby leader at a."""
+    lost = disconnect(HEALTHY, *CITY)
+    served = run_plan(lost, require_plan(PlanKind.CITY_FAILOVER, lost, PlanContext(CITY, DR), DR), DR, [])
+    plan = require_plan(PlanKind.FAILBACK, settle(restore_sites(served), []), PlanContext(CITY, to), DR)
+    rules = [step.rule.id for step in plan.steps]
+
+    assert rules[: rules.index("demote-dr")].count("move-standby-leader") == moves
+
+
 def diverge_and_fail_back() -> SimulatedCloud:
     """Return the state after a failback of a city that has one row which never reached the DR site."""
     lost = disconnect(HEALTHY.write("a"), *CITY)

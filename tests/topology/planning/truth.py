@@ -225,6 +225,11 @@ class SimulatedCloud(ThreeSiteState):
             after.store_of(CITY[0]), replace(store, lease=leader or CITY[0], last=leader or CITY[0], copies=frozenset())
         )
 
+    def _move_standby_leader(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+        number = self.store_of(to)
+        is_possible = self.city_follows and self.quorum(to) and self.runs(to)
+        return self.with_store(number, replace(self.stores[number], lease=to, last=to)) if is_possible else self
+
     def _demote_dr(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         after = replace(self, dr_leads=False, dr_follows=True, wrote_last=False)
         for site in CITY:

@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 
-from dr_drills.failover.actions import patroni, prepare
+from dr_drills.failover.actions import prepare
 from dr_drills.failover.observe.progress import ReplayStatus
 from govcloud.parallel import NoAnswer
 from tests.dr_drills import city
 from tests.dr_drills.failover.actions.fakes import FakeCommandRunner
 from tests.dr_drills.failover.actions.scripted import HEALTHY, step, tools
-from topology.planning.cluster_state import NodeRole
 from topology.planning.dr_rules import CITY_SWITCHOVER
 from topology.planning.steps import PlanContext
 
@@ -64,18 +61,3 @@ def test_small_lag_is_accepted_once_replay_advances(monkeypatch):
     prepare.prepare_switchover(action_tools, HEALTHY, TO_DR, step(CITY_SWITCHOVER[0], "changle"))
 
     assert (action_tools.service_evidence.prepared, list(replays)) == ("changle", [])
-
-
-def test_failback_moves_the_standby_leader_while_the_dr_site_still_serves(monkeypatch):
-    """It counts as prepared only once the leader is at the target site."""
-    action_tools, moves, back = tools(), [], PlanContext(("donghai", "anxi"), "anxi")
-    at_dr = HEALTHY.with_nodes({"donghai": NodeRole.STANDBY_LEADER, "changle": NodeRole.PRIMARY})
-    monkeypatch.setattr(prepare, "read_replays", lambda _, servers: {host.name: CLOSE for host in servers})
-    monkeypatch.setattr(patroni, "_move_leader", lambda _tools, _cluster, site, **_: moves.append(site))
-
-    with pytest.raises(NoAnswer):
-        prepare.prepare_switchover(action_tools, at_dr, back, step(CITY_SWITCHOVER[0]))
-    assert (moves, action_tools.service_evidence.prepared) == (["anxi"], "")
-
-    prepare.prepare_switchover(action_tools, replace(at_dr, holder="anxi"), back, step(CITY_SWITCHOVER[0]))
-    assert (moves, action_tools.service_evidence.prepared) == (["anxi"], "anxi")
