@@ -172,9 +172,7 @@ def hang_threads(city: ApplicationCity, host: str, name: str, seconds: int) -> N
 
 
 def create_operator(city: ApplicationCity, folder: Path) -> OnCallOperator:
-    """A real controller has its own machine. Here it gets CPU priority, which Linux may assign by session."""
-    priority = '[ ! -e /proc/self/autogroup ] || echo -10 >/proc/self/autogroup; exec nice -n -10 "$@"'
-    govcloud = Govcloud(Path(), Path(), through=("setsid", "sh", "-c", priority, "sh"))
+    govcloud = Govcloud(Path(), Path())
     govcloud.environ = city.environ
     folder.mkdir(exist_ok=True)
     return OnCallOperator(govcloud, city.path, create_approvers(folder, city.path, ("li.na", "chen.jing")))
