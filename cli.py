@@ -7,6 +7,7 @@ from pathlib import Path
 
 from commands import options as o
 from commands.app.group import applications
+from commands.dashboard import dashboard_command
 from commands.deploy import options as m
 from commands.drill import handbook
 from commands.drill.group import approve, drill, vouch
@@ -31,7 +32,7 @@ from govcloud.console import Console
 from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
-for _group in (handbook.commands, applications, state, secrets, drill, lab, report):
+for _group in (handbook.commands, dashboard_command.commands, applications, state, secrets, drill, lab, report):
     app.add_typer(_group)
 register_usage_commands(app)
 register_flow_commands(app)
@@ -185,14 +186,15 @@ def deploy(
 @command(app, "status")
 def status(console: Console, path: o.Topology, watch: o.Watch = False, isolation: o.Isolation = False) -> int:
     from commands.drill.run import warn_active_faults
-    from commands.status.health import cloud_tables, collect_status
+    from commands.status.health import print_status
     from commands.status.isolation import show_isolation
+    from health.status.cloud import collect_status
 
     def show() -> int:
         warn_active_faults(console, path)
         if isolation:
             return show_isolation(console, path)
-        return console.print_report(collect_status(path), cloud_tables)
+        return print_status(console, collect_status(path), path)
 
     return console.show_or_watch(show, watch=watch)
 
@@ -313,7 +315,7 @@ def drift(console: Console, path: o.Topology, site: o.Sites = [], parallel: o.Pa
 
 @command(app, "destroy")
 def destroy(
-    console: Console, path: o.Topology, site: o.Sites = [], yes: o.Yes = False, parallel: o.Parallel = 4
+    console: Console, path: o.NamedTopology, site: o.Sites = [], yes: o.Yes = False, parallel: o.Parallel = 4
 ) -> int:
     from commands.tables import run_tables
     from stacks.rollout.destroy import destroy as run

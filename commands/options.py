@@ -52,6 +52,8 @@ Topology = Annotated[Path, build_argument("PATH", *_PATH_HELP), DefaultTopology.
 Topologies = Annotated[list[Path], build_argument("PATH...", *_PATH_HELP), DefaultTopology.AS_LIST]
 MaybeTopology = Annotated[Path | None, build_argument("PATH", *_PATH_HELP), DefaultTopology.IF_FOUND]
 TopologyOrAll = Annotated[Path | None, build_argument("PATH", "a topology (default: all clouds)", "拓扑（默认所有云）")]
+NamedTopology = Annotated[Path, build_argument("PATH", "a topology file or folder", "拓扑文件或目录")]
+"""It has no default, so that `destroy $UNSET --yes` cannot delete the cloud of the current folder."""
 Folder = Annotated[Path, build_argument("DIR", "output directory", "写入的目录")]
 BackendUrl = Annotated[
     str,

@@ -30,7 +30,6 @@ _STACK_STATUS_LABELS = {
     "unfinished": Text("unfinished", "未完成"),
     "gone": Text("removed from the topology", "已从拓扑移除"),
 }
-NOTHING_TO_CHANGE = Text("nothing to change", "没有需要变更的内容")
 
 
 def plan_tables(report: PlanReport) -> Iterator[Table]:

@@ -572,7 +572,7 @@ duties:
 
 # Drills (演练): the scenario, schedule and latest start of each. `schedule` is a systemd calendar expression (check
 # it with `systemd-analyze calendar "Sat 02:00"`). Tabletop drills are walkthroughs; full drills execute the scenario.
-# `govcloud drill list` lists the available scenarios; `govcloud drill schedule` creates timers from these entries.
+# `govcloud drill list` lists the available scenarios; `govcloud timers` creates timers from these entries.
 drills:
   weekly-site-loss: {scenario: site-network-loss, site: donghai, schedule: "Sat 02:00", window: 2h}
   weekly-site-loss-anxi: {scenario: site-network-loss, site: anxi, schedule: "Sun 02:00", window: 2h}

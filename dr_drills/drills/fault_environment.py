@@ -10,7 +10,7 @@ from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.lab_access import LabSiteInfo, build_no_lab_error
 from dr_drills.drills.resolution import ResolvedScenario
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from stacks.access import read_site_access
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from topology.derived.production_faults import find_fault_support, find_production_obstacle, list_uncut_applications
@@ -152,8 +152,8 @@ def _describe_fault_limits(cloud: Cloud, resolved: ResolvedScenario) -> Iterator
     for fault in resolved.faults:
         if (support := find_fault_support(fault.fault, fault.kind)).is_possible and support.note.en:
             yield support.note
-        if fault.kind == "site" and (names := ", ".join(list_uncut_applications(cloud, fault.name))):
+        if fault.kind == "site" and (names := abbreviate_names(list_uncut_applications(cloud, fault.name))).en:
             yield Text(
-                f"The servers of these self-managed applications at {fault.name} were not cut off: {names}.",
-                f"以下自管应用位于 {fault.name} 的服务器未被切断：{names}。",
+                f"The servers of these self-managed applications at {fault.name} were not cut off: {names.en}.",
+                f"以下自管应用位于 {fault.name} 的服务器未被切断：{names.zh}。",
             )

@@ -5,7 +5,6 @@ from __future__ import annotations
 import html
 import json
 import re
-import shutil
 import subprocess
 import webbrowser
 from pathlib import Path
@@ -17,7 +16,8 @@ import cli
 from commands.assess.page import render_page
 from commands.assess.run import build_assessment_report
 from commands.registration import run_cli
-from tests.dr_drills.evidence.report.test_page import BROWSERS, NASTY, Elements, drawn_by_a_browser
+from tests.browser import find_browser
+from tests.dr_drills.evidence.report.test_page import NASTY, Elements, drawn_by_a_browser
 from tests.topology.town import ROOT, write_town
 from topology.load import load_cloud
 
@@ -127,9 +127,7 @@ def test_page_fits_the_screen_with_a_readable_matrix(tmp_path: Path, width: int)
 
 def measure_pages(folder: Path, pages: list[str], width: int) -> list[dict[str, Any]]:
     """Return the dimensions that a browser measures for the pages at this screen width."""
-    browser = next(filter(None, map(shutil.which, BROWSERS)), None)
-    if browser is None:
-        pytest.skip(f"no browser to look at the page with: none of {', '.join(BROWSERS)} is on PATH")
+    browser = find_browser()
     frames = (
         f'<iframe width="{width}" height="900" style="border: 0" srcdoc="{html.escape(page)}"></iframe>'
         for page in pages
