@@ -32,7 +32,7 @@
 - {what: no server of the database at the DR site, rule: T532, set: {services.citizen-db.placement.changle: 0}}
 - {what: applications in the edge zone, rule: T548, set: {templates.small-app.zone: edge}}
 - {what: a service in the edge zone, rule: T548, set: {services.files.zone: edge}}
-- {what: ten servers of a service for one, rule: null, set: {services.files.placement.donghai: 10}}
+- {what: ten servers of a service for one, rule: T541, set: {services.files.placement.donghai: 10}}
 - {what: the site of a drill is spelt wrong, rule: T214, set: {drills.weekly-site-loss.site: dongai}}
 - {what: ten minutes for an answer, rule: T572, set: {sites.anxi.limits: {api: 10m}}}
 - {what: web servers for their own department only, rule: T558, set: {templates.small-app.openings: [{port: 443}]}}
