@@ -120,7 +120,7 @@ def _build_map(cloud: Cloud, status: CloudStatus) -> SiteMap:
 
     health = status.services
     sites = {host.site: "well" for host in health.hosts.values()} if health else {}
-    sites |= {site.site: "hit" for site in status.sites.sites if site.error}
+    sites |= {site.site: "hit" for site in status.sites.sites if site.error and site.site in sites}
     links = {" ".join(sorted(one.between)): {"between": one.between, "state": "unmeasured"} for one in cloud.links}
     if health:
         sites |= {health.find_site(one): "hit" for one in health.findings}

@@ -23,6 +23,7 @@ from operations.live.progress import ProgressReader
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, cloud_budget
 from stacks.rollout.status import StatusReport, workspace_status
 from stacks.rollout.workspace import open_workspace
+from topology.addressing.ledger import ledger_path, read_ledger
 from topology.language.source import read_sources
 
 LIVE_INTERVAL_S, ETCD_INTERVAL_S, SLOW_INTERVAL_S = 1.0, 2.0, 30.0
@@ -34,7 +35,8 @@ class CloudMonitor:
     """The newest status, run and history of a cloud. Raises GovcloudError if the topology cannot be loaded."""
 
     def __init__(self, path: Path) -> None:
-        self.path, self._sources = path, read_sources(path)
+        self.path = path
+        self._sources = self._read_sources()
         self.target = load_status_target(open_workspace(path, os.environ))
         # It stops waiting for a lost primary after one round, so the successor is shown without that delay.
         self._role_caller = AdaptivePoller(ROLE_TIMEOUT_S)
@@ -65,9 +67,12 @@ class CloudMonitor:
         timeouts = ((self.status, ROLE_TIMEOUT_S), (self.probes, 2 * round_s), (self.sites, 2 * round_s))
         return any(one.age_s > one.interval_s + timeout_s + STALE_MARGIN_S for one, timeout_s in timeouts)
 
+    def _read_sources(self) -> object:
+        return read_sources(self.path), read_ledger(ledger_path(self.path))
+
     def _reload_target(self) -> StatusTarget:
         """Follow changes of the topology and the secrets, and renew the client certificate."""
-        sources = read_sources(self.path)
+        sources = self._read_sources()
         workspace = self.target.workspace if sources == self._sources else open_workspace(self.path, os.environ)
         self.target, self._sources = load_status_target(workspace), sources
         return self.target
