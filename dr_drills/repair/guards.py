@@ -78,11 +78,13 @@ def is_takeover_active(state: CloudState, service: str) -> bool:
 
 
 def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
-    """Return whether a recovery plan has work to do for a service.
+    """Return whether a recovery plan has work to do for a service, and can begin.
 
     For example, a plan that restarts databases is not needed if no database is being kept stopped.
     """
     hosts = state.list_database_hosts(service)
+    if kind is PlanKind.FAILBACK and state.fenced:  # A server that is shut off cannot confirm that a fence is lifted.
+        return not any(host.is_database and host.is_off for host in state.hosts)
     if kind is PlanKind.TAKE_BACK:
         is_replacing = any(host.report and host.report.etcd_has_data is False for host in state.hosts)
         return is_takeover_active(state, service) or not is_replacing

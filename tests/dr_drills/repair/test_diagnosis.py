@@ -285,6 +285,14 @@ def test_city_server_that_is_off_after_a_dr_takeover_is_left_to_the_operator() -
     assert (finding.repair, finding.command) == (None, "openstack server start id-1")
 
 
+def test_failback_is_not_offered_while_a_database_server_is_off() -> None:
+    """Its step that lifts the fences would fail three times."""
+    cloud = ModelCloud.from_truth(STATES["dr-leads"][0])
+
+    assert is_plan_needed(cloud.observe(), SERVICE, PlanKind.FAILBACK)
+    assert not is_plan_needed(cloud.fail(Failure(PRIMARY)).observe(), SERVICE, PlanKind.FAILBACK)
+
+
 def test_expiring_certificate_hides_no_other_failure_of_its_host() -> None:
     """It is reported once, although both the host and a check know of it."""
     state = change_report(CLOUD.observe(), STANDBY, certificate_days=9.0)
