@@ -357,9 +357,10 @@ def timers(
     schedule: o.Calendar = None,
     every: Minutes = None,
 ) -> None:
-    from commands.timers import write_timers
+    from commands.drill.timers import schedule_drills
+    from commands.timers import build_maintenance_units
 
-    write_timers(console, path, output, schedule, every)
+    schedule_drills(console, path, output, build_maintenance_units(path, schedule, every))
 
 
 @command(app, "routes")

@@ -40,9 +40,8 @@ Secrets are never written into a systemd unit, so a timer must read them from fi
 """
 
 
-def write_timers(console: Console, path: Path, folder: Path, calendar: str | None, every: int | None) -> None:
-    """Write the timers for certificate renewal, restore tests, usage readings and drills."""
-    from commands.drill.timers import schedule_drills
+def build_maintenance_units(path: Path, calendar: str | None, every: int | None) -> dict[str, str]:
+    """Return the units for certificate renewal, restore tests and usage readings, by file name."""
     from topology.derived.service_kind import list_databases
     from topology.load import load_cloud
 
@@ -53,7 +52,7 @@ def write_timers(console: Console, path: Path, folder: Path, calendar: str | Non
             units |= build_restore_units(cloud, path, service, calendar or f"{day} 05:00 {cloud.time_zone or 'UTC'}")
     if cloud.billing or every:
         units |= build_usage_units(cloud, path, every)
-    schedule_drills(console, path, folder, units)
+    return units
 
 
 def build_renewal_units(cloud: Cloud, path: Path) -> dict[str, str]:

@@ -128,7 +128,8 @@ def _diagnose_sites(state: CloudState, lost: set[str]) -> Iterator[RepairFinding
         cause = Text(
             "none of the site's hosts responds, and its OpenStack API is out of reach: it has lost power or its links, "
             "or its servers are off and clouds.yaml lacks its entry",
-            "其主机均无应答，且无法访问其 OpenStack 接口：该中心已断电或线路中断，或其云服务器已关机且 clouds.yaml 中没有该中心",
+            "其主机均无应答，且无法访问其 OpenStack 接口：该中心已断电或线路中断，"
+            "或其云服务器已关机且 clouds.yaml 中没有该中心",
         )
         yield RepairFinding("site-unreachable", FailedComponent.SITE, site, cause, needs_operator=True)
     for site, error in state.api_errors.items():
