@@ -145,9 +145,8 @@ def test_takeover_during_confirmation_cancels_the_repair(cloud: Cloud, monkeypat
     city = cloud("well", failure)
     taken_over = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure)
     monkeypatch.setattr(recover, "_require_confirmation", lambda *_: setattr(city, "model", taken_over))
-    monkeypatch.setattr(recover, "_execute_run", lambda *_: 6)
 
-    assert city.recover()[0] == 6
+    assert city.recover()[0] == 1
     assert not city.orders
 
 
