@@ -55,7 +55,7 @@ def accept_global_options(
 
 @command(app, "init")
 def init(console: Console, folder: o.Folder = Path()) -> None:
-    from topology.language.init import write_template
+    from topology.editing.init import write_template
 
     written = write_template(folder)
     for path in written:

@@ -33,7 +33,7 @@ def starts_with_topology(words: Sequence[str], following: Sequence[Any]) -> bool
     path, exists = Path(words[0]), os.path.lexists(words[0])
     if exists and len(words) <= sum(one.required for one in following):
         # This may be a scenario file, or a folder that is named after a department.
-        from topology.language.discovery import declares_cloud, find_topologies
+        from commands.topology_search import declares_cloud, find_topologies
 
         return bool(find_topologies(path)) if path.is_dir() else declares_cloud(path)
     return exists or not words[0] or "/" in words[0] or path.suffix.lower().startswith(".y")
@@ -41,7 +41,7 @@ def starts_with_topology(words: Sequence[str], following: Sequence[Any]) -> bool
 
 def choose_topology(console: Console, default: DefaultTopology) -> Path | list[Path] | None:
     """Return the value of an omitted topology argument, and name it on stderr. Raises WrongUsage."""
-    from topology.language.discovery import find_topologies
+    from commands.topology_search import find_topologies
 
     named = os.environ.get(VARIABLE)
     found = [Path(named)] if named else find_topologies(Path()) if os.access(".", os.R_OK) else []

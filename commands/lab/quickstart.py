@@ -110,7 +110,7 @@ class Progress:
 
 def run_quickstart(console: Console, folder: Path) -> None:
     """Deploy the city in `folder`, writing its topology first if it is missing, and run one drill on it."""
-    from topology.language.init import write_template
+    from topology.editing.init import write_template
 
     path = folder / f"{NAME}.yaml"
     if not path.exists():

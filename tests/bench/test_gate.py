@@ -11,7 +11,7 @@ import yaml
 
 import cli
 from commands.registration import run_cli
-from topology.language.init import write_template
+from topology.editing.init import write_template
 
 pytestmark = [pytest.mark.slow, pytest.mark.bench]
 

@@ -16,10 +16,10 @@ from commands import options as o
 from commands.help.texts import ROOT_HELP
 from commands.lab.options import OffOrOn, ShellCommand
 from commands.registration import command, create_app, run_cli
+from commands.topology_search import find_topologies
 from govcloud.console import Console
 from tests.house.sources import ROOT
-from topology.language.discovery import find_topologies
-from topology.language.init import write_template
+from topology.editing.init import write_template
 
 Run = Callable[[str], Any]
 app = create_app(ROOT_HELP)

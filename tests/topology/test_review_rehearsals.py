@@ -24,7 +24,7 @@ from topology.checks.rehearsals import explain_data_loss, list_production_refusa
 from topology.derived.calendars import evaluate_schedules
 from topology.derived.production_faults import SCENARIO_FAULTS
 from topology.derived.rehearsal_windows import find_window_ends
-from topology.language.init import write_template
+from topology.editing.init import write_template
 from topology.load import load_cloud
 from topology.model import Cloud, Drill
 from topology.review.context import ReviewContext

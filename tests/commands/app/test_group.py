@@ -25,7 +25,7 @@ from tests.topology.application_town import PLATFORM, TOWN, write_files, write_t
 from tests.topology.town import ROOT
 from topology.derived.program_files import read_program_files
 from topology.editing import add_application as editing
-from topology.language.init import write_template
+from topology.editing.init import write_template
 from topology.load import load_cloud, read
 from topology.validate import validate
 

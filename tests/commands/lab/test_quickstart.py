@@ -13,7 +13,7 @@ from govcloud.console import Console
 from govcloud.errors import OutsideFailed
 from tests.house.sources import ROOT
 from topology.derived.timings import has_fast_failover
-from topology.language.init import write_template
+from topology.editing.init import write_template
 from topology.load import load_cloud
 
 

@@ -16,8 +16,8 @@ from commands.registration import run_cli
 from tests.topology.change_rules.prefecture import load_table
 from tests.topology.changes import apply_changes
 from tests.topology.language.test_revision import git
+from topology.editing.init import write_template
 from topology.formats.differences import validate_since
-from topology.language.init import write_template
 
 pytestmark = pytest.mark.slow
 CASES = load_table("starter.yaml")

@@ -8,7 +8,7 @@ import pytest
 
 from govcloud.errors import InputInvalid, OutsideFailed
 from topology.editing.application_folder import read_application_folder
-from topology.language.init import write_template
+from topology.editing.init import write_template
 from topology.load import load_cloud, read
 from topology.validate import validate
 
