@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import cache
-from ipaddress import IPv4Address
+from ipaddress import ip_address
 
 from govcloud.errors import GovcloudError
 from govcloud.home import StateDirectory
@@ -35,8 +35,8 @@ def keep_pool_addresses(
         keys = {server_name(owners[one.service], one.number): one.key for one in servers if one.service in owners}
         subnet, taken = plan.subnet(zone, site, department), {recorded.get(one.key) for one in servers}
         for name, address in read_once(names.stack_name(cloud.name, site, names.department_shard(department))).items():
-            slot = int(IPv4Address(address)) - int(fixed_range(subnet).first)
-            if IPv4Address(address) in subnet and slot not in taken:
+            slot = int(ip_address(address)) - int(fixed_range(subnet).first)
+            if ip_address(address) in subnet and slot not in taken:
                 # No server has the number 0, so such an entry only keeps new servers away from its slot.
                 deployed[keys.get(name, f"{department}/{zone}/{site}/{name}/0")] = slot
     if not deployed:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import threading
 from collections.abc import Mapping, Sequence
+from ipaddress import IPv4Address
 from typing import Any
 
 from stacks.engine.openstack.types import KINDS
@@ -115,7 +116,8 @@ class MemoryProvider:
     def _outputs(self, id_: str) -> Properties:
         inputs = self._site.objects[id_][1]
         number = id_.strip("#")
-        known = {"accessIpV4": f"address {number}", "allFixedIps": [f"address {number}"], "address": f"public {number}"}
+        address = str(IPv4Address("240.0.0.0") + number)
+        known = {"accessIpV4": address, "allFixedIps": [address], "address": f"public {number}"}
         known["domainId"] = "default"
         return {**known, "privateKey": "a private key", **inputs, "id": id_}
 
