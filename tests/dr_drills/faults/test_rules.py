@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -10,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-NAMESPACES = ("unshare", "--user", "--map-root-user", "--net")
+# Root needs no user namespace, and cannot have one in a chroot.
+NAMESPACES = ("unshare", "--net", *(("--user", "--map-root-user") if os.geteuid() else ()))
 EVERYONE = {"controller", "same-site", "other-site", "dr-site", "ipv6", "other-ssh"}
 WORKING = {
     "all": {"session"},
