@@ -116,7 +116,7 @@ class MemoryProvider:
     def _outputs(self, id_: str) -> Properties:
         inputs = self._site.objects[id_][1]
         number = id_.strip("#")
-        address = str(IPv4Address("240.0.0.0") + number)
+        address = str(IPv4Address("240.0.0.0") + int(number, 36))  # some tests use words as IDs
         known = {"accessIpV4": address, "allFixedIps": [address], "address": f"public {number}"}
         known["domainId"] = "default"
         return {**known, "privateKey": "a private key", **inputs, "id": id_}
