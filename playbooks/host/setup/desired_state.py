@@ -177,7 +177,7 @@ def ensure_units(units: dict[str, list[str]], *, dry: bool) -> list[str]:
     for unit, inputs in units.items():
         record, found = RUNS_WITH / unit, hash_inputs(inputs)
         inputs_changed = bool(inputs) and not (record.exists() and record.read_text() == found)
-        todo = ["enable"] if query_systemctl("is-enabled", unit) != "enabled" else []
+        todo = ["enable"] if query_systemctl("is-enabled", unit) not in {"enabled", "static"} else []
         if query_systemctl("is-active", unit) != "active":
             todo.append("start")
         elif inputs_changed:

@@ -1,2 +1,2 @@
 ---
-debian: [chrony, nftables, openssh-server, prometheus-node-exporter, sudo]
+debian: [chrony, dbus, nftables, openssh-server, prometheus-node-exporter, sudo]

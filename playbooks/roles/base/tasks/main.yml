@@ -5,10 +5,11 @@
     base_first_files: "{{ base_identity_files + base_log_files + base_source_files + (base_index_files if base_repositories else []) }}"
 - name: Install and configure the base packages, metrics and firewall
   govcloud_host:
+    # The exporter reads the units' states over D-Bus, which a minimal image lacks.
     # The log shipper is configured last. Installing it then, on all hosts at once, could stall running databases.
-    packages: "{{ ['chrony', 'nftables', 'prometheus-node-exporter', 'sudo'] + (['rsyslog-relp'] if telemetry_monitors is defined else []) }}"
+    packages: "{{ ['chrony', 'dbus', 'nftables', 'prometheus-node-exporter', 'sudo'] + (['rsyslog-relp'] if telemetry_monitors is defined else []) }}"
     files: "{{ base_system_files + base_fence_files + base_metrics_files }}"
-    serve: {nftables: [], prometheus-node-exporter: [], govcloud-round-trips.timer: []}
+    serve: {nftables: [], dbus.socket: [], prometheus-node-exporter: [], govcloud-round-trips.timer: []}
     retire: "{{ [] if telemetry_monitors is defined else ['govcloud-log-shipper', 'prometheus-postgres-exporter'] }}"
   register: base_set
 # `govcloud deploy` patches hosts that already run services, one at a time.
