@@ -1,6 +1,6 @@
-"""Makes each object server record a write in the listing of its own replica, instead of one that the proxy chose.
+"""Makes each replica list the objects that it holds, so that a quorum of listings names every acknowledged object.
 
-A replica then lists exactly the objects that it holds, so a quorum of listings names every acknowledged object.
+An object server records a write in the listing of its own replica, instead of one that the proxy chose.
 """
 
 from __future__ import annotations
@@ -8,8 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from swift.account.backend import AccountBroker
 from swift.common.ring import Ring
+from swift.container.backend import ContainerBroker
 
+from playbooks.host.object_store.replicas import ANSWER_SECONDS
 from playbooks.host.object_store.rings import RINGS
 from playbooks.host.object_store.settings import load_settings
 
@@ -31,3 +34,20 @@ def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable
         return redirect_update
 
     return wrap
+
+
+def forbid_stale_listings() -> None:
+    """Patch Swift to wait for a listing's newest entries, or else to fail.
+
+    It leaves them out if another process holds their lock for 0.1 s, and has no setting for this.
+    """
+
+    def wrap(list_entries: Callable[..., Any]) -> Callable[..., Any]:
+        def list_current_entries(broker: Any, *args: Any, **more: Any) -> Any:
+            broker.stale_reads_ok, broker.pending_timeout = False, ANSWER_SECONDS
+            return list_entries(broker, *args, **more)
+
+        return list_current_entries
+
+    ContainerBroker.list_objects_iter = wrap(ContainerBroker.list_objects_iter)
+    AccountBroker.list_containers_iter = wrap(AccountBroker.list_containers_iter)

@@ -21,7 +21,7 @@ from swift.container.updater import ContainerUpdater
 from swift.obj.auditor import ObjectAuditor
 from swift.obj.updater import ObjectUpdater
 
-from playbooks.host.object_store import listings  # noqa: F401 - a change of the filter must restart the server
+from playbooks.host.object_store.listings import forbid_stale_listings
 from playbooks.host.object_store.replicator import Replicator
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
 from playbooks.host.object_store.settings import CONFIGURATION, load_settings
@@ -74,6 +74,7 @@ def main() -> None:
     settings = load_settings()
     write_rings(settings)
     forbid_handoff_writes()
+    forbid_stale_listings()
     shorten_ring_reload()
     monkey_patch()
     gc.freeze()

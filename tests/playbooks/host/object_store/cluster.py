@@ -1,6 +1,7 @@
 """Three real object store servers on loopback addresses, from the role's own templates, and real mounts of a folder.
 
-Nothing replicates between the servers, so one that misses a write stays behind for as long as a test needs.
+Nothing replicates between the servers, so one that misses a write stays behind for as long as a test needs. A write
+therefore waits for every server that runs, where a deployed store leaves a slow one to replication.
 """
 
 from __future__ import annotations
@@ -37,13 +38,15 @@ NEEDS_STORE = [
 ]
 PORTS = {"object": 6200, "container": 6201, "account": 6202, "proxy": 6205, "site-proxy": 6206}
 SECRET = "secret-of-the-test"
+OVERRIDES = "[DEFAULT]\nuser = root\npost_quorum_timeout = 10"
 ENTER = """
 mount -t overlay overlay -o "lowerdir=$0/etc:/etc" /etc
 mount --bind "$0/etc/govcloud" /etc/govcloud; mount --bind "$0/srv" /srv; mount --bind "$0/run" /run
 exec "$@"
 """
 SERVE = """
-from playbooks.host.object_store import server
+from playbooks.host.object_store import server, upkeep
+upkeep.MEASURE_SECONDS = float("inf")  # a measurement then shows that a change of the accounts has been applied
 listed = server.list_processes
 server.list_processes = lambda: (one for one in listed() if not one[0].endswith(("replicator", "auditor", "rsync")))
 server.main()
@@ -95,7 +98,7 @@ class Cluster:
         values = {"self": servers[site], "ports": PORTS | {"rsync": 6203}, "servers": servers, "reserve_percent": 0}
         for server in PORTS:
             text = render("server.conf.j2", server=server, **{f"object_store_{k}": v for k, v in values.items()})
-            (home / f"etc/swift/{server}.conf").write_text(text.replace("[DEFAULT]", "[DEFAULT]\nuser = root"))
+            (home / f"etc/swift/{server}.conf").write_text(text.replace("[DEFAULT]", OVERRIDES))
         (home / "etc/swift/swift.conf").write_text(render("swift.conf.j2", object_store_cluster="test"))
         settings = {"name": f"files-{site}", "servers": servers, "ports": PORTS, "databases": {}}
         (home / "etc/swift/store.json").write_text(json.dumps(settings | {"path": "/srv", "reserve_percent": 0}))

@@ -101,8 +101,9 @@ def test_without_approval_only_missing_files_come_back(cluster: Cluster, name: s
     store.put("changed", b"new")
     store.delete("missing")
 
-    cluster.restore(name, "put_back", at=at, under="", may_overwrite=False)
+    done = cluster.restore(name, "put_back", at=at, under="", may_overwrite=False)
 
+    assert done.get("files") == 1, done
     assert read_all(store) == {"changed": b"new", "missing": b"old"}
 
 
