@@ -12,7 +12,7 @@ from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.drills.runs import get_drills_directory, list_runs
 from dr_drills.evidence.isolated_failovers import read_isolated_failovers
 from dr_drills.evidence.journal.etcd_client import EtcdClient
-from dr_drills.evidence.journal.etcd_store import build_events_prefix, join_event_lines, parse_intact_events
+from dr_drills.evidence.journal.etcd_store import fetch_events
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.replication import HEADS_PREFIX, parse_run_id
 from govcloud.errors import GovcloudError, InputInvalid
@@ -54,9 +54,8 @@ def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallb
     """Yield the events of each run journal in etcd, skipping the runs named in `known`. Raises NoAnswer."""
     for run in map(parse_run_id, etcd.get_prefix(HEADS_PREFIX)):
         if run not in known:
-            prefix = build_events_prefix(run)
             try:
-                yield parse_intact_events(join_event_lines(etcd.get_prefix(prefix)), f"{etcd.name}:{prefix}")
+                yield fetch_events(etcd, run)
             except InputInvalid as error:
                 note(_describe_unreadable_run(error))
 

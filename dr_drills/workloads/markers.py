@@ -74,7 +74,7 @@ class MarkerTables:
 
         logins = BackgroundCalls({login: partial(log_in, login) for login in target.write_logins})
         hosts = {host.address: host.name for host in self.fleet.hosts}
-        reasons = [Text(f"{target.service}: no proxy leads to a primary", f"{target.service}：没有代理可访问主库")]
+        reasons = [Text(f"{target.service}: no proxy routes to a primary", f"{target.service}：没有代理可访问主库")]
         while finished := logins.take_next(None):
             login, error = finished
             if error is None:

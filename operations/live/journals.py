@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
-from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, build_events_prefix, join_event_lines
+from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, fetch_event_lines
 from dr_drills.evidence.journal.local import JOURNAL, LOCK
 from dr_drills.evidence.journal.lock_holder import DrillLockHolder
 from dr_drills.evidence.journal.replication import HEADS_PREFIX, parse_run_id
@@ -76,8 +76,7 @@ class JournalFollower:
             for head in etcd.get_prefix(HEADS_PREFIX):
                 name = parse_run_id(head)
                 if name not in self._remote or self._remote[name][0] != head.changed:
-                    lines = join_event_lines(etcd.get_prefix(build_events_prefix(name)))
-                    self._remote[name] = head.changed, RunRecord(read_intact_prefix(lines))
+                    self._remote[name] = head.changed, RunRecord(read_intact_prefix(fetch_event_lines(etcd, name)))
         finally:
             self._locked_run = holder.command.rpartition(" ")[2] if holder and not holder.is_dead else ""
         return len(self._remote)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from threading import Event
 
-from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
+from govcloud.adaptive_poller import AdaptivePoller
 from govcloud.console import WATCH_SECONDS
 from health.probes.http_client import ProbeClient
 from health.readings import Readings, probe_fleet

@@ -85,9 +85,6 @@ class EtcdJournalStore:
         """
         return read_etcd_head(self.quorum, self.run)
 
-    def lines(self) -> bytes:
-        return join_event_lines(self.quorum.get_prefix(build_events_prefix(self.run)))
-
     def write(self, events: Sequence[Event]) -> None:
         """Write events to etcd in atomic batches, each of which also updates the last-event record. Idempotent.
 
@@ -179,6 +176,16 @@ def read_etcd_head(etcd: EtcdClient, run: str) -> JournalHead | None:
     """
     entry = etcd.get_key(build_head_key(run))
     return parse_head(entry.text, f"{etcd.name}:{entry.key}") if entry else None
+
+
+def fetch_event_lines(etcd: EtcdClient, run: str) -> bytes:
+    """Return a run's journal in the format of its local file. Raises NoAnswer."""
+    return join_event_lines(etcd.get_prefix(build_events_prefix(run)))
+
+
+def fetch_events(etcd: EtcdClient, run: str) -> tuple[Event, ...]:
+    """Return a run's events. Raises NoAnswer, or InputInvalid if they are damaged."""
+    return parse_intact_events(fetch_event_lines(etcd, run), f"{etcd.name}:{build_events_prefix(run)}")
 
 
 def join_event_lines(entries: Iterable[EtcdKeyValue]) -> bytes:

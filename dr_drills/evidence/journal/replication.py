@@ -14,9 +14,8 @@ from dr_drills.evidence.journal.etcd_store import (
     LOCK_TTL_S,
     EtcdHeadDestination,
     EtcdJournalStore,
-    build_events_prefix,
+    fetch_events,
     is_head_in_chain,
-    parse_intact_events,
 )
 from dr_drills.evidence.journal.event import Event, EventKind, encode_events
 from dr_drills.evidence.journal.event_replicator import JournalSyncStatus
@@ -103,9 +102,7 @@ def sync_with_etcd(targets: ReplicationTargets, run: str, local_events: Sequence
     shared = EtcdJournalStore(targets.quorum, run, f"drill {run}", targets.ttl_s)
     try:
         shared.acquire_lock(targets.ttl_s + LOCK_GRACE_S if local_events else 0.0)
-        joined = merge_events(
-            local_events, parse_intact_events(shared.lines(), f"{shared.name}:{build_events_prefix(run)}")
-        )
+        joined = merge_events(local_events, fetch_events(targets.quorum, run))
         kept = _reconcile_etcd(shared, joined)
     except NoAnswer as error:
         return JournalSyncResult(shared, local_only, 0, JournalSyncStatus.UNREACHABLE, error.what, targets.copies)
@@ -154,8 +151,7 @@ def fetch_runs(etcd: EtcdClient, folder: Path, name: str = "") -> tuple[str, ...
     wanted = [run for run in map(parse_run_id, heads) if run == name] if name else select_unfinished_runs(heads)
     for run in wanted:
         if not (folder / run / JOURNAL).exists():
-            raw = b"".join(kept.text.encode() + b"\n" for kept in etcd.get_prefix(build_events_prefix(run)))
-            events = parse_intact_events(raw, f"{etcd.name}:{build_events_prefix(run)}")
+            events = fetch_events(etcd, run)
             if events:
                 (folder / run).mkdir(mode=0o700, parents=True, exist_ok=True)
                 write_text_atomically(folder / run / JOURNAL, encode_events(events).decode())

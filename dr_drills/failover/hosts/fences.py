@@ -9,9 +9,9 @@ from functools import partial
 from ipaddress import IPv4Network
 from typing import Any
 
-from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
 from dr_drills.failover.hosts.department_fences import DepartmentFences
 from dr_drills.failover.hosts.interfaces import CommandRunner, FenceStatus, FenceStatusBySite
+from govcloud.adaptive_poller import AdaptivePoller
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import Unknown
 from govcloud.text import Text

@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
-from dr_drills.failover.hosts.adaptive_poller import AdaptivePoller
 from dr_drills.failover.hosts.interfaces import SiteFencer
 from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
 from dr_drills.failover.observe.evidence import StepEvidence
 from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members
 from dr_drills.failover.observe.nodes import WalPositions, collect_wal_positions
 from dr_drills.failover.observe.services import PatroniCluster, find_databases
+from govcloud.adaptive_poller import AdaptivePoller
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.polling import poll
 from health.probes.credentials import ProbeCredentials

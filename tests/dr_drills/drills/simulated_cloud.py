@@ -116,7 +116,7 @@ class SimulatedCloud:
 
     def prepare(self) -> None:
         if not (self.truth.primary_of_city() or self.truth.dr_leads):
-            raise NoAnswer(Text("no way leads to a primary", "没有通往主库的途径"))
+            raise NoAnswer(Text("no proxy routes to a primary", "没有代理可访问主库"))
 
     def observe_services(self) -> Mapping[str, ClusterState]:
         return {SERVICE: self.truth.observe(self.controller_site)}

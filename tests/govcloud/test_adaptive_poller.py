@@ -8,7 +8,7 @@ from threading import Event, Timer
 
 import pytest
 
-from dr_drills.failover.hosts.adaptive_poller import MIN_TIMEOUT_S, AdaptivePoller
+from govcloud.adaptive_poller import MIN_TIMEOUT_S, AdaptivePoller
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
 
