@@ -38,7 +38,9 @@ def _build_database_clients(
         variants = ((ClientKind.WRITER, insert, target.write_logins), (ClientKind.READER, read, target.read_logins))
         for kind, statement, logins in variants:
             if logins:
-                pool = ConnectionPool(logins, credentials, writes=kind.writes, connect=engine.SESSION)
+                pool = ConnectionPool(
+                    logins, credentials, writes=kind.writes, connect=engine.SESSION, head_start_s=engine.HEAD_START_S
+                )
                 yield DatabaseClient(
                     f"{target.service}-{kind}-{target.site}", kind, target.service, pool, statement, sites
                 )

@@ -8,14 +8,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 from threading import Condition, Thread
 
-from dr_drills.workloads.session import DatabaseNotAccepting, DatabaseSession, Session, build_timeout_error
+from dr_drills.workloads.session import DatabaseNotAccepting, Session, build_timeout_error
 from govcloud.parallel import NoAnswer
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
 
 CANCEL_TIMEOUT_S, CONNECT_TIMEOUT_S = 0.2, 3.0
-HEAD_START_S = 0.5
-"""How long a connection may be in progress before another is started through the same proxy."""
 POOL_SIZE = 5
 """How many connections the pool opens after the first successful request.
 
@@ -44,6 +42,7 @@ class ConnectionPool:
     Concurrent requests connect through different proxies, so that one unreachable proxy does not block them all.
     Connections are opened in the background and serve whichever request is waiting. If each request opened its own and
     abandoned it on timeout, the logins would overload a busy server and prolong the outage that is being measured.
+    `head_start_s` is how long a connection may be in progress before another is started through the same proxy.
     """
 
     def __init__(
@@ -52,10 +51,11 @@ class ConnectionPool:
         credentials: ProbeCredentials,
         *,
         writes: bool,
-        connect: Callable[..., Session] = DatabaseSession,
+        connect: Callable[..., Session],
+        head_start_s: float,
     ) -> None:
         self._logins, self._credentials, self._writes, self._connect = tuple(logins), credentials, writes, connect
-        self._changed = Condition()
+        self._head_start_s, self._changed = head_start_s, Condition()
         self._idle: list[Session] = []
         self._latest: dict[DatabaseLogin, _ConnectAttempt] = {}
         self._preferred = self._logins[0]
@@ -104,7 +104,8 @@ class ConnectionPool:
         now_s = time.monotonic()
         for login in logins:
             if login not in self._latest or now_s >= self._latest[login].retry_at_s:
-                attempt = self._latest[login] = _ConnectAttempt(login, login == self._preferred, now_s + HEAD_START_S)
+                attempt = _ConnectAttempt(login, login == self._preferred, now_s + self._head_start_s)
+                self._latest[login] = attempt
                 Thread(target=self._run_attempt, args=(attempt,), daemon=True).start()
                 return attempt
         return self._latest[logins[0]]

@@ -30,7 +30,10 @@ def get_marker_table_name(run: str) -> str:
 
 
 def load_engine(target: DatabaseTarget) -> Any:
-    """Return the module of a target's kind, with `SESSION`, `READ_QUERY`, `build_marker_insert` and `MarkerTable`."""
+    """Return the module of a target's kind.
+
+    It has `SESSION`, `HEAD_START_S`, `READ_QUERY`, `build_marker_insert` and `MarkerTable`.
+    """
     return import_kind_module(__package__, target.kind)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
@@ -14,6 +15,8 @@ from health.probes.database import DatabaseLogin
 from health.probes.mysql import MISSING_OBJECTS, REJECTIONS, MysqlConnection, StatementFailed
 
 READ_QUERY = b"SELECT 1"
+HEAD_START_S = math.inf
+"""One login at a time through each proxy. An unfinished one occupies a connection that no account's limit covers."""
 
 
 class MysqlSession:

@@ -18,6 +18,7 @@ from health.probes.database import DatabaseLogin, open_connection
 from health.probes.service_probe import load_service_probe
 
 SESSION, READ_QUERY = DatabaseSession, b"SELECT host(inet_server_addr())"
+HEAD_START_S = 0.5
 CREATE_TABLE = sql.SQL("CREATE TABLE IF NOT EXISTS {} (marker text PRIMARY KEY, at timestamptz NOT NULL DEFAULT now())")
 DROP_TABLE = sql.SQL("DROP TABLE IF EXISTS {}")
 SELECT_MARKERS = sql.SQL("SELECT marker FROM {}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from threading import Event, Thread, Timer
@@ -11,6 +10,7 @@ from typing import Any, cast
 
 import pytest
 
+from dr_drills.workloads import mysql, postgresql
 from dr_drills.workloads.connection_pool import POOL_SIZE, ConnectionPool
 from dr_drills.workloads.session import DatabaseNotAccepting, DatabaseSession
 from govcloud.parallel import NoAnswer
@@ -59,8 +59,8 @@ class FakeProxies:
         return cast("DatabaseSession", FakeSession(login))
 
 
-def build_pool(proxies: FakeProxies) -> ConnectionPool:
-    return ConnectionPool(LOGINS, KEYS, writes=True, connect=cast("Callable[..., DatabaseSession]", proxies))
+def build_pool(proxies: FakeProxies, engine=postgresql) -> ConnectionPool:
+    return ConnectionPool(LOGINS, KEYS, writes=True, connect=proxies, head_start_s=engine.HEAD_START_S)
 
 
 def take(pool: ConnectionPool) -> Any:
@@ -158,10 +158,24 @@ def test_waiting_requests_share_slow_connections_and_do_not_abandon_them() -> No
     assert not take(pool).closed
 
 
+@pytest.mark.parametrize(("engine", "overlaps"), [(mysql, False), (postgresql, True)])
+def test_a_slow_mysql_server_gets_one_login_at_a_time_through_each_proxy(engine, overlaps) -> None:
+    """PostgreSQL's clients, which try again sooner, are the negative control."""
+    proxies, slow = FakeProxies(set()), Event()
+    pool, proxies.held = build_pool(proxies, engine), dict.fromkeys(LOGINS, slow)
+    for _ in range(4):
+        with pytest.raises(NoAnswer):
+            pool.acquire(time.monotonic() + 0.2)
+
+    assert bool(wait_until(lambda: len(proxies.dialled) > len(LOGINS), 0.5, 0.01)) == overlaps
+    slow.set()
+    assert not take(pool).closed
+
+
 def test_connection_that_opens_after_closing_is_closed() -> None:
     """It would otherwise hold one of the database's connections until the command ends."""
     session, slow = FakeSession(LOGINS[0]), Event()
-    pool = ConnectionPool(LOGINS, KEYS, writes=True, connect=lambda *_, **__: slow.wait(5) and session)
+    pool = build_pool(lambda *_, **__: slow.wait(5) and session)
     with pytest.raises(NoAnswer):
         pool.acquire(time.monotonic() + 0.2)
     pool.close()
