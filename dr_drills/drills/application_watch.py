@@ -102,7 +102,7 @@ class ApplicationWatch:
             self._clock.monotonic() < until_s
         ):
             self._clock.sleep(POLL_INTERVAL_S)
-        down = {client.name: self._find_last_failure(client) for client in pending}
+        down = {client.name: self._find_last_failure(client) for client in pending if not self._may_be_slow(client)}
         if down and self._runner:
             remarks = [f"{name} is not measured: {detail}" for name, detail in down.items()]
             self._log.write(EventKind.GATE, BASELINE_GATE, passed=True, down=down, remarks=remarks)
@@ -199,6 +199,11 @@ class ApplicationWatch:
         return (
             application.is_affected and application.skip_reason != EXCLUDED and not self._resolved.scenario.is_recovery
         )
+
+    def _may_be_slow(self, client: TransactionClient) -> bool:
+        """Return whether none of a client's requests has failed. A recovery does not wait for the first answer."""
+        attempts = self._list_attempts(client)
+        return all(one.acknowledged for one in attempts) if attempts else self._resolved.scenario.is_recovery
 
     def _explain_exclusion(self, failure: str | None, attempts: Sequence[Attempt]) -> Text | None:
         if failure is not None:

@@ -185,6 +185,18 @@ def test_application_that_is_already_down_is_not_measured(drill: Drill, resolved
     assert drill.report["events"][-1]["what"] == "pass"
 
 
+def test_slow_application_is_measured_in_a_real_operation(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The operation does not wait for its first answer, but no request has failed either."""
+    monkeypatch.setattr(application_watch, "RECOVERY_BASELINE_LIMIT_S", 0.0)
+    monkeypatch.setattr(application_watch, "RECOVERY_WAIT_S", 20.0)
+    drill.service.delay_s = 0.4
+
+    entry = drill.run(resolved=SWITCHOVER)
+
+    assert entry["not_measured"] is None
+    assert entry["records"]["lost"] == 0
+
+
 def test_affected_application_that_is_down_refuses_the_drill(drill: Drill) -> None:
     """No fault is injected, and the error names the way to exclude the application."""
     drill.service.down_until_s = math.inf
