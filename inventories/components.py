@@ -48,6 +48,7 @@ class Component(Enum):
 GROUP_COMPONENTS = (Component.MYSQL,)
 """The databases whose servers elect the primary among themselves, without Patroni and etcd."""
 DATABASE_COMPONENTS = (Component.PATRONI, *GROUP_COMPONENTS)
+CACHE_COMPONENTS = (Component.REDIS,)
 
 
 @dataclass(frozen=True)

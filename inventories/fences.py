@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from ipaddress import IPv4Network, collapse_addresses
 
 from inventories.hosts import HostRegistry
@@ -46,6 +46,14 @@ def site_networks(hosts: HostRegistry) -> dict[str, tuple[IPv4Network, ...]]:
     }
 
 
+def exclude_addresses(networks: Sequence[IPv4Network], addresses: Iterable[str]) -> list[IPv4Network]:
+    """Return the networks that cover all of `networks` but these addresses."""
+    left = list(networks)
+    for host in map(IPv4Network, addresses):
+        left = [part for one in left for part in (one.address_exclude(host) if host.subnet_of(one) else (one,))]
+    return left
+
+
 def fence_table_name(site: str) -> str:
     """Return the name of the nftables table that fences a site."""
     return FENCE_TABLE_PREFIX + site.replace("-", "_")
@@ -59,11 +67,11 @@ def render_fence_rules(site: str, networks: SiteNetworks) -> str:
     )
 
 
-def render_expiring_block(site: str, networks: SiteNetworks, seconds: int) -> str:
+def render_expiring_block(site: str, networks: Sequence[IPv4Network], seconds: int) -> str:
     """Return an `nft -f` script that blocks a site's traffic for `seconds`.
 
     The block expires by itself, so it does not count as fencing the site.
     """
-    elements = ", ".join(map(str, networks[site]))
+    elements = ", ".join(map(str, networks))
     blocked = f"  set blocked {{ type ipv4_addr; flags interval; timeout {seconds}s; elements = {{ {elements} }}; }}\n"
     return FENCE_TEMPLATE.format(table=fence_table_name(site), first=FENCE_PRIORITY, sets=blocked, networks="@blocked")

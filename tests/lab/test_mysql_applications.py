@@ -89,11 +89,15 @@ def ask_cache(city: ApplicationCity, site: str, *commands: str) -> list[str]:
     return city.run_on(f"{WIKI}-{site}-1", "python3", "-c", CACHE_CLIENT, *commands).splitlines()
 
 
-def find_cache_primary(city: ApplicationCity) -> str:
-    city.wait_until_healthy()
+def list_cache_primaries(city: ApplicationCity) -> list[str]:
     hosts = [host for host in city.read_fleet().hosts if host.kind == "redis"]
     statuses = {host.name: city.run_on(host.name, "python3", "-c", CACHE_STATUS, host.address) for host in hosts}
-    (primary,) = (name for name, status in statuses.items() if status == "True")
+    return [name for name, status in statuses.items() if status == "True"]
+
+
+def find_cache_primary(city: ApplicationCity) -> str:
+    city.wait_until_healthy()
+    (primary,) = list_cache_primaries(city)
     return primary
 
 
@@ -250,6 +254,9 @@ def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: Applicati
     query(city, ARCHIVE, "REPLACE INTO ledger VALUES ('written-at-dr')", site=-1)
     city.run("lab power on", "--site", "north", "--site", "south")
     city.run("lab up")
+    # The cache returns to the city by itself, while the city is still fenced.
+    assert wait_until(lambda: list_cache_primaries(city) in (["caches-north-1"], ["caches-south-1"]), 120, 2.0)
+    assert wait_until(lambda: ask_cache(city, "away", "SET fenced 1") == ["+OK"], 30, 1.0)
     assert_one_run_without_loss(create_operator(city, tmp_path / "back").recover(0, signed=True))
 
     assert wait_for_group(city) != "away"

@@ -3,6 +3,8 @@
 The department has root on such a host, so its output is not trusted as evidence of a fence. The rules only make the
 application drop its connections to a lost site sooner. They expire, so that a host that is unreachable when the fence
 is lifted does not block the site for ever.
+
+Caches stay reachable. They elect their primary regardless of fences, so it can be at a fenced site that has power.
 """
 
 from __future__ import annotations
@@ -16,8 +18,9 @@ from threading import Lock
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text, abbreviate_names
-from inventories.fences import SiteNetworks, render_expiring_block
-from inventories.fleet import Host
+from inventories.components import CACHE_COMPONENTS, Component
+from inventories.fences import SiteNetworks, exclude_addresses, render_expiring_block
+from inventories.fleet import Fleet
 
 BLOCK_DURATION_S = 600
 BLOCK_SCRIPT = 'printf %s "$1" | nft -f - && { ss -HK "$2" >/dev/null 2>&1 || :; }'
@@ -29,9 +32,10 @@ REMOVAL_WAIT_S = 1.5
 class DepartmentFences:
     """Adds and removes the firewall rules that block a lost site on application hosts, in background threads."""
 
-    def __init__(self, hosts: Sequence[Host], runner: CommandRunner, note: Callable[[Text], None]) -> None:
-        self._hosts, self._runner, self._note = hosts, runner, note
-        self._locks = {host.name: Lock() for host in hosts}
+    def __init__(self, fleet: Fleet, runner: CommandRunner, note: Callable[[Text], None]) -> None:
+        self._hosts, self._runner, self._note = fleet.running(Component.APPLICATION), runner, note
+        self._caches = [host.address for host in fleet.running(*CACHE_COMPONENTS)]
+        self._locks = {host.name: Lock() for host in self._hosts}
         self._latest: dict[str, Sequence[str]] = {}
         """The last command for the fence around each site."""
 
@@ -40,7 +44,7 @@ class DepartmentFences:
 
         `socket_filter` selects the established connections to close, in the syntax of `ss`.
         """
-        rules = render_expiring_block(site, networks, BLOCK_DURATION_S)
+        rules = render_expiring_block(site, exclude_addresses(networks[site], self._caches), BLOCK_DURATION_S)
         self._start_commands(site, ("sh", "-c", BLOCK_SCRIPT, "block", rules, socket_filter))
 
     @contextmanager

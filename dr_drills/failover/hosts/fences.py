@@ -68,7 +68,7 @@ class HostFirewallFencer:
     ) -> None:
         """`note` receives a warning if fence rules may remain on the host of a managed application."""
         self._places = fleet.running(*FENCING_COMPONENTS)
-        self._departments = DepartmentFences(fleet.running(Component.APPLICATION), hosts, note)
+        self._departments = DepartmentFences(fleet, hosts, note)
         self._hosts, self._networks = hosts, networks
         self.hosts = tuple(server.name for server in self._places)
         self.is_site_unreachable: Callable[[str], bool] = lambda _: False

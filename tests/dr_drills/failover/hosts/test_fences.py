@@ -6,7 +6,7 @@ import shutil
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -22,13 +22,22 @@ from govcloud.polling import wait_until
 from govcloud.text import Text
 from inventories.components import Component
 from inventories.fences import site_networks
+from inventories.hosts import build_host_registry
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
 from tests.inventories import application_clouds
+from tests.lab.mysql_city import TOPOLOGY as MYSQL_CITY
+from topology.addressing.addresses import plan_addresses
+from topology.load import load_cloud
 
 SITES = ("donghai", "anxi", "changle")
 MOUNT = 'mkdir -p /var/lib/govcloud; mount -t tmpfs own /var/lib/govcloud; exec "$@"'
 """Gives each host a private directory for its fence files, so that this machine's is not touched."""
+REACH = """
+ip link set lo up; ip address replace "$0" dev lo
+bash -c "echo >/dev/udp/$0/9" 2>/dev/null && echo yes || echo no
+"""
+"""Gives the host's own namespace an address, and prints whether the firewall lets a packet go there."""
 SERVE = (
     "unshare",
     "--net",
@@ -190,6 +199,24 @@ def test_managed_applications_host_stops_blocking_by_itself(
     assert wait_until(has_expired, 20.0, 0.1)
     assert hosts.run(host, ("find", "/var/lib/govcloud", "-type", "f"), 1) == ""
     assert set(fencer.read_fences()[lost].values()) == {True}
+
+
+def test_managed_application_still_reaches_a_cache_at_a_fenced_site(hosts: NamespaceHosts) -> None:
+    """The cache's primary can move there as soon as the site has power again."""
+    cloud = load_cloud(MYSQL_CITY)
+    registry = build_host_registry(cloud, plan_addresses(cloud))
+    fleet = build_fleet(registry)
+    client = replace(build_fleet(application_clouds.hosts()).running(Component.APPLICATION)[0], site="away")
+    fencer = HostFirewallFencer(replace(fleet, hosts=(*fleet.hosts, client)), hosts, site_networks(registry))
+
+    def can_reach(name: str) -> bool:
+        return hosts.run(client.name, ("sh", "-ec", REACH, fleet.get_host(name).address), 1).strip() == "yes"
+
+    assert can_reach("content-north-1")
+    fencer.fence("north")
+
+    assert wait_until(lambda: not can_reach("content-north-1"), 20.0, 0.05)
+    assert can_reach("caches-north-1")
 
 
 def test_fences_of_hosts_that_always_answer_slowly_become_known(monkeypatch: pytest.MonkeyPatch) -> None:
