@@ -116,6 +116,7 @@ class Cluster:
 
     def start(self, *sites: int) -> None:
         for site in sites:
+            self._get_mark(site).unlink(missing_ok=True)
             with (self.folder / f"{site}.log").open("a") as log:
                 command = self.build_command(site, "-c", SERVE)
                 self.processes[site] = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
@@ -154,13 +155,17 @@ class Cluster:
         return name
 
     def set_history(self, name: str, limit: int) -> None:
-        marks = [self.folder / f"{site}/run/govcloud-objects/history-percent" for site in range(3)]
+        marks = [self._get_mark(site) for site in range(3)]
         wait_for(lambda: all(mark.exists() for mark in marks))
         for mark in marks:
             mark.unlink(missing_ok=True)
         self.accounts["history"][name] = {"days": 14, "bytes": limit}
         self._write_accounts()
         wait_for(lambda: all(mark.exists() for mark in marks))
+
+    def _get_mark(self, site: int) -> Path:
+        """Return the file that a server writes after it has applied the accounts: at its start, and on a change."""
+        return self.folder / f"{site}/run/govcloud-objects/history-percent"
 
     def get_url(self, site: int, server: str = "proxy") -> str:
         return f"http://{self.addresses[site]}:{PORTS[server]}"
