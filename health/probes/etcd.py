@@ -61,8 +61,8 @@ def read_quota(web: ProbeClient, address: str) -> float | None:
             Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
             code="probe-http-error",
         )
-    samples = parse_samples(response.body.decode(errors="replace"))
-    return next((value for name, _, value in samples if name == "etcd_server_quota_backend_bytes"), None) or None
+    samples = parse_samples(response.body.decode(errors="replace"), "etcd_server_quota_backend_bytes")
+    return next((value for _, _, value in samples), None) or None
 
 
 def put(web: ProbeClient, address: str, key: str, value: str) -> None:

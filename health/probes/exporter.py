@@ -18,8 +18,13 @@ from health.probes.watches import WatchReading, parse_watch_metrics
 PORT = 9100
 ARCHIVE_QUEUE_METRIC = "govcloud_archive_queue_oldest_timestamp_seconds"
 LOST_WAL_METRIC = "govcloud_archive_lost_timestamp_seconds"
-SAMPLE_PATTERN = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$")
-LABEL_PATTERN = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
+ANY_METRIC = r"[a-zA-Z_:][\w:]*"
+HOST_METRICS = (
+    r"govcloud_(?!package_info)\w+|node_time_seconds|node_exporter_build_info|node_filesystem_avail_bytes"
+    "|node_scrape_collector_success|node_systemd_unit_state"
+)
+"""Only these are parsed, because parsing holds the interpreter's lock and so delays the dashboard's other threads."""
+LABEL_PATTERN = re.compile(r'(\w+)="([^"\\]*(?:\\.[^"\\]*)*)"')
 Sample = tuple[str, dict[str, str], float]
 
 
@@ -136,7 +141,7 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
 
     Clock skew is how far the host's time lies outside that interval. Raises NoAnswer if the page has no host time.
     """
-    samples = list(parse_samples(text))
+    samples = list(parse_samples(text, HOST_METRICS))
     clock = next((value for name, _, value in samples if name == "node_time_seconds"), math.nan)
     if math.isnan(clock):
         raise NoAnswer(
@@ -160,7 +165,7 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
         free,
         on_root,
         queued,
-        _parse_system_status(samples, clock),
+        _parse_system_status([*samples, *parse_samples(text, "govcloud_package_info")], clock),
         backup_budget=_parse_backup_budget(samples, clock),
         lost_wal=lost,
         failover=parse_agent_metrics(samples, clock),
@@ -172,15 +177,14 @@ def parse_host_metrics(text: str, now: float, started: float | None = None) -> H
     )
 
 
-def parse_samples(text: str) -> Iterator[Sample]:
-    """Yield (name, labels, value) for each sample in a Prometheus text page."""
-    for line in text.splitlines():
-        match = SAMPLE_PATTERN.match(line)
-        if match and not line.startswith("#"):
-            try:
-                yield match[1], dict(LABEL_PATTERN.findall(match[2] or "")), float(match[3])
-            except ValueError:
-                continue
+def parse_samples(text: str, name_pattern: str = ANY_METRIC) -> Iterator[Sample]:
+    """Yield (name, labels, value) for each sample in a Prometheus text page whose whole name matches the pattern."""
+    # A literal line break is found several times faster than `^`.
+    for name, labels, value in re.findall(rf"\n({name_pattern})(?:\{{(.*)\}})? (\S+)$", "\n" + text, re.MULTILINE):
+        try:
+            yield name, dict(LABEL_PATTERN.findall(labels)), float(value)
+        except ValueError:
+            continue
 
 
 def _parse_running_units(samples: list[Sample]) -> frozenset[str] | Unknown | None:
@@ -204,7 +208,8 @@ def _parse_running_units(samples: list[Sample]) -> frozenset[str] | Unknown | No
 
 def _parse_system_status(samples: list[Sample], clock: float) -> SystemStatus:
     def select(metric: str) -> list[tuple[dict[str, str], float]]:
-        return [(labels, value) for name, labels, value in samples if name == f"govcloud_{metric}"]
+        wanted = f"govcloud_{metric}"
+        return [(labels, value) for name, labels, value in samples if name == wanted]
 
     return SystemStatus(
         next((labels["release"] for labels, _ in select("release_info")), ""),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from govcloud.parallel import NoAnswer
-from health.probes.exporter import BackupAges, RoundTrip, parse_host_metrics
+from health.probes.exporter import BackupAges, RoundTrip, parse_host_metrics, parse_samples
 
 PAGE = """\
 # HELP node_time_seconds System time in seconds since epoch (1970).
@@ -35,6 +35,14 @@ def test_ages_are_computed_with_the_hosts_own_clock() -> None:
     assert reading.version == "1.5.0"
     assert reading.backups["db"] == BackupAges(full=1000, incremental=100, archived=10)
     assert reading.on_root
+
+
+def test_name_pattern_selects_whole_names_on_every_line() -> None:
+    """The first line counts, and so does a last line without a line break."""
+    page = 'up 1\n# up 2\nuptime 3\nbackup 4\nup{job="up 5"} 6'
+
+    assert list(parse_samples(page, "up|back")) == [("up", {}, 1), ("up", {"job": "up 5"}, 6)]
+    assert [value for _, _, value in parse_samples(page)] == [1, 3, 4, 6]
 
 
 def test_round_trip_without_a_reply_is_none() -> None:
