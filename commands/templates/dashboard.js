@@ -24,6 +24,8 @@ function markIfStale() {
 
 async function refresh() {
   const began = Date.now();
+  // The pause runs beside the request, so that a slow answer does not also delay the next one.
+  const pause = new Promise((resolve) => setTimeout(resolve, POLL_MS));
   const request = new AbortController();
   const timeout = setTimeout(() => request.abort(), STALE_MS);
   try {
@@ -41,7 +43,8 @@ async function refresh() {
   }
   clearTimeout(timeout);
   markIfStale();
-  setTimeout(refresh, POLL_MS);
+  await pause;
+  refresh();
 }
 
 setInterval(markIfStale, POLL_MS);

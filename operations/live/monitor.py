@@ -28,6 +28,8 @@ from topology.language.source import read_sources
 
 LIVE_INTERVAL_S, ETCD_INTERVAL_S, SLOW_INTERVAL_S = 1.0, 2.0, 30.0
 ROLE_TIMEOUT_S = SITE_CONNECT_TIMEOUT_S
+ROLE_CONNECT_TIMEOUT_S = 1.25
+"""A busy host's kernel still accepts a connection at once. This allows for one lost packet, resent after 1 s."""
 STALE_MARGIN_S = 4.0
 
 
@@ -97,5 +99,5 @@ class CloudMonitor:
         if target.fleet is None:
             return Readings()
         readers = [kind.role_reader for kind in load_service_checks() if kind.role_reader]
-        with closing(ProbeClient(target.keys, ROLE_TIMEOUT_S)) as client:
+        with closing(ProbeClient(target.keys, ROLE_TIMEOUT_S, ROLE_CONNECT_TIMEOUT_S)) as client:
             return probe_fleet(target.fleet, client, ROLE_TIMEOUT_S, self._role_caller, readers)
