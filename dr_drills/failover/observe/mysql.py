@@ -44,7 +44,10 @@ def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapsho
             )
             for site in fleet.sites
         },
-        nodes={site: _build_node(members.get(site), site in online, off.get(site, False)) for site in fleet.sites},
+        nodes={
+            site: _build_node(members.get(site), is_online=site in online, is_off=off.get(site, False))
+            for site in fleet.sites
+        },
         city=city,
         dr=dr,
         holder=serving if serving in city else NO_SITE,
@@ -68,7 +71,7 @@ def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapsho
     )
 
 
-def _build_node(member: MemberStatus | None, is_online: bool, is_off: bool) -> ObservedNode:  # noqa: FBT001 - both are observations
+def _build_node(member: MemberStatus | None, *, is_online: bool, is_off: bool) -> ObservedNode:
     if is_off:
         return ObservedNode(NodeRole.STOPPED, Tristate.NO, Tristate.UNKNOWN)
     if member is None:
