@@ -67,8 +67,8 @@ def test_page_shows_a_site_cut_and_the_new_primary_within_five_seconds(stage: De
     """No drill runs: with its clients too, two cores are overloaded and the delays would measure the machine."""
     injector = LabInjector(stage.cloud, stage.layout)
     page.evaluate(RECORD_SIGNS, SIGNS)
-    injector.inject("cut", "site", "north")
     try:
+        injector.inject("cut", "site", "north")
         cut_at = time.time()
         promoted_at = wait_for_promotion(stage, "records-south-1")
         for sign in SIGNS.values():
@@ -87,7 +87,7 @@ def test_page_shows_a_site_cut_and_the_new_primary_within_five_seconds(stage: De
 
 @pytest.mark.extended
 def test_page_shows_the_outage_during_a_drill_and_then_its_report(stage: DeployedCity, page: Page) -> None:
-    """The report has the drill's own verdict, which is `unknown` if the machine was too busy for the test clients."""
+    """Two slow cores may not be enough: the drill is inconclusive if its clients wait for a processor."""
     options = ("site-network-loss-unattended", "--site", "north", "--json")
     drill = stage.govcloud.start("drill", "run", stage.path, *options)
     try:
@@ -97,6 +97,7 @@ def test_page_shows_the_outage_during_a_drill_and_then_its_report(stage: Deploye
     finally:
         ended = drill.wait(600.0)
 
-    assert ended.document["verdict"] in {"pass", "unknown"}, ended.text
+    assert ended.code == 0, ended.text
+    page.wait_for_selector("#verdict.pass")
     page.click(f"#reports a[href$='{Path(ended.document['folder']).name}']")
-    page.wait_for_selector(f".stamp.{ended.document['verdict']}")
+    page.wait_for_selector(".stamp.pass")
