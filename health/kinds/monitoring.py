@@ -217,7 +217,7 @@ class _WebhookTest:
     def _count_delivered(self, host: Host) -> float:
         signs = {"alertmanager_notification_requests_total": 1, "alertmanager_notification_requests_failed_total": -1}
         response = _require_ok(self.web.get(f"https://{host.address}:{ALERTMANAGER}/metrics"))
-        return sum(signs[name] * value for name, _, value in parse_samples(response.body.decode()) if name in signs)
+        return sum(signs[name] * value for name, _, value in parse_samples(response.body.decode(), "|".join(signs)))
 
 
 RULES = (

@@ -23,7 +23,10 @@ HOST_METRICS = (
     r"govcloud_(?!package_info)\w+|node_time_seconds|node_exporter_build_info|node_filesystem_avail_bytes"
     "|node_scrape_collector_success|node_systemd_unit_state"
 )
-"""Only these are parsed, because parsing holds the interpreter's lock and so delays the dashboard's other threads."""
+"""Unused metrics are skipped, because parsing holds the interpreter's lock and delays the dashboard's other threads.
+
+The hundreds of package samples are parsed separately, so that each search for another metric does not pass over them.
+"""
 LABEL_PATTERN = re.compile(r'(\w+)="([^"\\]*(?:\\.[^"\\]*)*)"')
 Sample = tuple[str, dict[str, str], float]
 
