@@ -108,9 +108,19 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
     Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
     configuration succeeded completely. With `build.departments`, `hosts.limit` defaults to their services.
     """
-    from stacks.rollout.deploy import deploy as build_cloud
+    from stacks.rollout.joining import warn_of_stale_replicas
 
     maintenance = Maintenance(path, terminal, yes=build.yes)
+    report = _run_phases(maintenance, build, hosts)
+    if maintenance.workspace and report.exit_code != Interrupted.exit_code:
+        warn_of_stale_replicas(maintenance.workspace.home, terminal.note)
+    return report
+
+
+def _run_phases(maintenance: Maintenance, build: RunOptions, hosts: HostOptions) -> DeployReport:
+    from stacks.rollout.deploy import deploy as build_cloud
+
+    path, terminal = maintenance.path, maintenance.terminal
     removed = maintenance.prune(build, retire_data=hosts.retire_data)
     services = _list_selected_services(path, build)
     hosts = replace(hosts, limit=hosts.limit or services or ())
@@ -124,6 +134,7 @@ def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTe
         turn=maintenance.select_next_server,
         prepare=partial(maintenance.prepare, services=services),
         on_hosts_built=phase.run_during_build if should_configure else None,
+        confirms_later=should_configure and not build.yes,
     )
     report = DeployReport(built, phase.report, removed=removed)
     if not should_configure or built.exit_code == Interrupted.exit_code:
@@ -178,13 +189,17 @@ class _ConfigurePhase:
     def finish(self, built: RunReport) -> tuple[ConfigureOptions, ConfigureReport]:
         """Configure the hosts unless that happened during the build, and return the options used and the report."""
         from playbooks.controller.configure import configure
+        from stacks.rollout.deployed_topology import lock_and_save_topology
 
         if isinstance(self._result, GovcloudError):
             raise self._result
         if self._result:
             return self._result
         options = replace(self._build_options(built.cloud, is_confirmed=bool(built.ended)), again=built.waiting)
-        return options, configure(self._maintenance.path, options, self._maintenance.terminal)
+        report = configure(self._maintenance.path, options, self._maintenance.terminal)
+        if self._maintenance.workspace and not options.yes:  # the user has only now confirmed the topology
+            lock_and_save_topology(self._maintenance.workspace, self._maintenance.terminal.note)
+        return options, report
 
     def _build_options(self, cloud: str, *, is_confirmed: bool) -> ConfigureOptions:
         """Inspect the running hosts. A user who has confirmed the build is not asked again."""
@@ -238,6 +253,7 @@ class Maintenance:
     path: Path
     terminal: DeployTerminal
     yes: bool = False
+    workspace: Workspace | None = None  # the topology being deployed, once it has passed the gate
 
     def require_deployable(self, retire_data: frozenset[str], workspace: Workspace) -> None:
         """Raise GateRefused if the deployment would drop application data or fails the preflight checks.
@@ -254,6 +270,7 @@ class Maintenance:
             subject, outcome = f"{change.data.name} ({change.data.application})", OUTCOME_DESCRIPTIONS[change.outcome]
             self.terminal.note(Text(f"{subject} will be {outcome.en}", f"{subject} 将{outcome.zh}"))
         require_deployable(workspace)
+        self.workspace = workspace
 
     def plan_data(self, retire_data: frozenset[str]) -> DataPlan:
         """Return what a deployment would do with the existing databases and S3 accounts of the applications."""

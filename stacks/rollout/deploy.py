@@ -19,8 +19,8 @@ from stacks.image_files import image_hashes
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
 from stacks.rollout.build_lock import lock_for_build
+from stacks.rollout.deployed_topology import read_manifest, save_deployed_topology
 from stacks.rollout.hosts_first import build_hosts_first
-from stacks.rollout.joining import share_topology
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport, StackPlan, StackStatus, plan_refusals
@@ -58,6 +58,10 @@ def preview(
         _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
         raise_if_interrupted(stop)
+        # Older releases kept no copy of the topology, and `plan` is the command that first fills a new backend.
+        is_deployed = bool(report.stacks) and not (report.stacks_to_run or report.failed_stacks)
+        if is_deployed and not read_manifest(workspace.home.folder).source:
+            save_deployed_topology(workspace, terminal.note)
         return report
 
 
@@ -70,12 +74,15 @@ def deploy(
     turn: NextServerSelector = select_first_server,
     prepare: Callable[[str], None] = lambda _: None,
     on_hosts_built: Callable[[Event, PushState], None] | None = None,
+    *,
+    confirms_later: bool = False,
 ) -> RunReport:
     """Build every stack that changed and return the run report.
 
     Servers that must restart do so one at a time, in the order that `turn` selects. `prepare` is called with the
     cloud's name after the plan is confirmed and before anything is built, if the whole cloud is locked.
     `on_hosts_built` may be called once, with the lock held, while the departments without hosts are still being built.
+    With `confirms_later`, a topology that changes no stack is not saved as deployed; the caller does that.
 
     Raises:
         TopologyInvalid: the topology has errors.
@@ -92,8 +99,12 @@ def deploy(
         raise_if_interrupted(stop)
         _raise_if_refused(plan, terminal)
         gate(workspace)
+        pause_sync = site_lease.pause_sync if site_lease else nullcontext
         if not (jobs := select_jobs(plan, options)):
             _upgrade_ledger(workspace)
+            if not confirms_later:
+                with pause_sync():
+                    save_deployed_topology(workspace, terminal.note)
             return build_run_report(workspace, plan, [], stop, started_at, backends)
         if site_lease and plan.is_disruptive:  # two machines must not stop replicas of one service at the same time
             site_lease.extend_to_cloud()
@@ -101,8 +112,8 @@ def deploy(
         _confirm(plan, options, terminal)
         _refuse_changed_inputs(workspace)
         ledger.write_ledger(ledger.ledger_path(source), workspace.addresses.ledger)
-        with site_lease.pause_sync() if site_lease else nullcontext():
-            share_topology(workspace)
+        with pause_sync():
+            save_deployed_topology(workspace, terminal.note)
         if plan.is_disruptive or not site_lease:
             prepare(plan.cloud)
         board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
