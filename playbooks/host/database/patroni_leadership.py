@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from typing import Any
 
 DECIDING_KEYS = ("sync", "promotion", "failover", "config")
+REVERTED_TAG = "govcloud_reverted"
+"""The Patroni tag with which a node says that it lacks WAL that it once had, or that a peer has."""
 Message = dict[str, Any]
 """A message of etcd's JSON gateway."""
 
@@ -38,19 +40,16 @@ class LeaderCandidate:
     role: str
     read_timeline: Callable[[], int | None]
 
+    @property
+    def values(self) -> dict[str, str]:
+        return {name: value for name, (value, _) in self.keys.items()}
+
     def parse_key(self, name: str) -> dict[str, Any]:
-        try:
-            return dict(json.loads(self.keys[name][0]))
-        except (KeyError, ValueError, TypeError):
-            return {}
+        return _parse_key(self.values, name)
 
     @property
     def synchronous_members(self) -> list[str]:
-        """The nodes that have every acknowledged write; empty if the cluster does not track them."""
-        sync = self.parse_key("sync")
-        if not (self.parse_key("config").get("synchronous_mode") and sync.get("leader")):
-            return []
-        return [sync["leader"], *filter(None, map(str.strip, (sync.get("sync_standby") or "").split(",")))]
+        return _list_synchronous_members(self.values)
 
     def find_refusal(self) -> str:
         """Return why this node may not take the leader key, or an empty string if it may."""
@@ -104,6 +103,42 @@ class LeaderCandidate:
             nested, refusal = self.guard_transaction(transaction["failure"][0]["request_txn"])
             guarded["failure"] = [{"request_txn": nested}]
         return guarded, refusal
+
+
+def is_reverted(values: Mapping[str, str], name: str) -> bool:
+    """Return whether the guard keeps a node from leading because it came back older. Only a forced failover lifts that.
+
+    `values` are the cluster's keys in etcd. The node publishes its own verdict there, because that depends on its WAL
+    files, and because a host with an earlier guard refuses nothing.
+    """
+    return bool(_parse_key(values, f"members/{name}").get("tags", {}).get(REVERTED_TAG))
+
+
+def is_successor(values: Mapping[str, str], name: str) -> bool:
+    """Return whether a node may lead although `sync` does not name it: all that it names came back older than it."""
+
+    def get_position(member: str) -> tuple[int, int]:
+        record = _parse_key(values, f"members/{member}")
+        return record.get("timeline", 0), record.get("xlog_location", 0)
+
+    members, own = _list_synchronous_members(values), get_position(name)
+    are_older = all(is_reverted(values, one) and all(get_position(one)) and get_position(one) < own for one in members)
+    return bool(members) and are_older and not is_reverted(values, name)
+
+
+def _parse_key(values: Mapping[str, str], name: str) -> dict[str, Any]:
+    try:
+        return dict(json.loads(values[name]))
+    except (KeyError, ValueError, TypeError):
+        return {}
+
+
+def _list_synchronous_members(values: Mapping[str, str]) -> list[str]:
+    """Return the nodes that received every acknowledged write, the primary first; none if that is not tracked."""
+    sync = _parse_key(values, "sync")
+    if not (_parse_key(values, "config").get("synchronous_mode") and sync.get("leader")):
+        return []
+    return [sync["leader"], *filter(None, map(str.strip, (sync.get("sync_standby") or "").split(",")))]
 
 
 def get_written_key(transaction: Message, prefix: str) -> str:
