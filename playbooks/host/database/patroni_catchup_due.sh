@@ -9,7 +9,7 @@ WHERE CASE WHEN pg_is_in_recovery() THEN receiver IS NOT NULL
 set -- /usr/lib/postgresql/*/bin/psql
 cd / || exit 0
 server=$(timeout 10 setpriv --reuid=postgres --regid=postgres --clear-groups "$1" -qAtXc "$steady" postgres 2>/dev/null)
-markers=$(ls -A /var/lib/postgresql/*/ /run/patroni /run/govcloud-catchup-stopped 2>/dev/null)
+markers=$(ls -A /var/lib/postgresql/*/ /var/lib/postgresql/diverged/*/reviewed /run/patroni /run/govcloud-catchup-stopped 2>/dev/null)
 state="$server $markers $(($(date +%s) / 120))"
 if [ -n "$server" ] && [ "$state" = "$(cat "$last" 2>/dev/null)" ]; then exit 1; fi
 printf '%s' "$state" >"$last"

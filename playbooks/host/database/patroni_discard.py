@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.database.patroni_diverged import MANIFEST, SaveError, StoppedServer, answer_request
+from playbooks.host.database.patroni_diverged import MANIFEST, SaveError, StoppedServer, answer_request, measure_space
 from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_wal import (
     ALONE_FOLDER,
@@ -150,7 +150,7 @@ def retry_refused_rewind(node: PatroniNode, *, is_waiting: bool) -> None:
 
 
 def list_metrics() -> Iterator[str]:
-    for copy in sorted(marker.parent for marker in FOLDER.glob("timeline-*/automatic")):
+    for copy in sorted(marker.parent for marker in FOLDER.glob(f"timeline-*/{MANIFEST}")):
         if not (copy / "reviewed").exists():
             count = int(json.loads((copy / MANIFEST).read_text())["transactions"])
             yield f"govcloud_diverged_transactions{{path={json.dumps(str(copy))}}} {count}\n"
@@ -158,7 +158,13 @@ def list_metrics() -> Iterator[str]:
         yield f'govcloud_rewind_refused{{reason="{"no-space" if "needed" in refusal else "save-failed"}"}} 1\n'
 
 
+def list_space_metrics() -> Iterator[str]:
+    with suppress(SaveError):  # There is no data directory.
+        needed, free = measure_space(DATA, FOLDER)
+        yield f"govcloud_diverged_space_needed_bytes {needed}\ngovcloud_diverged_space_free_bytes {free}\n"
+
+
 def publish_metrics() -> None:
     with suppress(OSError):  # The previous metrics stay if the volume cannot be read.
-        METRICS.with_suffix(".new").write_text("".join(list_metrics()))
+        METRICS.with_suffix(".new").write_text("".join([*list_metrics(), *list_space_metrics()]))
         METRICS.with_suffix(".new").replace(METRICS)

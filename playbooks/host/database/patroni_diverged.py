@@ -99,6 +99,16 @@ def fingerprint_wal(segment: Path, end: int, size: int) -> dict[str, Any]:
     return {"end": end, "file": segment.name, "length": length, "sha256": digest}
 
 
+def measure_space(data: Path, folder: Path) -> tuple[int, int]:
+    """Return the bytes that saving a copy of `data` in `folder` needs, and the bytes that are free there."""
+    # du fails if a running server removes a file meanwhile, but it still prints the total.
+    done = subprocess.run(["du", "-sbL", data], capture_output=True, text=True, timeout=COMMAND_TIMEOUT_S, check=False)
+    if not done.stdout:
+        raise SaveError(done.stderr.strip()[-400:])
+    free = shutil.disk_usage(folder if folder.exists() else folder.parent).free
+    return int(done.stdout.split()[0]) + RESERVED_BYTES, free
+
+
 @dataclass
 class StoppedServer:
     """A stopped PostgreSQL server: its data directory and the directory of its binaries.
@@ -211,9 +221,9 @@ class StoppedServer:
         """
         draft = target.parent / "incomplete"
         shutil.rmtree(draft, ignore_errors=True)
-        size = int(self.run("du", "-sbL", self.data).stdout.split()[0])
-        if (free := shutil.disk_usage(target.parent).free) < size + RESERVED_BYTES:
-            raise SaveError("not enough free space", needed=size + RESERVED_BYTES, free=free)
+        needed, free = measure_space(self.data, target.parent)
+        if free < needed:
+            raise SaveError("not enough free space", needed=needed, free=free)
         draft.mkdir(mode=0o700)
         try:
             # Links are followed: a link to a tablespace would let the copy's recovery write to the original.
@@ -223,7 +233,7 @@ class StoppedServer:
         except SaveError:
             shutil.rmtree(draft)
             raise
-        saved = {**counted, "path": str(target), "size_bytes": size}
+        saved = {**counted, "path": str(target), "size_bytes": needed - RESERVED_BYTES}
         (draft / "query").write_text(QUERY_SCRIPT.format(bin=self.programs))
         (draft / "query").chmod(0o700)
         (draft / MANIFEST).write_text(json.dumps(saved))

@@ -22,12 +22,17 @@ def list_due(server, folder):
 
 
 def test_run_is_due_after_a_change_and_while_replication_is_broken(tmp_path):
-    """A new marker file counts as a change."""
+    """A new marker file, a saved copy and its review each count as a change."""
     (tmp_path / "15").mkdir()
     with replicated_pair() as (primary, replica):
         wait_for(replica, "SELECT status = 'streaming' FROM pg_stat_wal_receiver")
         assert list_due(primary, tmp_path) == list_due(replica, tmp_path) == [True, False]
         (tmp_path / "15/rewind-failed").touch()
+        assert list_due(replica, tmp_path) == [True, False]
+
+        (tmp_path / "diverged/timeline-2").mkdir(parents=True)
+        assert list_due(replica, tmp_path) == [True, False]
+        (tmp_path / "diverged/timeline-2/reviewed").touch()
         assert list_due(replica, tmp_path) == [True, False]
 
         replica.stop()

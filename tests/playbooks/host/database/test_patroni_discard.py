@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from playbooks.host.database.patroni_wal import LOSSLESS_FOLDER
@@ -52,9 +54,21 @@ def test_rewind_is_refused_until_there_is_space_for_the_copy(diverged) -> None:
     assert rewind(old, new) == 0
     (copy,) = old.root.glob("diverged/timeline-*")
     assert run_as_postgres(copy / "query", "-Atc", "TABLE acknowledged").stdout == "7\n"
+    (copy / "automatic").unlink()  # A recovery plan's copy has no such file.
     assert run_python(old, METRICS).stdout == f'govcloud_diverged_transactions{{path="{copy}"}} 1\n'
     (copy / "reviewed").touch()
     assert not run_python(old, METRICS).stdout
+
+
+def test_space_metrics_predict_the_refusal(diverged) -> None:
+    old, new = diverged
+    metrics = run_python(old, FULL_VOLUME + "print(*discard.list_space_metrics())").stdout.split()
+
+    assert rewind(old, new, FULL_VOLUME) == 1
+    refusal = json.loads((old.root / "diverged/.refused").read_text())
+    assert metrics[:2] == ["govcloud_diverged_space_needed_bytes", str(refusal["needed"])]
+    assert metrics[2] == "govcloud_diverged_space_free_bytes"
+    assert int(metrics[3]) == pytest.approx(refusal["free"], rel=0.2)
 
 
 def test_rewind_after_a_synchronous_failover_needs_no_copy(diverged) -> None:
