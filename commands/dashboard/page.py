@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from commands.dashboard.outage_rows import format_span, group_outages
 from commands.drill.events import format_event
 from commands.pages import load_page_templates
 from commands.status.summary import APPLICATION_LABELS, HEALTH_LABELS, sort_applications, summarize_status
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from health.status.cloud import CloudStatus
     from health.status.report import EvaluatedApplication, HealthReport
     from operations.live.monitor import CloudMonitor
+    from operations.live.outages import Outage
     from operations.live.progress import RunProgress
     from topology.model import Cloud
 
@@ -41,16 +43,20 @@ def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
 
     cloud, status, history = monitor.target.workspace.cloud, monitor.status.value, monitor.history.value
     wanted, runs = search.strip().casefold(), history.runs.values() if history else ()
-    progress = next(iter(monitor.progress.value or ()), None)
+    progress, outages = _choose_focus(next(iter(monitor.progress.value or ()), None), monitor.tracker.outages)
+    now = datetime.now(UTC)
     context = {
         "lang": lang,
         "search": search,
         "cloud": cloud,
         "topology": shlex.quote(str(monitor.path)),
         "is_stale": status is None or monitor.is_stale,
-        "observed": datetime.now(UTC) - timedelta(seconds=monitor.status.age_s),
+        "now": now,
+        "observed": now - timedelta(seconds=monitor.status.age_s),
         "notices": list(_list_notices(monitor)),
         "status": status,
+        "outages": group_outages(outages),
+        "saved_writes": monitor.saved_writes,
         "progress": progress,
         "rehearsals": history.rehearsals if history else None,
         "runs": [run for run in runs if wanted in " ".join((run.name, *run.title)).casefold()],
@@ -61,12 +67,32 @@ def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
         "axis": (timeline.WIDTH, timeline.LABEL_COLUMN_WIDTH),
         "local": partial(to_local_time, cloud),
         "format_event": format_event,
+        "format_span": format_span,
     }
     if status:
-        context |= {"summary": summarize_status(status, monitor.path), **_describe_status(cloud, status, wanted)}
+        summary, saved_rules = (
+            summarize_status(status, monitor.path),
+            {one.finding.rule for one in monitor.saved_writes},
+        )
+        problems = [one for one in summary.problems if one.rule not in saved_rules]
+        context |= {"summary": summary, "problems": problems, **_describe_status(cloud, status, wanted)}
     if progress:
         context |= _describe_progress(progress)
     return load_page_templates().get_template("dashboard.html").render(context)
+
+
+def _choose_focus(
+    progress: RunProgress | None, outages: Sequence[Outage]
+) -> tuple[RunProgress | None, Sequence[Outage]]:
+    """Return the run and the outages to show, without a run that is over or the outages that a drill is causing."""
+    if progress is None or not outages:
+        return progress, outages
+    run, record = progress.run, progress.run.record
+    if run.is_running and not run.is_incident and record.fault_t is not None:
+        disrupted_at = datetime.fromisoformat(record.events[0].at) + timedelta(seconds=record.fault_t)
+        return progress, [one for one in outages if one.since < disrupted_at]
+    is_attempt = run.is_incident and run.last_event_at >= min(one.served_at or one.since for one in outages)
+    return progress if run.is_open or is_attempt else None, outages
 
 
 def _list_notices(monitor: CloudMonitor) -> Iterator[Text]:
@@ -141,7 +167,6 @@ def _build_map(cloud: Cloud, status: CloudStatus) -> SiteMap:
 
 
 def _describe_progress(progress: RunProgress) -> dict[str, Any]:
-    from dr_drills.drills.history import list_unhealed_faults
     from dr_drills.evidence.report.timeline import build_timeline_panels
 
     record = progress.run.record
@@ -156,4 +181,4 @@ def _describe_progress(progress: RunProgress) -> dict[str, Any]:
             ],
         }
     )
-    return {"panel": panel, "active_faults": list_unhealed_faults(record.events)}
+    return {"panel": panel}

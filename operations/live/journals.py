@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import socket
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
+from dr_drills.drills.history import list_unhealed_faults
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, fetch_event_lines
@@ -30,6 +32,20 @@ class FollowedRun(NamedTuple):
     record: RunRecord
     folder: Path | None
     is_running: bool
+
+    @property
+    def is_incident(self) -> bool:
+        """Whether it recovers from a real failure."""
+        return "incident" in self.record.facts
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it has not ended, or may have left a fault active."""
+        return not self.record.ended or bool(list_unhealed_faults(self.record.events))
+
+    @property
+    def last_event_at(self) -> datetime:
+        return datetime.fromisoformat(self.record.events[-1].at)
 
     @property
     def title(self) -> Text:

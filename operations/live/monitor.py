@@ -7,6 +7,7 @@ import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from threading import Event
 
@@ -18,8 +19,10 @@ from health.service_checks import load_service_checks
 from health.status.cloud import CloudStatus, StatusTarget, load_status_target
 from operations.live.history import HistoryReader
 from operations.live.journals import JournalFollower
+from operations.live.outages import OutageTracker, list_availability
 from operations.live.poller import Poller
 from operations.live.progress import ProgressReader
+from operations.live.saved_writes import SavedWrites, update_saved_writes
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, cloud_budget
 from stacks.rollout.status import StatusReport, workspace_status
 from stacks.rollout.workspace import open_workspace
@@ -42,6 +45,8 @@ class CloudMonitor:
         self.target = load_status_target(open_workspace(path, os.environ))
         # It stops waiting for a lost primary after one round, so the successor is shown without that delay.
         self._role_caller = AdaptivePoller(ROLE_TIMEOUT_S)
+        self.tracker = OutageTracker()
+        self.saved_writes: tuple[SavedWrites, ...] = ()
         journals, progress, history = JournalFollower(), ProgressReader(), HistoryReader()
         self.topology = Poller(self._reload_target, SLOW_INTERVAL_S)
         self.sites = Poller(self._query_sites, SLOW_INTERVAL_S)
@@ -90,10 +95,16 @@ class CloudMonitor:
     def _evaluate_with_current_roles(self) -> CloudStatus | None:
         if self.probes.value is None or self.sites.value is None:
             return None
+        began = datetime.now(UTC) - timedelta(seconds=self.probes.age_s)
         roles = self._probe_roles(self.probes.value[0])
         target, readings = self.probes.value
         newer = {reader: {**readings.of(reader), **results} for reader, results in roles.responses.items()}
-        return target.evaluate(self.sites.value, replace(readings, responses={**readings.responses, **newer}))
+        readings = replace(readings, responses={**readings.responses, **newer})
+        status = target.evaluate(self.sites.value, readings)
+        if target.fleet and status.services:
+            self.tracker.record(list_availability(target.fleet, readings, status.services), began, datetime.now(UTC))
+            self.saved_writes = update_saved_writes(self.saved_writes, status.services)
+        return status
 
     def _probe_roles(self, target: StatusTarget) -> Readings:
         if target.fleet is None:

@@ -8,7 +8,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.history import list_unhealed_faults
 from dr_drills.evidence.report.client_lanes import (
     MAX_APPLICATION_GAP_S,
     MAX_ATTEMPT_GAP_S,
@@ -73,8 +72,8 @@ class ProgressReader:
         if not runs:
             return ()
         run, record = runs[-1], runs[-1].record
-        idle_s = max(0.0, (datetime.now(UTC) - datetime.fromisoformat(record.events[-1].at)).total_seconds())
-        if record.ended and idle_s > SHOWN_AFTER_END_S and not list_unhealed_faults(record.events):
+        idle_s = max(0.0, (datetime.now(UTC) - run.last_event_at).total_seconds())
+        if idle_s > SHOWN_AFTER_END_S and not run.is_open:
             return ()
         if run.folder != self._folder:
             self._folder, self._offsets, self._lanes = run.folder, {}, {}

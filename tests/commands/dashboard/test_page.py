@@ -3,16 +3,28 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from commands.dashboard.page import render_dashboard
 from dr_drills.drills.runs import get_drills_directory
 from govcloud.locks import hold_cloud_lock
+from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
 from tests.dr_drills import city
+from tests.dr_drills.evidence.report import runs
 from tests.dr_drills.evidence.report.folders import write_run
 from tests.dr_drills.evidence.report.runs import attempts, site_lost
+
+NO_PRIMARY = city.swapped(read_patroni, {city.PRIMARY: city.SHUT})
+
+
+@pytest.fixture
+def just_now(monkeypatch):
+    """The synthetic runs began five minutes ago."""
+    monkeypatch.setattr(runs, "START", datetime.now(UTC) - timedelta(minutes=5))
 
 
 def render_part(monitor, name, search=""):
@@ -82,3 +94,59 @@ def test_run_without_a_controller_shows_how_to_end_it(monitor):
 
     monitor.observe(city.dark("donghai"))
     assert "govcloud drill heal" in render_part(monitor, "run-state")
+
+
+def test_outage_replaces_the_finished_drill_and_says_what_to_run(monitor, just_now):
+    """The drill shows its age before, and stays in the list of reports."""
+    write_run(get_drills_directory(monitor.target.workspace.home) / "old", site_lost(), attempts())
+    monitor.observe(city.well())
+    assert "3 min ago" in render_part(monitor, "run-state")
+    assert "rows lost: 0" in render_part(monitor, "timeline")
+    assert "<h2>" not in render_part(monitor, "outages")
+
+    monitor.observe(NO_PRIMARY)
+
+    assert re.search(r'class="fail".*citizen-db.*began between', render_part(monitor, "outages"), re.DOTALL)
+    assert "govcloud recover" in render_part(monitor, "outage-action")
+    assert not re.search("PASS|rows lost", render_part(monitor, "run-state") + render_part(monitor, "timeline"))
+    assert "reports/old" in render_part(monitor, "reports")
+
+
+def test_city_that_was_silent_from_the_start_is_unknown_for_at_least_some_time(monitor):
+    """It is neither called down nor given a start, in either language."""
+    monitor.observe(city.dark("donghai", "anxi"))
+
+    panel = render_part(monitor, "outages")
+    assert re.search(r'class="unknown".*at least.*citizen-db', panel, re.DOTALL)
+    assert not re.search("chip down|between", panel)
+    assert "至少" in render_dashboard(monitor, "zh", "")
+
+
+@pytest.mark.parametrize(("fault_in_s", "is_shown"), [(-300, False), (300, True)])
+def test_running_drill_explains_only_an_outage_after_its_fault(monitor, monkeypatch, fault_in_s, is_shown):
+    """A drill that nobody runs any more explains none."""
+    monkeypatch.setattr(runs, "START", datetime.now(UTC) + timedelta(seconds=fault_in_s - runs.FAULT_T))
+    folder = write_run(
+        get_drills_directory(monitor.target.workspace.home) / "cut", site_lost()[:16], attempts(until=20)
+    )
+    monitor.observe(NO_PRIMARY)
+    assert "citizen-db" in render_part(monitor, "outages")
+
+    with hold_cloud_lock(folder / "lock", "drill"):
+        monitor.progress.refresh()
+
+    assert ("citizen-db" in render_part(monitor, "outages")) == is_shown
+
+
+def test_saved_writes_stay_until_their_host_reports_them_reviewed(monitor):
+    """They survive the loss of that host, and are not repeated among the problems."""
+    reading, path = city.well().of(read_host)[city.STANDBY], "/var/lib/postgresql/diverged/one"
+    saved = replace(reading, watches=replace(reading.watches, diverged={path: 37}))
+
+    for readings in (city.swapped(read_host, {city.STANDBY: saved}), city.dark("anxi"), city.dark("anxi")):
+        monitor.observe(readings)
+        assert re.findall(rf"{city.STANDBY}.*37 .*{path}", render_part(monitor, "saved-writes")) != []
+        assert path not in render_part(monitor, "problems")
+
+    monitor.observe(city.well())
+    assert path not in render_dashboard(monitor, "en", "")
