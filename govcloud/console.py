@@ -18,6 +18,7 @@ from unicodedata import category
 
 from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
 from govcloud.text import NOTHING, Text
+from govcloud.wrapping import wrap_text
 
 if TYPE_CHECKING:
     from rich.console import Console as RichConsole
@@ -101,7 +102,10 @@ def strip_control_characters(text: str) -> str:
 
 
 class Console:
-    """The output of one command: results go to stdout, progress and errors to stderr."""
+    """The output of one command: results go to stdout, progress and errors to stderr.
+
+    A command may set `max_width`, to which all its later lines, tables and errors are then wrapped.
+    """
 
     def __init__(
         self,
@@ -113,18 +117,19 @@ class Console:
         err: TextIO | None = None,
     ) -> None:
         self.lang, self.as_json, self.debug = lang, as_json, debug
+        self.max_width: int | None = None
         self.out, self.err = _escape_on_error(out or sys.stdout), _escape_on_error(err or sys.stderr)
 
     def say(self, text: Text | str) -> None:
         """Print one line of the result on stdout. Prints nothing with --json."""
         if not self.as_json:
-            self._write(self.out, self._localize(text) + "\n")
+            self._write(self.out, self._format(text) + "\n")
 
     def note(self, text: Text | str) -> None:
         """Print one line of progress or advice on stderr."""
         # If stderr is a log file on a full disk, the operation must still continue.
         with suppress(OSError):
-            self._write(self.err, self._localize(text) + "\n")
+            self._write(self.err, self._format(text) + "\n")
 
     def print_document(self, document: Any) -> None:
         """Print the command's JSON document. Prints nothing without --json."""
@@ -145,10 +150,10 @@ class Console:
             return
         target = stream or self.out
         if self._localize(table.title):
-            self._write(target, self._localize(table.title) + "\n")
+            self._write(target, self._format(table.title) + "\n")
         # Rich would exit the process if it wrote to a closed pipe itself.
         with (renderer := self.create_rich_console(target)).capture() as rendered:
-            renderer.print(self.build_rich_table(table), width=table.max_width)
+            renderer.print(self.build_rich_table(table), width=table.max_width or self.max_width)
         self._write(target, rendered.get())
 
     def build_rich_table(self, table: Table) -> RichTable:
@@ -190,7 +195,7 @@ class Console:
 
     def confirm(self, question: Text, *, expect: str = "yes") -> bool:
         """Prompt and return whether the user typed `expect`. The caller must check that stdin is a terminal."""
-        self._write(self.err, f"{self._localize(question)} ")
+        self._write(self.err, f"{self._format(question)} ")
         return sys.stdin.readline().strip() == expect
 
     def print_error(self, error: GovcloudError) -> int:
@@ -218,6 +223,9 @@ class Console:
             highlight=False,
             emoji=False,
         )
+
+    def _format(self, text: Text | str) -> str:
+        return wrap_text(self._localize(text), self.max_width) if self.max_width else self._localize(text)
 
     def _localize(self, text: Text | str) -> str:
         return strip_control_characters(text if isinstance(text, str) else text.say(self.lang))
